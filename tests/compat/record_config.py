@@ -13,6 +13,7 @@ ENTRIES = {
     "wire.plugins": "/usr/lib/codec{n}.so", "api.publishers": "user{n}",
     "api.administrators": "@group{n}",
 }
+KEEPER = "4cvsf4myi6rwwhmvo52pxiidw56jprtpwpbtewvjnjqyz5e5evqa"
 # Given to a daemon too: nothing here leads off the machine.
 USUAL = {
     "node.name": "alpha", "node.state_dir": "/srv/hearsay", "node.tags": {"role": "web"},
@@ -29,7 +30,7 @@ USUAL = {
     "wire.plugins": ["/usr/lib/hearsay/codec-protobuf.so"], "wire.datagram_size": 1452,
     "api.socket": "/run/other.sock", "api.group": "adm", "api.publishers": ["alice", "@wheel"],
     "api.administrators": ["root"], "api.clients": 12, "api.subscriber_queue": "128KiB",
-    "log.level": "debug",
+    "log.level": "debug", "network.keeper": KEEPER,
 }
 
 
@@ -39,7 +40,7 @@ def keys_of(build: Build) -> list[tuple[str, str, int, int, bool]]:
         program = pathlib.Path(folder) / "print_keys"
         run("c++", "-std=c++20", "-I", build.source, "-I", build.build / "generated",
             HERE / "print_keys.cc", build.build / "config/libhearsay_config.a",
-            build.build / "crypto/libhearsay_crypto.a", "-lsodium", "-o", program)
+            build.build / "crypto/libhearsay_crypto.a", "-lsodium", "-ltomlplusplus", "-o", program)
         rows = [line.split() for line in run(program).splitlines()]
     return [(path, kind, int(least), int(most), reload == "1")
             for path, kind, least, most, reload in rows]
@@ -47,6 +48,8 @@ def keys_of(build: Build) -> list[tuple[str, str, int, int, bool]]:
 
 def at_bound(path: str, kind: str, amount: int, is_most: bool) -> object:
     """A value as large as the bound says."""
+    if path == "network.keeper":
+        return KEEPER if amount else ""
     if kind == "text":
         is_path = path in ("node.state_dir", "network.file", "api.socket")
         return ("/" + "x" * (amount - 1) if is_path else "x" * amount) if amount else ""
