@@ -64,4 +64,17 @@ TEST_CASE("after chaos everyone has everything once, odd seeds", "[sim][chaos][o
     run_chaos(1);
 }
 
+// For a change that is to leave all behaviour as it is: the lines before and after it are the same.
+TEST_CASE("the event hashes of ten fault plans", "[.hashes]") {
+    std::set<std::uint64_t> hashes;
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+        Chaos chaos(seed);
+        chaos.rage();
+        chaos.calm();
+        REQUIRE(chaos.network().run_until([&] { return chaos.has_converged(); }, kConvergeLimit));
+        CHECK(hashes.insert(chaos.network().event_hash()).second);
+        std::cout << "seed " << seed << ": " << chaos.network().event_hash() << "\n";
+    }
+}
+
 }  // namespace hearsay::sim

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The simulator for people:
-# ./dev sim [--seed S] [--seeds COUNT] [--nodes N] [--long] [--scale N [--loss]] [--quality] [CATCH OPTION...]
+# ./dev sim [--seed S] [--seeds COUNT] [--nodes N] [--long] [--scale N [--loss]] [--quality] [--hashes] [CATCH OPTION...]
 #   --seed S    everything from this seed: what a failure prints
 #   --seeds N   so many random fault plans instead of 200; with --seed S: S and the following
 #   --nodes N   in networks of N nodes instead of 2 to 11; a failure needs it again to be replayed
@@ -8,6 +8,7 @@
 #   --scale N   one network of N nodes; prints how well it does; --loss: half of it is killed at once as
 #               soon as it has formed, and the other phases are left out
 #   --quality   copies, repairs, hops and times of messages, beside those in tests/sim/quality.txt
+#   --hashes    the event hashes of ten fault plans: equal before and after a change that only moves code
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../.."
 
@@ -27,6 +28,7 @@ while [ $# -gt 0 ]; do
             export HEARSAY_SIM_SCALE=${2:?--scale needs a number of nodes}
             arguments+=("[.scale]")
             shift ;;
+        --hashes) arguments+=("[.hashes]") ;;
         --loss) export HEARSAY_SIM_LOSS_ALONE=1 ;;
         --quality)
             export HEARSAY_SIM_QUALITY=tests/sim/quality.txt
