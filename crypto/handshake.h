@@ -8,7 +8,7 @@
 #include "crypto/network.h"
 
 // The cryptography of the link handshake, without its packets (wire/packet.h) and its state
-// (daemon/gossip/session/handshakes.h): SIGMA-I (Krawczyk 2003) over X25519 (RFC 7748), with the
+// (daemon/gossip/neighbour/handshakes.h): SIGMA-I (Krawczyk 2003) over X25519 (RFC 7748), with the
 // network secret mixed in, behind a stateless cookie (RFC 6347 4.2.1).
 namespace hearsay::crypto {
 

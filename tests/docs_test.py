@@ -47,7 +47,7 @@ def without_dumps(text):
 # ---- the checks: each yields sentences about what is wrong
 
 def check_counters():
-    counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/values/counters.cc"))
+    counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/told/counters.cc"))
     if len(counters) < 20:
         yield "counters.cc: its table cannot be read any more; mend this test"
     table = read("docs/OPERATIONS.md").split("### Counters", 1)[-1].split("\n## ", 1)[0]

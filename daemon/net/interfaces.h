@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "config/values/config.h"
-#include "daemon/gossip/values/inputs.h"
+#include "daemon/gossip/told/inputs.h"
 #include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/loop.h"
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "config/values/config.h"
-#include "daemon/gossip/values/inputs.h"
-#include "daemon/gossip/values/outputs.h"
+#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/outputs.h"
 #include "daemon/net/groups.h"
 #include "daemon/net/return_paths.h"
 

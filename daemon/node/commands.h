@@ -9,11 +9,11 @@
 #include "base/result.h"
 #include "config/values/config.h"
 #include "crypto/ids.h"
-#include "daemon/gossip/values/inputs.h"
-#include "daemon/gossip/values/keeping.h"
-#include "daemon/gossip/values/outputs.h"
-#include "daemon/gossip/values/replay.h"
-#include "daemon/gossip/values/value.h"
+#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/keeping.h"
+#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/told/value.h"
 #include "daemon/node/facts.h"
 
 namespace hearsay::host {

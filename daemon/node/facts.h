@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/values/discovery_snapshot.h"
-#include "daemon/gossip/values/inputs.h"
-#include "daemon/gossip/values/keeping.h"
-#include "daemon/gossip/values/snapshot.h"
+#include "daemon/gossip/told/discovery_snapshot.h"
+#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/keeping.h"
+#include "daemon/gossip/told/snapshot.h"
 #include "daemon/net/seeds.h"
 #include "daemon/net/udp/socket.h"
 

@@ -1,8 +1,8 @@
 #include <cstdlib>
 
 #include "crypto/ids.h"
-#include "daemon/gossip/board/value_table.h"
-#include "daemon/gossip/values/letter.h"
+#include "daemon/gossip/statements/value_table.h"
+#include "daemon/gossip/told/letter.h"
 
 // What members write beside messages: letters, and values. Their signature is not looked at:
 // whoever has a key may sign nonsense.

@@ -1,7 +1,7 @@
 #include "tests/catch.h"
 #include "tests/sim/world/network.h"
 
-// Messages of many chunks: the first floods, the rest is asked for (daemon/gossip/flood/fetch.h).
+// Messages of many chunks: the first floods, the rest is asked for (daemon/gossip/messages/fetch.h).
 namespace hearsay::sim {
 namespace {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "daemon/api/answers/reply.h"
-#include "daemon/gossip/values/letter.h"
+#include "daemon/gossip/told/letter.h"
 
 namespace hearsay::host {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "daemon/api/answers/reply.h"
-#include "daemon/gossip/values/snapshot.h"
+#include "daemon/gossip/told/snapshot.h"
 
 namespace hearsay::host {
 

@@ -5,7 +5,7 @@
 
 #include "daemon/api/lines/glob.h"
 #include "daemon/api/lines/text.h"
-#include "daemon/gossip/values/inputs.h"
+#include "daemon/gossip/told/inputs.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {

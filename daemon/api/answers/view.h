@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "daemon/api/lines/text.h"
-#include "daemon/gossip/values/snapshot.h"
+#include "daemon/gossip/told/snapshot.h"
 #include "daemon/node/commands.h"
 #include "daemon/node/findings.h"
 

@@ -6,7 +6,7 @@
 
 #include "daemon/api/lines/glob.h"
 #include "daemon/api/questions/recipient.h"
-#include "daemon/gossip/values/outputs.h"
+#include "daemon/gossip/told/outputs.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <vector>
 
-#include "daemon/gossip/values/outputs.h"
-#include "daemon/gossip/values/replay.h"
+#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/replay.h"
 
 namespace hearsay::host {
 

@@ -8,18 +8,18 @@
 #include "crypto/network.h"
 #include "crypto/session.h"
 #include "crypto/signing.h"
-#include "daemon/gossip/values/discovery_snapshot.h"
-#include "daemon/gossip/values/inputs.h"
-#include "daemon/gossip/values/keeping.h"
-#include "daemon/gossip/values/outputs.h"
-#include "daemon/gossip/values/replay.h"
-#include "daemon/gossip/values/snapshot.h"
-#include "daemon/gossip/values/value.h"
+#include "daemon/gossip/told/discovery_snapshot.h"
+#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/keeping.h"
+#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/told/value.h"
 #include "wire/codec.h"
 
 namespace hearsay::gossip {
 
-class RecordPool;  // daemon/gossip/members/records.h
+class RecordPool;  // daemon/gossip/statements/records.h
 
 struct EngineSetup {
     config::Gossip config;

@@ -1,17 +1,17 @@
 #pragma once
 
-#include "daemon/gossip/board/board.h"
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
-#include "daemon/gossip/keeping/keeping.h"
-#include "daemon/gossip/link/pings.h"
+#include "daemon/gossip/messages/publish_queue.h"
+#include "daemon/gossip/messages/repair.h"
+#include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
 #include "daemon/gossip/overlay/overlay.h"
 #include "daemon/gossip/overlay/scan.h"
 #include "daemon/gossip/overlay/sweep.h"
-#include "daemon/gossip/publish/publish_queue.h"
-#include "daemon/gossip/repair/repair.h"
+#include "daemon/gossip/statements/board.h"
+#include "daemon/gossip/statements/keeping.h"
 
 namespace hearsay::gossip {
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <vector>
 
-#include "daemon/gossip/members/presence.h"
+#include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/store/streams.h"
 
 namespace hearsay::gossip {

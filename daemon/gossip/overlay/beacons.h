@@ -3,9 +3,9 @@
 #include <map>
 #include <set>
 
-#include "daemon/gossip/shared/core.h"
-#include "daemon/gossip/shared/rate_limit.h"
-#include "daemon/gossip/values/discovery_snapshot.h"
+#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/told/discovery_snapshot.h"
 #include "wire/packet.h"
 
 namespace hearsay::gossip {

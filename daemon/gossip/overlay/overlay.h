@@ -3,9 +3,9 @@
 #include <map>
 #include <set>
 
-#include "daemon/gossip/link/links.h"
-#include "daemon/gossip/members/membership.h"
-#include "daemon/gossip/session/handshakes.h"
+#include "daemon/gossip/neighbour/handshakes.h"
+#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
 

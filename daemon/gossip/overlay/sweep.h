@@ -3,8 +3,8 @@
 #include <map>
 #include <utility>
 
-#include "daemon/gossip/members/membership.h"
-#include "daemon/gossip/session/handshakes.h"
+#include "daemon/gossip/neighbour/handshakes.h"
+#include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "crypto/partial_tree.h"
-#include "daemon/gossip/shared/core.h"
+#include "daemon/gossip/core/core.h"
 #include "daemon/gossip/store/chunk_ref.h"
 #include "daemon/gossip/store/store_shares.h"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <unordered_map>
 
-#include "daemon/gossip/shared/core.h"
+#include "daemon/gossip/core/core.h"
 
 namespace hearsay::gossip {
 

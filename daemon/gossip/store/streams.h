@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "daemon/gossip/shared/core.h"
+#include "daemon/gossip/core/core.h"
 #include "daemon/gossip/store/range_set.h"
 #include "daemon/gossip/store/stream_window.h"
 

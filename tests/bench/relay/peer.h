@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "crypto/ed25519.h"
-#include "daemon/gossip/session/handshakes.h"
+#include "daemon/gossip/neighbour/handshakes.h"
 #include "wire/plaintext.h"
 
 namespace hearsay::relay {

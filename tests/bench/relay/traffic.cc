@@ -1,7 +1,7 @@
 #include "tests/bench/relay/traffic.h"
 
-#include "daemon/gossip/members/presence.h"
-#include "daemon/gossip/publish/batch_builder.h"
+#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/store/chunk_store.h"
 #include "daemon/loop/loop.h"
 #include "wire/signed_bytes.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/gossip/values/outputs.h"
+#include "daemon/gossip/told/outputs.h"
 
 namespace hearsay::sim {
 

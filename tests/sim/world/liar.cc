@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/members/presence.h"
+#include "daemon/gossip/statements/presence.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::sim {

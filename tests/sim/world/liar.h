@@ -7,8 +7,8 @@
 #include "crypto/network.h"
 #include "crypto/session.h"
 #include "crypto/signing.h"
-#include "daemon/gossip/publish/batch_builder.h"
-#include "daemon/gossip/values/snapshot.h"
+#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/told/snapshot.h"
 #include "wire/packet.h"
 #include "wire/plaintext.h"
 

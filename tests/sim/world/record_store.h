@@ -2,7 +2,7 @@
 
 #include <unordered_map>
 
-#include "daemon/gossip/members/records.h"
+#include "daemon/gossip/statements/records.h"
 
 namespace hearsay::sim {
 

@@ -3,10 +3,10 @@
 #include <deque>
 
 #include "crypto/session.h"
-#include "daemon/gossip/members/presence.h"
-#include "daemon/gossip/publish/batch_builder.h"
-#include "daemon/gossip/session/channel.h"
-#include "daemon/gossip/shared/core.h"
+#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/neighbour/channel.h"
+#include "daemon/gossip/statements/presence.h"
 #include "tests/sim/world/cheap_crypto.h"
 #include "wire/plaintext.h"
 

@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "daemon/gossip/session/handshakes.h"
+#include "daemon/gossip/neighbour/handshakes.h"
 #include "tests/unit/gossip/ground.h"
 
 namespace hearsay::gossip::ground {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/gossip/repair/repair.h"
+#include "daemon/gossip/messages/repair.h"
 #include "tests/unit/gossip/ground.h"
 
 namespace hearsay::gossip::ground {

@@ -2,9 +2,9 @@
 
 #include <set>
 
-#include "daemon/gossip/publish/publish_queue.h"
-#include "daemon/gossip/session/loss_recovery.h"
-#include "daemon/gossip/shared/outbox.h"
+#include "daemon/gossip/core/outbox.h"
+#include "daemon/gossip/messages/publish_queue.h"
+#include "daemon/gossip/neighbour/loss_recovery.h"
 #include "tests/catch.h"
 #include "tests/unit/gossip/lan.h"
 #include "wire/packet.h"

@@ -1,0 +1,88 @@
+#pragma once
+
+#include <algorithm>
+#include <optional>
+
+#include "crypto/network.h"
+#include "crypto/random.h"
+#include "crypto/session.h"
+#include "crypto/short_hash.h"
+#include "crypto/signing.h"
+#include "daemon/gossip/core/outbox.h"
+#include "daemon/gossip/told/counters.h"
+#include "daemon/gossip/told/inputs.h"
+#include "wire/codec.h"
+
+namespace hearsay::gossip {
+
+class RecordPool;  // daemon/gossip/statements/records.h
+
+// Links are named by their slot in the link table; sets of them are bit masks.
+using LinkMask = std::uint64_t;
+inline constexpr std::size_t kLinksMax = 64;
+constexpr LinkMask mask_of(std::size_t slot) { return LinkMask{1} << slot; }
+
+// What every part of the engine shares: who we are, with what we sign and encode, where outputs
+// go. Parts hold a reference; the engine owns it and outlives them.
+struct Core {
+    // Who was turned away last, by what was wrong.
+    struct Sighting {
+        Endpoint at;
+        Instant when;
+        std::int64_t clock_offset_ms = 0;
+        std::vector<wire::CodecId> codecs{};  // that it reads, where that is what was wrong
+        // A host beacons from all its addresses, not always at once: the one an operator knows it
+        // by stays for as long as a host may pause between beacons (Beacons::kPauseMax), twice.
+        bool is_worse_than(const Sighting& other) const {
+            return at.is_link_local() && !other.at.is_link_local() &&
+                   when - other.when < std::chrono::minutes(1);
+        }
+    };
+    struct Sightings {
+        std::optional<Sighting> wrong_network;
+        std::optional<Sighting> wrong_secret;
+        std::optional<Sighting> wrong_clock;
+        std::optional<Sighting> no_common_codec;
+    };
+
+    config::Gossip config;
+    crypto::Network network;
+    const crypto::Signer* signer;
+    const crypto::Sealer* sealer;
+    const crypto::Sealer* aes_sealer;  // or null
+    wire::CodecRegistry* codecs;
+    Self self;
+    crypto::NodeId self_id;
+    std::uint64_t epoch;
+    WallTime started_wall;
+    crypto::Random random;
+    crypto::ShortHashKey hash_key{};
+    Counters counters;
+    Outbox outbox;
+    Sightings sightings;
+    RecordPool* record_pool = nullptr;
+
+    static void see(std::optional<Sighting>& last, const Sighting& sighting) {
+        if (!last || !sighting.is_worse_than(*last)) last = sighting;
+    }
+    void count(Counter counter, std::uint64_t amount = 1) { counters.add(counter, amount); }
+    // Whether `secret` (by place in network.secrets) still exists.
+    const crypto::Secret& secret(std::size_t place) const { return network.secrets[place]; }
+};
+
+// Hashes the fixed-size ids that strangers choose, under the process's own key.
+struct KeyedHash {
+    crypto::ShortHashKey key;
+    template <std::size_t N, typename Tag>
+    std::size_t operator()(const FixedBytes<N, Tag>& id) const {
+        return static_cast<std::size_t>(crypto::short_hash(key, id.view()));
+    }
+    std::size_t operator()(const Endpoint& at) const;
+};
+
+inline Instant earliest(Instant a, std::optional<Instant> b) { return b ? std::min(a, *b) : a; }
+inline std::optional<Instant> earliest(std::optional<Instant> a, std::optional<Instant> b) {
+    return a ? earliest(*a, b) : b;
+}
+
+}  // namespace hearsay::gossip

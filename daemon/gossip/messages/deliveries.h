@@ -1,0 +1,88 @@
+#pragma once
+
+#include <unordered_map>
+
+#include "daemon/gossip/messages/past_deliveries.h"
+#include "daemon/gossip/messages/publisher_order.h"
+#include "daemon/gossip/told/replay.h"
+
+namespace hearsay::gossip {
+
+// What this node has delivered, to be read again: in the order of delivery and, for those who ask,
+// in each publisher's own. Readers keep their places; there is no state for them here.
+//
+// After a clean stop the names are restored, and what has not expired is awaited: the neighbours
+// bring it as they bring whatever is missing here. It takes its old places and is handed to no
+// subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
+// none has come; then it is told what is missing.
+class Deliveries {
+public:
+    static constexpr Duration kPatience = std::chrono::seconds(5);
+
+    Deliveries(Core& core, ChunkStore& store, Streams& streams)
+        : id_(core.epoch),
+          arrived_(store),
+          ordered_(store),
+          order_(core, streams, ordered_),
+          awaited_(16, KeyedHash{core.hash_key}) {}
+
+    // Something may have been delivered before, by an earlier process.
+    void note_restart(Instant now) { restarted_at_ = now; }
+    // The neighbours may still be bringing it.
+    bool has_just_restarted(Instant now) const {
+        return restarted_at_ && now < *restarted_at_ + 2 * kPatience;
+    }
+    // A batch was delivered. Precondition: its number is settled in `stream`.
+    void add(const StoredBatch& batch, std::size_t message_count, Stream& stream, bool is_displaced,
+             Instant now);
+    void note_skipped() { order_.note_skipped(); }
+
+    // What save() returned before a clean stop. Without neighbours to ask nothing is awaited.
+    void restore(const PastDeliveries& past, bool has_neighbours, Now now);
+    PastDeliveries save(Now now) const;
+    // Numbers that are to be asked for though they have been delivered, ascending.
+    std::map<StreamKey, std::vector<std::uint64_t>> awaited() const;
+    bool is_awaited(const crypto::Uid& uid) const {
+        return !awaited_.empty() && awaited_.contains(uid);
+    }
+    // False: it was not delivered before.
+    bool find_again(const StoredBatch& batch, Instant now);
+
+    ReplayPlace begin(const ReplayStart& start, Instant now) const;
+    bool has_more(const ReplayPlace& place) const;
+    // The next batch that is wanted, with its first unread message at `place.index`; nullptr: none,
+    // or `looks` batches have been looked at, which is counted down. Fills in what `step` has to
+    // say of gaps; while a gap is to be told first, there is no batch.
+    const StoredBatch* next(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks,
+                            ReplayStep& step) const;
+
+    void handle_timeout(Instant now);
+    std::optional<Instant> next_deadline() const {
+        return earliest(patient_until_, order_.next_deadline());
+    }
+    void check_invariants() const;
+
+private:
+    struct Awaited {
+        StreamKey stream;
+        std::uint64_t seq = 0;
+        std::uint64_t arrived = 0;  // its numbers in the logs
+        std::uint64_t ordered = 0;
+    };
+
+    const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
+    bool is_waited_for(const DeliveryLog::Entry& entry) const {
+        return entry.is_awaited && patient_until_;
+    }
+
+    std::uint64_t id_;
+    DeliveryLog arrived_;
+    DeliveryLog ordered_;
+    PublisherOrder order_;
+    std::optional<Instant> restarted_at_;
+    std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
+    Instant awaited_until_{};  // by then all of it has expired
+    std::optional<Instant> patient_until_;
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,379 @@
+#include "daemon/gossip/messages/repair.h"
+
+#include "base/insist.h"
+
+namespace hearsay::gossip {
+
+Repair::Repair(Core& core, FloodParts parts, Flood& flood)
+    : core_(core),
+      parts_(parts),
+      flood_(flood),
+      answers_(core),
+      records_(core, parts, flood, answers_) {}
+
+bool Repair::Asking::is_full() const {
+    std::size_t streams = 0;
+    for (std::size_t i = 0; i < ranges.size(); ++i)
+        if (i == 0 || ranges[i].first != ranges[i - 1].first) ++streams;
+    return ranges.size() >= wire::kRangesPerFrameMax || streams >= wire::kStreamsPerFrameMax ||
+           chunks.size() >= wire::kWantedChunksMax;
+}
+
+void Repair::handle_link_up(Link& link, Instant now) {
+    peers_[link.slot()] = {};
+    answers_.handle_link_up(link.slot());
+    records_.handle_link_up(link, now);
+    tell_streams(link, now);
+    tell_at_ = std::min(tell_at_, now + kTellInterval);
+}
+
+void Repair::handle_link_down(std::size_t slot) {
+    for (const auto& [until, seq] : peers_[slot].outstanding) {
+        const auto asked = asked_.find(seq);
+        if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
+    }
+    peers_[slot] = {};
+    answers_.handle_link_down(slot);
+    records_.handle_link_down(slot);
+}
+
+// Late rounds first, so that one change is told in different datagrams at different times.
+void Repair::tell_streams(Link& link, Instant now) {
+    if (link.service() != Link::Service::all) return;
+    for (std::size_t round = Link::kTellRounds; round-- > 0;)
+        for (int frame = 0; frame < 4 && tell_round(link, round, now); ++frame) continue;
+}
+
+bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
+    constexpr std::size_t kLast = Link::kTellRounds - 1;
+    if (round == kLast && link.echoed_at() <= link.told_but_last_at) return false;
+    const std::uint64_t until = round == 0 ? parts_.streams.newest_change() : link.told[round - 1];
+    std::array<wire::NumberRange, wire::kRangesPerFrameMax> ranges;
+    std::vector<wire::StreamRanges> streams;
+    std::size_t used = 0;
+    while (streams.size() < wire::kStreamsPerFrameMax && used < ranges.size()) {
+        Stream* stream = parts_.streams.changed_after(link.told[round]);
+        if (stream == nullptr || stream->changed > until) {
+            link.told[round] = std::max(link.told[round], until);
+            break;
+        }
+        link.told[round] = stream->changed;
+        const bool is_known =
+            (stream->key.epoch & wire::kLetterEpoch) == 0 || link.reads(wire::Extra::letters);
+        if (stream->whole.is_empty() || !is_known) continue;
+        const std::size_t count = stream->whole.copy_highest(std::span(ranges).subspan(used));
+        const auto listed = std::span(ranges).subspan(used, count);
+        streams.push_back({stream->key.publisher, stream->key.epoch, stream->whole.lowest() - 1,
+                           stream->top, listed});
+        used += count;
+    }
+    if (streams.empty()) return false;
+    if (round == kLast - 1) link.told_but_last_at = now;
+    wire::Have have;
+    have.streams = streams;
+    return link.queue_control(have) && link.told[round] < until;
+}
+
+void Repair::handle_have(Link& from, const wire::Have& have, Now now) {
+    Peer& peer = peers_[from.slot()];
+    for (const wire::StreamRanges& stream : have.streams)
+        note_announced(peer, stream, now.monotonic);
+    records_.handle_have(from, have, now.monotonic);
+}
+
+void Repair::note_announced(Peer& peer, const wire::StreamRanges& stream, Instant now) {
+    const StreamKey key{stream.publisher, stream.epoch};
+    const Stream* known = parts_.streams.find(key);
+    for (wire::NumberRange range : stream.ranges) {
+        if (range.last - range.first >= kRangeSizeMax) range.first = range.last - kRangeSizeMax + 1;
+        const auto first = next_missing(known, range.first);
+        if (!first || *first > range.last) continue;
+        range.first = *first;
+        if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
+        const Duration delay = delay_of(peer, key);
+        peer.announced.push_back({key, range, now + delay, 0, 0});
+        peer.ask_at = earliest(peer.ask_at, now + delay);
+        peers_due_ = std::min(peers_due_, now + delay);
+    }
+}
+
+// The first seq at or after `from` that is not settled; nullopt when there is none.
+std::optional<std::uint64_t> Repair::next_missing(const Stream* stream, std::uint64_t from) const {
+    if (stream == nullptr || !stream->settled.is_settled(from)) return from;
+    if (const auto gap = stream->settled.next_missing(from)) return gap->first;
+    const std::uint64_t top = std::max(from, stream->settled.top());
+    if (top == UINT64_MAX) return std::nullopt;
+    return top + 1;
+}
+
+void Repair::settle_outstanding(Peer& peer, std::size_t slot, Instant now) {
+    // Asked in order, so mostly answered in order; the rest goes when its time is over.
+    while (!peer.outstanding.empty()) {
+        const auto& [until, seq] = peer.outstanding.front();
+        if (until + kElsewhereFirst > now && flood_.is_missing(seq.first, seq.second)) return;
+        judge_want(peer, seq, slot);
+        const auto asked = asked_.find(seq);
+        if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
+        peer.outstanding.pop_front();
+    }
+}
+
+// Of a number that was asked for: whether it has come, and by the answer.
+void Repair::judge_want(Peer& peer, const Seq& seq, std::size_t slot) {
+    if (flood_.is_missing(seq.first, seq.second)) core_.count(Counter::wants_unanswered);
+    const Stream* stream = parts_.streams.find(seq.first);
+    if (stream == nullptr) return;
+    const auto stored = stream->slots.find(seq.second);
+    if (stored == stream->slots.end()) return;
+    const Duration delay = delay_of(peer, seq.first);
+    if (parts_.store.at(stored->second).first_from == mask_of(slot)) {
+        if (delay > kWantDelay) set_delay(peer, seq.first, delay - delay / 16);
+    } else {
+        core_.count(Counter::wants_early);
+        set_delay(peer, seq.first, std::min(2 * delay, kWantDelayMax));
+    }
+}
+
+Duration Repair::delay_of(const Peer& peer, const StreamKey& key) {
+    for (const auto& [stream, delay] : peer.delays)
+        if (stream == key) return delay;
+    return kWantDelay;
+}
+
+void Repair::set_delay(Peer& peer, const StreamKey& key, Duration delay) {
+    std::erase_if(peer.delays, [&](const auto& entry) { return entry.first == key; });
+    if (delay <= kWantDelay) return;
+    if (peer.delays.size() >= kDelaysMax) peer.delays.erase(peer.delays.begin());
+    peer.delays.emplace_back(key, delay);
+}
+
+void Repair::ask(Link& link, Peer& peer, Instant now) {
+    settle_outstanding(peer, link.slot(), now);
+    peer.ask_at.reset();
+    looked_ = 0;
+    Asking asking;
+    std::deque<Announced> kept;
+    while (!peer.announced.empty()) {
+        if (peer.outstanding.size() >= kOutstandingMax || looked_ >= kLookedMax) {
+            peer.ask_at = now + kWantPause;
+            break;
+        }
+        Announced announced = std::move(peer.announced.front());
+        peer.announced.pop_front();
+        const bool is_kept =
+            announced.ready_at > now || ask_range(link, peer, announced, asking, now);
+        if (is_kept) {
+            peer.ask_at = earliest(peer.ask_at, announced.ready_at);
+            kept.push_back(std::move(announced));
+        }
+        if (asking.is_full()) {
+            send_want(link, asking);
+            asking = {};
+        }
+    }
+    // What was not looked at comes first the next time.
+    std::move(kept.begin(), kept.end(), std::back_inserter(peer.announced));
+    if (!asking.ranges.empty() || !asking.chunks.empty()) send_want(link, asking);
+}
+
+// What does not come is asked for again as one window: nothing is added to it meanwhile, and after
+// kTriesMax rounds the asking goes on behind it. So neither a liar nor numbers that nobody has any
+// more keep this node at one place for ever.
+bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& asking, Instant now) {
+    const Stream* stream = parts_.streams.find(announced.key);
+    const std::uint64_t last = announced.range.last;
+    auto seq = next_missing(stream, announced.range.first);
+    if (seq && *seq > announced.asked_to) announced.tries = 0;
+    if (seq && announced.tries >= kTriesMax && free_at({announced.key, *seq}, link.slot()) <= now) {
+        seq =
+            announced.asked_to < last ? next_missing(stream, announced.asked_to + 1) : std::nullopt;
+        announced.tries = 0;
+    }
+    if (!seq || *seq > last) return false;
+    announced.range.first = *seq;
+    const std::uint64_t end = announced.tries <= 1 ? last : announced.asked_to;
+    // More large messages of one publisher than this node fetches at a time would be dropped again.
+    const bool is_held_up = parts_.fetch.is_full(flood_.charged_for(announced.key.publisher));
+    Instant again_at = now + kWantRetry;
+    while (seq && *seq <= end) {
+        const bool is_new = stream == nullptr || !stream->slots.contains(*seq);
+        if (peer.outstanding.size() >= kOutstandingMax || ++looked_ >= kLookedMax ||
+            asking.is_full() || (is_held_up && is_new)) {
+            again_at = now + kWantPause;
+            break;
+        }
+        const Instant free = free_at({announced.key, *seq}, link.slot());
+        if (free > now)
+            again_at = std::min(again_at, free);
+        else if (ask_one(link, peer, {announced.key, *seq}, asking, now) &&
+                 *seq == announced.range.first)
+            ++announced.tries;
+        announced.asked_to = std::max(announced.asked_to, *seq);
+        seq = *seq == UINT64_MAX ? std::nullopt : next_missing(stream, *seq + 1);
+    }
+    announced.ready_at = again_at;
+    return true;
+}
+
+// When the neighbour of `slot` may be asked for it. Whoever did not answer comes after the others.
+Instant Repair::free_at(const Seq& seq, std::size_t slot) const {
+    const auto asked = asked_.find(seq);
+    if (asked == asked_.end()) return Instant::min();
+    const bool was_asked = asked->second.slot == slot;
+    return asked->second.until + (was_asked ? kElsewhereFirst : Duration::zero());
+}
+
+bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Instant now) {
+    if (!flood_.is_missing(seq.first, seq.second)) return false;
+    const Stream* stream = parts_.streams.find(seq.first);
+    const StoredBatch* part = nullptr;
+    if (stream != nullptr && stream->slots.contains(seq.second))
+        part = &parts_.store.at(stream->slots.at(seq.second));
+    if (part != nullptr && part->is_large()) {
+        parts_.fetch.add_source(*part, link, true);
+        return false;
+    }
+    // The round trip is as the neighbour wants us to see it.
+    const Duration patience = std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
+                                                   kWantRetry, kWantRetryMax);
+    asked_[seq] = {link.slot(), now + patience};
+    peer.outstanding.emplace_back(now + patience, seq);
+    core_.count(Counter::chunks_wanted);
+
+    if (part != nullptr) {
+        for (std::uint16_t i = 0; i < part->chunks.size(); ++i) {
+            if (part->chunks[i].is_held) continue;
+            auto& chunks = asking.chunks;
+            if (!chunks.empty() && chunks.back().uid == part->uid && chunks.back().last + 1 == i)
+                chunks.back().last = i;
+            else if (chunks.size() < wire::kWantedChunksMax)
+                chunks.push_back({part->uid, i, i});
+        }
+        return true;
+    }
+    auto& ranges = asking.ranges;
+    if (!ranges.empty() && ranges.back().first == seq.first &&
+        ranges.back().second.last + 1 == seq.second)
+        ranges.back().second.last = seq.second;
+    else
+        ranges.push_back({seq.first, {seq.second, seq.second}});
+    return true;
+}
+
+void Repair::send_want(Link& link, Asking& asking) {
+    std::sort(asking.ranges.begin(), asking.ranges.end(), [](const auto& a, const auto& b) {
+        return std::tie(a.first, a.second.first) < std::tie(b.first, b.second.first);
+    });
+    std::vector<wire::NumberRange> ranges;
+    for (const auto& [key, range] : asking.ranges) ranges.push_back(range);
+    std::vector<wire::StreamRanges> streams;
+    for (std::size_t begin = 0; begin < ranges.size();) {
+        const StreamKey& key = asking.ranges[begin].first;
+        std::size_t end = begin + 1;
+        while (end < ranges.size() && asking.ranges[end].first == key) ++end;
+        streams.push_back(
+            {key.publisher, key.epoch, 0, 0, std::span(ranges).subspan(begin, end - begin)});
+        begin = end;
+    }
+    wire::Want want;
+    want.streams = streams;
+    want.chunks = asking.chunks;
+    link.queue_control(want);
+}
+
+void Repair::handle_want(Link& from, const wire::Want& want, Instant now) {
+    for (const wire::StreamRanges& stream : want.streams) answer_stream(from, stream, now);
+    for (const wire::WantedChunks& wanted : want.chunks) {
+        StoredBatch* batch = parts_.store.find(wanted.uid);
+        if (batch == nullptr) continue;
+        if (batch->is_large()) parts_.fetch.note_want(from, *batch, wanted);
+        for (std::size_t i = wanted.first; i <= wanted.last && i < batch->chunks.size(); ++i)
+            if (!answer_chunk(from, *batch, i, now)) return;
+    }
+    records_.answer(from, want.records, now);
+}
+
+void Repair::answer_stream(Link& to, const wire::StreamRanges& wanted, Instant now) {
+    const Stream* stream = parts_.streams.find({wanted.publisher, wanted.epoch});
+    if (stream == nullptr) return;
+    for (const wire::NumberRange& range : wanted.ranges) {
+        auto slot = stream->slots.lower_bound(range.first);
+        for (; slot != stream->slots.end() && slot->first <= range.last; ++slot) {
+            StoredBatch& batch = parts_.store.at(slot->second);
+            // Who lacks the header cannot know yet what else there is to ask for.
+            const std::size_t count = batch.is_large() ? 1 : batch.chunks.size();
+            for (std::size_t i = 0; i < count; ++i)
+                if (!answer_chunk(to, batch, i, now)) return;
+        }
+    }
+}
+
+bool Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now) {
+    if (!answers_.take(to, now)) return false;
+    StoredChunk& chunk = batch.chunks[index];
+    if (!chunk.is_held) {
+        if (batch.is_large()) chunk.wanted_by |= to.mask();
+        return true;
+    }
+    chunk.held_by &= ~to.mask();  // it would not ask for what it has
+    to.queue_chunk(batch, static_cast<std::uint16_t>(index));
+    core_.count(Counter::chunks_repaired);
+    return true;
+}
+
+// A neighbour that gets what is news by us alone gets it a link later than the others, so soon.
+void Repair::schedule_lazy_tells(Instant now) {
+    const LinkMask untold = flood_.take_untold();
+    parts_.links.for_each([&](const Link& link) {
+        Peer& peer = peers_[link.slot()];
+        if ((untold & link.mask()) == 0 || peer.tell_at) return;
+        peer.tell_at = std::max(now + kTellLazily, peer.told_at + kTellLazilyPause);
+        peers_due_ = std::min(peers_due_, *peer.tell_at);
+    });
+}
+
+void Repair::tend_peers(Instant now) {
+    peers_due_ = Instant::max();
+    parts_.links.for_each([&](Link& link) {
+        Peer& peer = peers_[link.slot()];
+        if (peer.ask_at && *peer.ask_at <= now) ask(link, peer, now);
+        if (peer.tell_at && *peer.tell_at <= now) {
+            peer.tell_at.reset();
+            peer.told_at = now;
+            tell_round(link, 0, now);
+        }
+        for (const auto& due : {peer.ask_at, peer.tell_at}) peers_due_ = earliest(peers_due_, due);
+    });
+}
+
+void Repair::handle_timeout(Instant now) {
+    if (flood_.has_untold()) schedule_lazy_tells(now);
+    if (peers_due_ <= now) tend_peers(now);
+    if (tell_at_ <= now) {
+        // Not all at once, though all hear of a message at once.
+        tell_at_ = now + core_.random.between(kTellInterval * 8 / 10, kTellInterval);
+        std::vector<Link*> behind;
+        parts_.links.for_each([&](Link& link) {
+            if (is_behind(link)) behind.push_back(&link);
+        });
+        if (!behind.empty()) tell_streams(*behind[core_.random.below(behind.size())], now);
+    }
+    records_.handle_timeout(now);
+}
+
+// It has not been told everything yet.
+bool Repair::is_behind(const Link& link) const {
+    return link.service() == Link::Service::all &&
+           link.told.back() < parts_.streams.newest_change();
+}
+
+std::optional<Instant> Repair::next_deadline() const {
+    if (parts_.links.size() == 0) return std::nullopt;
+    if (flood_.has_untold()) return Instant{};
+    bool is_one_behind = false;
+    parts_.links.for_each([&](const Link& link) { is_one_behind |= is_behind(link); });
+    const Instant next = std::min(records_.next_deadline(), peers_due_);
+    return is_one_behind ? std::min(next, tell_at_) : next;
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,223 @@
+#pragma once
+
+#include <deque>
+#include <memory>
+
+#include "daemon/gossip/neighbour/channel.h"
+#include "daemon/gossip/neighbour/pacer.h"
+#include "daemon/gossip/neighbour/path_size.h"
+#include "daemon/gossip/neighbour/send_queue.h"
+#include "daemon/gossip/store/chunk_encodings.h"
+#include "daemon/gossip/store/chunk_store.h"
+#include "daemon/gossip/told/snapshot.h"
+#include "wire/plaintext.h"
+
+namespace hearsay::gossip {
+
+// How heartbeats tell times.
+inline std::uint64_t microseconds(Instant at) {
+    return static_cast<std::uint64_t>(
+        std::chrono::duration_cast<std::chrono::microseconds>(at.time_since_epoch()).count());
+}
+
+// One neighbour: its sessions, what waits to be sent to it, and how alive it is.
+//
+// Bounds: kChunksQueuedMax names of chunks and kBulkQueuedMax of pieces of large messages (the
+// chunks themselves are in the store), and
+// kControlsQueuedMax encoded control frames; what finds no room is left to repair and counted.
+// A link with a session but nothing to say costs one heartbeat an interval.
+class alignas(64) Link {
+public:
+    static constexpr std::size_t kChunksQueuedMax = 16'384;
+    // A neighbour asks for 512 of one message at a time.
+    static constexpr std::size_t kBulkQueuedMax = 4'096;
+    static constexpr std::size_t kControlsQueuedMax = 256;
+    static constexpr Duration kAskInterval = std::chrono::milliseconds(100);
+    static constexpr Duration kSlowAfter = std::chrono::seconds(1);
+    static constexpr Duration kRetireAfter = std::chrono::seconds(5);
+    // Two sessions opened towards each other within this time are one meeting.
+    static constexpr Duration kMeetingTime = std::chrono::seconds(3);
+
+    Link(Core& core, std::size_t slot, Established established, Instant now);
+
+    const crypto::NodeId& id() const { return id_; }
+    std::size_t slot() const { return slot_; }
+    LinkMask mask() const { return mask_of(slot_); }
+    std::uint64_t peer_epoch() const { return peer_epoch_; }
+    // We dialled it for ourselves; the others were accepted and may have to make room.
+    bool is_chosen() const { return is_chosen_; }
+    // The neighbour sends and reads or skips extras; which of them it reads, once it has said so.
+    bool reads_extras() const { return current().facts().reads_extras; }
+    bool reads(wire::Extra extra) const { return (extras_read_ & wire::bit_of(extra)) != 0; }
+    void set_extras_read(std::uint64_t bits);
+    // A piece of a large message came without the one that it leans on. Until the next session the
+    // neighbour sends each with all of its path, also what it is asked for in the same datagram.
+    // False: it was told kHeardAfter ago, and has no excuse.
+    static constexpr Duration kHeardAfter = std::chrono::seconds(1);
+    bool ask_whole_paths(Instant now);
+    const Endpoint& at() const { return current().facts().at; }
+    const Channel& current() const { return *channels_.front(); }
+
+    // Another session with the same neighbour: a rekey, both sides having dialled, or a new
+    // address. Precondition: same peer and epoch.
+    void add_channel(Established established, Instant now);
+    Channel* channel(wire::SessionId our_session);
+    std::vector<wire::SessionId> sessions() const;
+    // Sessions that end now, oldest last; their unacknowledged chunks are queued again.
+    std::vector<wire::SessionId> retire_channels(Instant now);
+    bool uses_removed_secret() const;
+    // Rekeying is the initiator's job at 120 s (jittered), the responder's only at 150 s.
+    bool wants_rekey(Instant now) const { return rekey_at_ <= now; }
+    // No session lives longer than this, whatever became of its rekeying.
+    static constexpr Duration kKeyAgeMax = std::chrono::seconds(180);
+    bool has_worn_out_keys(Instant now) const { return now - current().opened_at() >= kKeyAgeMax; }
+    void postpone_rekey(Instant until) {
+        rekey_at_ = until;
+        touch();
+    }
+
+    // Any packet that opened is a sign of life.
+    void note_received(std::size_t bytes, Instant now);
+    void handle_ack(Channel& channel, const wire::Ack& ack, Instant now);
+    void handle_heartbeat(const wire::Heartbeat& heartbeat, Now now);
+    // The kernel would not send a datagram of that size to it.
+    void handle_refused_size(std::size_t size, Instant now);
+
+    void queue_chunk(StoredBatch& batch, std::uint16_t index);
+    void drop_chunks(ChunkStore& store);
+    // Small messages of one publisher alone. False: none waited.
+    bool drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store);
+    bool queue_control(const wire::Frame& frame);
+    // Precondition: reads_extras().
+    bool queue_extra(wire::Extra extra, Bytes bytes);
+    // Goes with the next ack, which is sent at once if that is urgent; at most wire::kCreditsMax,
+    // one for each publisher.
+    void tell_credit(const wire::Credit& credit, bool is_urgent, Instant now);
+    // The next datagram has a heartbeat that the neighbour answers at once.
+    void ask_reply() {
+        reply_asked_ = true;
+        touch();
+    }
+    // What it may have. Heartbeats, acks and extras it gets in any case.
+    enum class Service : std::uint8_t {
+        all,
+        records,  // it was not let into the network
+        nothing,  // it was put out
+    };
+    void set_service(Service service) { service_ = service; }
+    Service service() const { return service_; }
+    // The last word: everything else that waits is dropped.
+    void close_with(const wire::Close& close);
+    bool has_room_for_chunks() const { return chunks_queued() < kChunksQueuedMax; }
+    // Without pieces of large messages, which are in nobody's way.
+    std::size_t chunks_queued() const { return chunks_.quick_size(); }
+    std::size_t bulk_queued() const { return chunks_.bulk_size(); }
+
+    // Sends what is due and fits the outbox. True when it was cut short by the outbox's bound.
+    bool flush(ChunkStore& store, ChunkEncodings& encodings, Now now);
+    void handle_timeout(ChunkStore& store, Now now);
+    // Kept until something changes it: asked for after every datagram of any neighbour.
+    Instant next_deadline() const;
+    Duration silence(Instant now) const { return now - last_received_; }
+    // The timing of the configuration has changed.
+    void touch() { deadline_.reset(); }
+    // Neither handle_timeout() nor flush() has anything to do yet.
+    bool is_idle(Instant now) const;
+    // It lives, but for kSlowAfter it has acknowledged nothing of what is on its way: it is fed by
+    // repair alone until it does.
+    bool is_slow() const { return is_slow_; }
+    bool is_dead(Instant now) const { return now - last_received_ >= core_.config.link.dead_after; }
+    // The far end has proved that it lived: it finished a handshake we answered, or spoke in the
+    // session. One that had no room for our link says nothing by its silence.
+    bool was_alive() const { return current().is_confirmed() || packets_received_ > 0; }
+    // This host itself was late: the neighbour gets the time between probing and death again.
+    void forgive(Instant now);
+
+    std::optional<Duration> round_trip() const;
+    std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
+    void set_known_record(std::uint64_t epoch, std::uint64_t version);
+    LinkSnapshot snapshot(Instant now) const;
+
+    // These and deadline_ are looked at after every datagram of any neighbour: one cache line.
+    Instant opened_at;  // the link, not its session
+    // How far this neighbour has been told of changed streams; each change is told kTellRounds
+    // times, since nobody acknowledges a Have.
+    static constexpr std::size_t kTellRounds = 3;
+    std::array<std::uint64_t, kTellRounds> told{};
+    // The last telling waits until what was sent after the one before it has been echoed: an outage
+    // of one way that is too short to kill the link could swallow all of them.
+    Instant told_but_last_at{};
+    // When the newest of our heartbeats that has arrived there was sent, by its echo.
+    Instant echoed_at() const { return echoed_at_; }
+
+private:
+    mutable std::optional<Instant> deadline_;  // unset: to be found again
+
+    Instant find_deadline() const;
+    const Channel& preferred() const;
+    Channel& preferred() { return const_cast<Channel&>(std::as_const(*this).preferred()); }
+    void handle_fates(const LossRecovery& recovery, Instant now);
+    bool is_heartbeat_due(Instant now) const;
+    void watch_progress(ChunkStore& store, Instant now);
+    bool is_flush_due(Instant now) const;
+    bool may_send_chunks(Instant now) const;
+    void set_next_heartbeat(Instant now);
+    void add_heartbeat(wire::PlaintextWriter& writer, Now now, bool wants_reply);
+    void fill_control(wire::PlaintextWriter& writer, Now now);
+    void fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEncodings& encodings,
+                     Instant now);
+    // False when the datagram is full.
+    bool fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, ChunkStore& store,
+                   ChunkEncodings& encodings, Instant now);
+    void send_size_probe(Now now);
+    // Returns the packet's number.
+    std::uint64_t send(Channel& channel, ByteView plaintext);
+    wire::Heartbeat make_heartbeat(Now now, bool wants_reply);
+    void set_rekey(Instant now);
+
+    Core& core_;
+    std::size_t slot_;
+    crypto::NodeId id_;
+    std::uint64_t peer_epoch_;
+    bool is_chosen_;
+    std::vector<std::unique_ptr<Channel>> channels_;  // the one we send in first
+    Instant rekey_at_;
+    RoundTrip round_trip_;
+    PathSize path_;
+    Pacer pacer_;
+
+    SendQueue chunks_;
+    struct Control {
+        wire::Extra extra{};  // none: a frame of the codec
+        Bytes bytes;
+    };
+    std::deque<Control> controls_;
+    std::vector<wire::Credit> credits_;  // for the next ack
+    Service service_ = Service::all;
+    bool is_slow_ = false;
+    bool reply_due_ = false;
+    bool reply_asked_ = false;
+    bool has_sent_heartbeat_ = false;
+    Instant next_heartbeat_;
+    Instant next_asking_;
+    Instant last_received_;
+    std::optional<wire::Heartbeat> last_heartbeat_;
+    Instant last_heartbeat_at_;
+    std::optional<std::int64_t> clock_offset_ms_;
+    std::optional<Duration> echo_time_;
+    Instant echoed_at_{};
+    Instant reading_since_;           // what is read here: since the newest session, or a change
+    bool wants_whole_paths_ = false;  // in this session
+    std::uint64_t known_epoch_ = 0;
+    std::uint64_t known_version_ = 0;
+    std::uint64_t extras_read_ = 0;
+
+    std::uint64_t packets_sent_ = 0;
+    std::uint64_t packets_received_ = 0;
+    std::uint64_t bytes_sent_ = 0;
+    std::uint64_t bytes_received_ = 0;
+    std::vector<ChunkRef> lost_;     // scratch
+    std::vector<ChunkRef> sending_;  // likewise: the chunks of one datagram
+};
+
+}  // namespace hearsay::gossip

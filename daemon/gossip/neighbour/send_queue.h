@@ -1,0 +1,106 @@
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <span>
+#include <vector>
+
+#include "daemon/gossip/neighbour/loss_recovery.h"
+#include "daemon/gossip/store/chunk_ref.h"
+
+namespace hearsay::gossip {
+
+// Names of the chunks that wait for one neighbour, in lanes: one for each publisher, and one for
+// the pieces of large messages (bulk). All lanes of publishers take turns, datagram by datagram, so
+// who says little never waits behind who says much, on no link of the way. Publishers are told
+// apart by a byte of their key: two that share it share a lane (Stochastic Fairness Queueing,
+// McKenney 1990). Records share one: after a mass join there are those of everybody.
+//
+// Bulk has every other turn, and leaves a quarter of the congestion window free. So a short message
+// waits for one piece of a large one, not for a thousand, and a flood of short ones cannot stop a
+// large one either.
+class SendQueue {
+public:
+    using Lane = std::deque<ChunkRef>;
+
+    Lane& lane_of(const ChunkRef& chunk) {
+        return chunk.is_bulk ? bulk_ : lane_of_publisher(chunk.flow);
+    }
+    std::size_t quick_size() const {
+        std::size_t size = 0;
+        for (const Flow& flow : quick_) size += flow.lane.size();
+        return size;
+    }
+    std::size_t bulk_size() const { return bulk_.size(); }
+    std::size_t size() const { return quick_size() + bulk_size(); }
+
+    // Lost ones go first again, in their order.
+    void put_back(std::span<const ChunkRef> chunks) {
+        for (auto chunk = chunks.rbegin(); chunk != chunks.rend(); ++chunk)
+            lane_of(*chunk).push_front(*chunk);
+    }
+
+    // Whether a datagram with chunks may leave now.
+    bool may_send(const LossRecovery& recovery) const {
+        return recovery.has_room() &&
+               (quick_size() > 0 || (!bulk_.empty() && has_room_for_bulk(recovery)));
+    }
+    // The lane that the next datagram begins with. Precondition: may_send().
+    Lane& next_lane(const LossRecovery& recovery) {
+        if (quick_size() == 0) return bulk_;
+        is_turn_of_bulk_ = !is_turn_of_bulk_ && !bulk_.empty() && has_room_for_bulk(recovery);
+        return is_turn_of_bulk_ ? bulk_ : *next_quick();
+    }
+    // One that has something for the room that is left in a datagram; nullptr: none has.
+    Lane* next_filled() {
+        Lane* const quick = next_quick();
+        return quick != nullptr || bulk_.empty() ? quick : &bulk_;
+    }
+
+    template <typename Visit>
+    void for_each(const Visit& visit) const {
+        for (const Flow& flow : quick_) std::for_each(flow.lane.begin(), flow.lane.end(), visit);
+        std::for_each(bulk_.begin(), bulk_.end(), visit);
+    }
+    void clear() {
+        quick_.clear();
+        bulk_.clear();
+    }
+
+private:
+    struct Flow {
+        std::uint8_t of = 0;  // ChunkRef::flow
+        Lane lane;
+    };
+
+    static bool has_room_for_bulk(const LossRecovery& recovery) {
+        return recovery.weight() < recovery.window() - recovery.window() / 4;
+    }
+
+    // An empty lane is anybody's: there are as many as have been in use at once.
+    Lane& lane_of_publisher(std::uint8_t flow) {
+        Flow* free = nullptr;
+        for (Flow& each : quick_) {
+            if (each.of == flow) return each.lane;
+            if (each.lane.empty()) free = &each;
+        }
+        if (free == nullptr) free = &quick_.emplace_back();
+        free->of = flow;
+        return free->lane;
+    }
+
+    Lane* next_quick() {
+        for (std::size_t i = 0; i < quick_.size(); ++i) {
+            turn_ = (turn_ + 1) % quick_.size();
+            if (!quick_[turn_].lane.empty()) return &quick_[turn_].lane;
+        }
+        return nullptr;
+    }
+
+    std::vector<Flow> quick_;
+    Lane bulk_;
+    std::size_t turn_ = 0;
+    bool is_turn_of_bulk_ = false;
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <deque>
+#include <set>
+
+#include "daemon/gossip/statements/accusers.h"
+#include "daemon/gossip/statements/member.h"
+
+namespace hearsay::gossip {
+
+// Who accuses whom of silence, and when that counts. Suspicion and refutation follow SWIM (Das,
+// Gupta, Motivala 2002), with a member's own link to the accused as the question and Lifeguard's
+// lesson (Dadgar, Phillips, Currey 2018) that an accuser must first be sure that it was not itself
+// asleep; the engine sees to that.
+//
+// Rules:
+//   1. An accusation names the (epoch, version) it is about; a newer presence refutes it, and its
+//      accusers are not believed about that member for kNotBelievedFor. A refresh may spread more
+//      slowly than the news that its publisher has died since: such a presence refutes nothing.
+//      Who is no member here, or accuses more than a correct one can, is not believed at all.
+//   2. Failed: two accusers and 500 ms unrefuted, one accuser and 3 s. Where three live, one
+//      accuser and 500 ms: the third can carry the answer, but there may be nobody to confirm.
+//      Where two live, at once.
+class Accusations {
+public:
+    static constexpr Duration kConfirmedAfter = std::chrono::milliseconds(500);
+    static constexpr Duration kUnconfirmedAfter = std::chrono::seconds(3);
+    static constexpr Duration kAccuseAgainAfter = std::chrono::seconds(10);
+    static constexpr Duration kNotBelievedFor = std::chrono::minutes(1);
+    static constexpr std::size_t kAccusersMax = 4;
+    // With more than so many suspects at once one accuser of each has to do, and further ones are
+    // not passed on: a mass failure costs every node less than half the traffic and memory, and
+    // 2.5 s more until the last has failed.
+    static constexpr std::size_t kManySuspects = 100;
+
+    Accusations(Core& core, Members& members, Publications& publications);
+
+    // A verified accusation by a member. False: it is not believed, whomever it accuses.
+    bool is_credible(const crypto::NodeId& accuser, Instant now);
+    // `alive`, here and below: how many members live, ourselves included.
+    void accept(Member& member, const Suspect& suspect, const crypto::NodeId& accuser,
+                std::size_t alive, Instant now);
+    // It is not even passed on.
+    bool is_ignored(const crypto::NodeId& accuser, Instant now) const {
+        return accusers_.is_ignored(accuser, now);
+    }
+    // Of an accusation, before it is accepted: nobody needs to hear of it from us. So it is with
+    // more than kManySuspects when we have passed on that somebody else accuses the same member.
+    bool is_superfluous(const Member& member, const Suspect& suspect) const;
+    // Silent where it should have answered: says so to everybody.
+    void accuse(Member& member, std::size_t alive, Instant now);
+    // Those that waited while we heard the member ourselves.
+    void act_on(Member& member, std::size_t alive, Instant now);
+
+    static bool does_refute(const Member& member, const Record& presence);
+    void note_refuted(Member& member, Instant now);
+    void forgive(Member& member);
+    void drop(Member& member);
+    // Before the member is forgotten.
+    void forget(Member& member) { set_fail_at(member, std::nullopt); }
+
+    // The next member whose time to answer is over, or null.
+    Member* next_failed(std::size_t alive, Instant now);
+    // Signs what we accuse others of, in turn.
+    void publish(Instant now);
+    std::optional<Instant> next_deadline() const;
+    // Members that have become suspect since the last call.
+    std::size_t take_suspicions() { return std::exchange(suspicions_, 0); }
+    void check_invariants() const;
+
+private:
+    static Suspicion& against(Member& member);
+    static void note_accused_version(Member& member, const Suspect& suspect);
+    void add(Member& member, const crypto::NodeId& accuser, Instant now);
+    bool retract_doubted(Member& member, std::size_t alive, Instant now);
+    bool is_accused_by_us(const Member& member) const;
+    bool is_heard(const Member& member, Instant now) const;
+    void set_fail_at(Member& member, std::optional<Instant> at);
+
+    Core& core_;
+    Members& members_;
+    Publications& publications_;
+    Accusers accusers_;
+    std::set<std::pair<Instant, crypto::NodeId>> failing_;  // who fails, and when
+    std::deque<crypto::NodeId> accusing_;                   // in turn, Accusers::kPause apart
+    Instant accuse_next_at_;
+    std::uint64_t count_ = 0;  // numbers what we publish
+    std::size_t suspicions_ = 0;
+};
+
+}  // namespace hearsay::gossip

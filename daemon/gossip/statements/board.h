@@ -1,0 +1,108 @@
+#pragma once
+
+#include <map>
+
+#include "daemon/gossip/core/verify_desk.h"
+#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/keeping.h"
+#include "daemon/gossip/statements/value_table.h"
+
+namespace hearsay::gossip {
+
+// What hosts say about keys: values that are there when somebody comes later.
+//
+// A host signs its own. Each version lives for kLifetime and is signed anew before that, so what a
+// host leaves behind that is gone for good goes by itself. What was unset is remembered as long, so
+// nobody who was apart brings it back; and a host unsets what is said in its name and it does not
+// know, as after the loss of its state folder.
+//
+// What is new goes to every neighbour at once. What was missed is found by a digest of all, told
+// until both sides have said the same: who hears another one answers with the sums of 64 buckets,
+// is sent those of 64 parts for each that differs, and then sends what it has in parts that differ.
+//
+// Bounds: kOwnMax keys of one host, kRecordsMax with those it has unset, kBytesMax in all.
+class Board {
+public:
+    static constexpr Duration kLifetime = std::chrono::hours(1);
+    static constexpr Duration kSignAgain = std::chrono::minutes(25);
+    static constexpr std::size_t kOwnMax = 256;
+    static constexpr std::size_t kRecordsMax = 1024;
+    static constexpr std::size_t kBytesMax = std::size_t{32} << 20;
+    static constexpr std::size_t kCheckedMax = 2048;  // values whose signature is being checked
+    // Of one host. What is refused comes again with a later digest.
+    static constexpr double kRate = 50;
+    static constexpr Duration kTellAgain = std::chrono::milliseconds(200);
+    static constexpr Duration kTellAgainMax = std::chrono::seconds(10);
+    static constexpr Duration kSavePause = std::chrono::milliseconds(200);
+    static constexpr Duration kSweepPause = std::chrono::minutes(1);
+
+    Board(Core& core, Links& links, VerifyDesk& desk, Keeping& keeping)
+        : core_(core), links_(links), desk_(desk), keeping_(keeping) {}
+
+    // What save() returned: its own values are said anew.
+    void begin(ByteView saved, Now now);
+    std::optional<ValueError> set(const ValueOrder& order, Now now);
+    std::optional<ValueError> unset(const std::string& key, Now now);
+    // Set and not over, by hosts that belong to the network: by host, then key.
+    std::vector<const Value*> list(Now now) const;
+
+    // Its own, but those that a program held: it ends with the daemon.
+    Bytes save() const;
+    // True once after changes, when it is time to save them.
+    bool take_changed() { return std::exchange(is_save_due_, false); }
+
+    void handle_link_up(const Link& link, Now now);
+    void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now);
+    void handle_verdict(std::uint64_t key, bool is_valid, Now now);
+    void forget_check(std::uint64_t key);
+
+    void handle_timeout(Now now);
+    std::optional<Instant> next_deadline() const;
+
+private:
+    struct Talk {
+        std::uint64_t theirs = 0;  // its digest
+        std::uint64_t told = 0;    // ours, when it was last told
+        Duration pause = kTellAgain;
+        Instant tell_at{};
+    };
+    struct Checked {
+        SignedValue value;
+        LinkMask known_by = 0;
+    };
+    using Version = std::tuple<crypto::NodeId, std::string, std::uint64_t>;
+
+    static Version version_of(const Value& value) { return {value.host, value.key, value.version}; }
+    bool is_over(const Value& value, WallTime now) const;
+    bool has_room_for(const Value& value) const;
+    void say(Value value, Now now);
+    void take(SignedValue value, LinkMask known_by, Now now);
+    void answer_for_us(const Value& said, Now now);
+    void sign_again(Now now);
+    void note_change(Now now);
+    void tell_event(const Value& value);
+    void tell(Link& link, Now now);
+    void handle_digest(Link& from, ByteView bytes);
+    void handle_buckets(Link& from, ByteView bytes);
+    void handle_parts(Link& from, ByteView bytes);
+    void handle_value(Link& from, ByteView bytes, Now now);
+
+    Core& core_;
+    Links& links_;
+    VerifyDesk& desk_;
+    Keeping& keeping_;
+    ValueTable table_;
+    std::array<Talk, kLinksMax> talks_;
+    std::map<std::uint64_t, Checked> checked_;
+    std::map<Version, std::uint64_t> check_of_;
+    std::uint64_t last_key_ = 0;
+    std::map<crypto::NodeId, TokenBucket> rates_;
+    std::optional<Instant> tell_at_;
+    std::optional<Instant> save_at_;
+    std::optional<Instant> sign_at_;   // own values: again, or their time is over
+    std::optional<Instant> sweep_at_;  // what nobody signs any more
+    bool is_save_due_ = false;
+    std::vector<Event> news_;  // of own values: a command has no outputs, the next call has
+};
+
+}  // namespace hearsay::gossip

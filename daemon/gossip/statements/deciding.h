@@ -1,0 +1,52 @@
+#pragma once
+
+#include "base/result.h"
+#include "daemon/gossip/statements/decisions.h"
+
+namespace hearsay::gossip {
+
+// A host that the keeper has seen, today or long ago.
+struct SeenHost {
+    crypto::NodeId id;
+    std::string name;
+    std::uint64_t since_ms = 0;  // Unix time
+};
+
+// What a keeper has to sign for each thing that a person decides. Nothing to sign: it is so
+// already.
+//
+// The first ban or invitation closes the network: everybody who was ever seen is listed with it, or
+// they would be put out by somebody else's ban.
+class Deciding {
+public:
+    using Result = hearsay::Result<std::vector<Decision>, DecidingError>;
+
+    // `seen`: whoever belongs by now and may not be listed yet. `now_ms`: Unix time.
+    Deciding(const Decisions& decisions, std::vector<SeenHost> seen, std::uint64_t now_ms)
+        : decisions_(decisions), seen_(std::move(seen)), now_ms_(now_ms) {}
+
+    // Ends the open invitations too: whoever is put out may have kept one. Never lacks room.
+    Result ban(const SeenHost& host) const;
+    Result accept(const SeenHost& host) const;  // or takes a ban back
+    // The ones before end.
+    Result invite(const Invite& invitation) const;
+    Result set_role(const SeenHost& host, const std::string& role, bool has_it) const;
+    // Only these roles publish where the pattern matches; none: everybody.
+    Result set_topics(const LimitTopics& rule) const;
+    // Who belongs and is not listed yet, as the daemon does it by itself; with the roles that its
+    // invitation gave.
+    std::vector<Decision> list_seen() const;
+
+private:
+    Decision about(About about, std::string subject) const;
+    void close(std::vector<Decision>& decisions) const;
+    void end_invitations(std::vector<Decision>& decisions) const;
+    void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;
+    std::size_t count_in() const;
+
+    const Decisions& decisions_;
+    std::vector<SeenHost> seen_;
+    std::uint64_t now_ms_;
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,97 @@
+#pragma once
+
+#include <array>
+#include <map>
+
+#include "daemon/gossip/statements/decision.h"
+#include "daemon/gossip/told/keeping.h"
+
+namespace hearsay::gossip {
+
+// All decisions of a network that count: for each subject the one that outweighs the others. To
+// merge is to add; in whatever order and however often decisions come, all who have got the same
+// ones hold the same. Whoever adds has checked the signature.
+//
+// Until it is closed, who knows the secret of a network belongs, but for those that are out. The
+// closing counts the hosts that were listed with it, and holds here once as many are known: whoever
+// has got a part of the list would else take members for strangers, and keep the rest from them.
+//
+// An admission counts while its invitation is open, and is forgotten with its end: then the keeper
+// has listed whom it admitted.
+//
+// Bounds: a keeper stays within those below (deciding.h). Two keepers apart may go beyond together,
+// and a stolen key signs anything: so twice as many are kept, and beyond that one that is in leaves
+// before any that is out. Of the admissions the oldest leave.
+class Decisions {
+public:
+    static constexpr std::size_t kHostsInMax = 4096;
+    static constexpr std::size_t kHostsMax = 8192;  // in and out
+    static constexpr std::size_t kAdmissionsMax = 8192;
+    static constexpr std::size_t kTopicsMax = 256;
+    static constexpr std::size_t kBuckets = 64;
+
+    // False when it changes nothing: it is known, or outweighed, or admits by no open invitation.
+    bool add(SignedDecision decision);
+    const SignedDecision* find(About about, std::string_view subject) const;
+
+    bool is_closed() const { return hosts_ >= closed_from_; }
+    // Everybody may say everything: nobody need be judged.
+    bool limits_nobody() const { return hosts_ == 0 && topics_ == 0 && closed_from_ == UINT64_MAX; }
+    Standing standing_of(const crypto::NodeId& host) const;
+    // What lets it in; null: nothing was decided about it.
+    const SignedDecision* admission_of(const crypto::NodeId& host) const;
+    // It has not been ended; its time may be over.
+    bool is_open(const crypto::NodeId& invitation) const;
+    // Those that were given to it, else those of its invitation.
+    const std::vector<std::string>& roles_of(const crypto::NodeId& host) const;
+
+    // By which two sides see whether they hold the same, and where not: the sum modulo 2^64, over
+    // all or over a bucket, of the first 8 bytes of H(body).
+    std::uint64_t digest() const { return digest_; }
+    const std::array<std::uint64_t, kBuckets>& bucket_hashes() const { return hashes_; }
+
+    // In the same order everywhere: what is about one thing together, hosts first.
+    template <typename Visit>
+    void for_each(const Visit& visit) const {
+        for (const auto& [subject, entry] : entries_) visit(entry.decision);
+    }
+    template <typename Visit>
+    void for_each(About about, const Visit& visit) const {
+        for (auto it = entries_.lower_bound({about, {}});
+             it != entries_.end() && it->first.first == about; ++it)
+            visit(it->second.decision);
+    }
+    // Those of the buckets whose bits are set, bucket by bucket.
+    std::vector<const SignedDecision*> list(std::uint64_t buckets) const;
+    std::size_t size() const { return entries_.size(); }
+    void check_invariants() const;
+
+private:
+    struct Entry {
+        SignedDecision decision;
+        std::size_t bucket = 0;
+        std::uint64_t hash = 0;
+    };
+    using Subject = std::pair<About, std::string>;
+    using Entries = std::map<Subject, Entry, std::less<>>;
+
+    void put_in(const Entry& entry);
+    void take_out(const Entry& entry);
+    Entries::iterator erase(Entries::iterator entry);
+    void forget_admissions_by(const crypto::NodeId& invitation);
+    std::size_t& count_of(About about);
+    Entries::iterator least_needed(About about);
+
+    Entries entries_;
+    std::uint64_t digest_ = 0;
+    std::array<std::uint64_t, kBuckets> hashes_{};
+    std::uint64_t closed_from_ = UINT64_MAX;  // so many hosts
+    std::size_t hosts_ = 0;
+    std::size_t roles_ = 0;
+    std::size_t invitations_ = 0;
+    std::size_t admissions_ = 0;
+    std::size_t topics_ = 0;
+    std::size_t later_ = 0;  // all others, also of kinds that only later versions know
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,162 @@
+#pragma once
+
+#include <map>
+
+#include "daemon/gossip/core/verify_desk.h"
+#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/deciding.h"
+#include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/topic_rules.h"
+
+namespace hearsay::gossip {
+
+// Who keeps the network, what it has decided, and what that means for neighbours and messages.
+//
+// The keeper is whoever's key the network's id was made from (crypto::kept_network_id): neighbours
+// tell it each other, and nobody has to believe them. The id of a network from before proves none:
+// there a person says whom to follow, and what neighbours claim is only shown.
+//
+// Decisions travel between neighbours that read extras and follow the same keeper. A new one is
+// passed on at once; what was missed is found by a digest of all, told until both sides have said
+// the same: where it differs they compare 64 hashes, and each sends what it has there.
+//
+// A neighbour that is out is shown the decision that says so, and closed. One that knows the secret
+// but was not let in stays linked, so that it can be let in by its name, and is sent no messages.
+// Neither is sent the list. Each shows its own pass when a link opens: the other may have missed
+// that it was let in.
+//
+// Where nothing was decided nobody is judged, and a message costs nothing more.
+class Keeping {
+public:
+    static constexpr Duration kTellAgain = std::chrono::milliseconds(500);
+    // Who still differs after some rounds will for long: it is not let in, or of another version.
+    static constexpr Duration kTellAgainMax = std::chrono::seconds(30);
+    // A short digest is answered by hashes of 512 bytes, those by everything: so often at most.
+    static constexpr Duration kAnswerPause = std::chrono::milliseconds(100);
+    static constexpr std::size_t kCheckedMax = 1024;  // decisions whose signature is being checked
+    static constexpr std::size_t kClaimsMax = 4;
+    // Many decisions that come together are saved together.
+    static constexpr Duration kSavePause = std::chrono::milliseconds(200);
+    static constexpr Duration kLookAgain = std::chrono::seconds(10);  // who has come: the keeper
+    // Older news than this is history, and no event: who joins is told thousands of them.
+    static constexpr std::uint64_t kNewsMs = 600'000;
+
+    Keeping(Core& core, Links& links, Membership& membership, VerifyDesk& desk);
+    void begin(KeepingSetup setup, Now now);
+
+    // Whether this host can decide. Precondition of decide().
+    bool is_keeper() const { return signer_ != nullptr; }
+    std::optional<DecidingError> decide(const Order& order, Now now);
+    void set_keeper(const crypto::Signer& keeper, Now now);
+    // False: another key keeps this network.
+    bool follow(const crypto::NodeId& keeper, Now now);
+    void set_pass(Bytes pass, Now now);
+
+    const Decisions& decisions() const { return decisions_; }
+    KeepingSnapshot snapshot() const;
+    Standing own_standing() const;
+    // Its messages are taken.
+    bool is_heard(const crypto::NodeId& publisher) const {
+        return decisions_.limits_nobody() || decisions_.standing_of(publisher) == Standing::in;
+    }
+    bool is_out(const crypto::NodeId& host) const {
+        return !decisions_.limits_nobody() && decisions_.standing_of(host) == Standing::out;
+    }
+    // It is known, as released hosts know it, and not listed.
+    bool is_hidden(const Member& member) const;
+    // Why this message is refused; none: it is taken.
+    std::optional<Counter> refusal(const crypto::NodeId& publisher, std::string_view topic);
+    std::optional<PublishError> refuse_own(std::string_view topic);
+
+    // The keeper and all decisions: what a restart needs.
+    Bytes save() const;
+    // True once after changes, when it is time to save them.
+    bool take_changed() { return std::exchange(is_save_due_, false); }
+
+    void handle_link_up(Link& link, Now now);
+    void handle_link_down(std::size_t slot) { talks_[slot] = {}; }
+    void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now);
+    void handle_verdict(std::uint64_t key, bool is_valid, Now now);
+    void forget_check(std::uint64_t key) { checked_.erase(key); }
+
+    // Judges all neighbours anew if anything has changed: those that are out, told so, to be
+    // closed.
+    std::vector<crypto::NodeId> take_outcasts();
+    // Hosts about which it was decided since: that they belong, or not.
+    struct Verdict {
+        crypto::NodeId host;
+        bool is_in = false;
+    };
+    std::vector<Verdict> take_verdicts() { return std::exchange(verdicts_, {}); }
+
+    void handle_timeout(Now now);
+    std::optional<Instant> next_deadline() const;
+
+private:
+    struct Talk {
+        std::optional<crypto::NodeId> follows;  // as it has told last
+        std::optional<std::uint64_t> theirs;    // its digest
+        std::optional<std::uint64_t> told;      // ours, when it was last told
+        Duration pause = kTellAgain;
+        Instant tell_at{};
+        Instant answer_at{};  // its digest, not before
+        Instant answer_hashes_at{};
+    };
+    struct Checked {
+        SignedDecision decision;
+        LinkMask known_by = 0;
+    };
+    struct Seen {
+        std::string name;
+        std::uint64_t since_ms = 0;
+    };
+
+    bool agrees(const Talk& talk) const {
+        return talk.theirs == decisions_.digest() && talk.told == decisions_.digest();
+    }
+    bool may_have_list(const Link& link) const;
+    void serve(Link& link) const;
+    void tell(Link& link);
+    void show_own_pass(Link& link) const;
+    void show_why_not(Link& link) const;
+    void handle_digest(Link& from, ByteView bytes, Now now);
+    void handle_hashes(Link& from, ByteView bytes, Instant now);
+    void handle_decision(Link& from, ByteView bytes, Now now);
+    void note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by);
+    void adopt(const crypto::NodeId& keeper, Now now);
+    void take(SignedDecision decision, LinkMask known_by, Now now);
+    void tell_event(const Decision& says, Now now) const;
+    void note_change(Instant now);
+    void restore(ByteView saved, Now now);
+    SeenHost seen(const crypto::NodeId& host) const;
+    std::vector<SeenHost> belonging() const;
+    void look_who_has_come(Now now);
+    void tell_who_keeps(Now now);
+    void sign(const std::vector<Decision>& decided, Now now);
+    bool is_passing(const Decision& admission) const;
+    KeepingSnapshot::Host describe(const crypto::NodeId& id) const;
+
+    Core& core_;
+    Links& links_;
+    Membership& membership_;
+    VerifyDesk& desk_;
+    const crypto::Signer* signer_ = nullptr;
+    std::optional<crypto::NodeId> keeper_;
+    std::optional<SignedDecision> pass_;
+    Decisions decisions_;
+    TopicRules rules_{decisions_};
+    std::map<crypto::NodeId, Seen> seen_;  // by a keeper, while the network is open
+    std::array<Talk, kLinksMax> talks_;
+    std::map<std::uint64_t, Checked> checked_;
+    std::map<crypto::NodeId, std::vector<crypto::NodeId>> claims_;
+    std::uint64_t last_key_ = 0;
+    bool is_unjudged_ = false;  // somebody's standing may have changed
+    std::vector<Verdict> verdicts_;
+    std::optional<std::string> refused_topic_;
+    std::optional<Instant> tell_at_;
+    std::optional<Instant> save_at_;
+    bool is_save_due_ = false;
+    std::optional<Instant> look_at_;  // a keeper's
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <unordered_map>
+
+#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/statements/presence.h"
+#include "daemon/gossip/statements/records.h"
+#include "daemon/gossip/told/snapshot.h"
+
+namespace hearsay::gossip {
+
+// What others and we ourselves say against a member: see Accusations.
+struct Suspicion {
+    struct Accusation {
+        crypto::NodeId accuser;
+        Instant at;
+    };
+    // Of its present (epoch, version), at most Accusations::kAccusersMax; those made while we hear
+    // it ourselves wait here until we do not.
+    std::vector<Accusation> accusations;
+    std::vector<Accusation> refuted;  // whom it has answered and when; as many at most
+    std::optional<Instant> fail_at;
+    Instant accuse_again_at;
+    std::uint64_t version = 0;  // newest accused, if its presence has not come here yet
+};
+
+struct Member {
+    crypto::NodeId id;
+    std::shared_ptr<const Record> spoken;  // its newest presence; null: none yet
+    std::uint64_t epoch = 0;               // of its newest record
+    std::uint64_t version = 0;
+    MemberState state = MemberState::alive;
+    bool is_linked = false;
+    bool was_linked = false;               // ever: such members are kept before others
+    bool is_watched = false;               // linked once, and never asked in vain since: see Sweep
+    bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
+    std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
+    Instant presence_at;                   // when that came; zero: none yet
+    Instant since;                         // the state last changed
+    Instant heard;                         // newest record or link
+    Instant lapse_at;                      // unlinked and unrefreshed: failed
+    Endpoint reached_at;                   // of the last link; port 0: none yet
+    std::unique_ptr<Suspicion> suspicion;  // null, as of nearly all: nothing there to keep
+
+    const Presence& presence() const;
+    bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
+    bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
+    void become(MemberState next, Instant now) {
+        if (state != next) since = now;
+        state = next;
+        is_forgotten = is_forgotten && is_gone();
+    }
+};
+
+using Members = std::unordered_map<crypto::NodeId, Member, KeyedHash>;
+
+// Something this node has to say, to be signed by the flood.
+struct Publication {
+    wire::Kind kind = wire::Kind::presence;
+    std::uint64_t epoch = 0;
+    std::uint64_t version = 0;
+    Bytes body;
+    bool is_news = true;            // floods; a refresh spreads by record repair
+    std::uint32_t lifetime_ms = 0;  // a presence not renewed for so long has lapsed
+};
+using Publications = std::vector<Publication>;
+
+void tell(Core& core, EventKind kind, const Member& member, const crypto::NodeId& other = {},
+          std::string text = {});
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,336 @@
+#include "daemon/gossip/statements/membership.h"
+
+#include "base/insist.h"
+
+namespace hearsay::gossip {
+
+using namespace std::chrono_literals;
+
+Membership::Membership(Core& core, Records& records, Instant now)
+    : core_(core),
+      records_(records),
+      members_(16, KeyedHash{core.hash_key}),
+      own_(core, members_, publications_, now),
+      accusations_(core, members_, publications_) {}
+
+const Member* Membership::find(const crypto::NodeId& id) const {
+    const auto found = members_.find(id);
+    return found == members_.end() ? nullptr : &found->second;
+}
+
+bool Membership::is_ignored(const wire::BatchHeader& header, Instant now) const {
+    return header.kind == wire::Kind::suspect && accusations_.is_ignored(header.publisher, now);
+}
+
+Membership::Standing Membership::standing_of(const wire::BatchHeader& header) const {
+    // Of accusations, and of kinds of the future, the uid cache knows repeats.
+    if (header.kind != wire::Kind::presence && header.kind != wire::Kind::leave)
+        return Standing::news;
+    const Record* held = records_.find(header.publisher);
+    if (held == nullptr) return Standing::news;
+    if (is_newer(header.epoch, header.seq, held->epoch(), held->version())) return Standing::news;
+    const bool is_same = header.epoch == held->epoch() && header.seq == held->version();
+    return is_same ? Standing::known : Standing::stale;
+}
+
+bool Membership::accept(const Record& record, Now now) {
+    switch (record.header.kind) {
+        case wire::Kind::presence:
+            return accept_presence(record, now);
+        case wire::Kind::suspect:
+            return accept_suspect(record, now);
+        case wire::Kind::leave:
+            return accept_leave(record, now);
+        case wire::Kind::message:
+        case wire::Kind::letter:
+        case wire::Kind::answer:
+            break;
+    }
+    return true;  // a kind of the future: relayed, not understood
+}
+
+bool Membership::accept_presence(const Record& record, Now now) {
+    auto presence = decode_presence(record.body);
+    if (!presence) return false;
+    const crypto::NodeId& id = record.header.publisher;
+    if (id == core_.self_id) {
+        own_.watch_for_clone(record, presence->addresses, now.monotonic);
+        own_.handle_own_record(record.epoch(), record.version(), now.monotonic);
+        return true;
+    }
+    const bool was_known = members_.contains(id);
+    Member* member = get(id, now.monotonic);
+    if (member == nullptr) return true;
+    const bool is_changed = !(member->presence() == *presence);
+    const bool has_returned =
+        was_known && member->state == MemberState::failed && member->epoch == record.epoch();
+    const bool refutes = Accusations::does_refute(*member, record);
+    if (member->epoch != record.epoch() && member->suspicion != nullptr)
+        member->suspicion->accuse_again_at = {};  // restarted: another life
+    member->epoch = record.epoch();
+    member->version = record.version();
+    member->heard = now.monotonic;
+    member->lapse_at = now.monotonic + std::chrono::milliseconds(record.header.lifetime_ms);
+    Record kept = record;
+    kept.presence = std::move(*presence);
+    member->spoken = records_.put(std::move(kept));
+    const bool is_back = refutes && (!was_known || member->state == MemberState::failed ||
+                                     member->state == MemberState::left);
+    if (refutes) {
+        accusations_.note_refuted(*member, now.monotonic);
+        accusations_.forgive(*member);
+    }
+    set_state(*member, refutes ? MemberState::alive : member->state, now.monotonic);
+    if (is_back || is_changed) news_.push_back(id);
+    if (is_back && has_returned) own_.answer_return(now.monotonic);
+    if (is_back)
+        tell(core_, EventKind::member_joined, *member);
+    else if (is_changed)
+        tell(core_, EventKind::member_updated, *member);
+    return true;
+}
+
+bool Membership::accept_suspect(const Record& record, Now now) {
+    const auto suspect = decode_suspect(record.body);
+    if (!suspect) return false;
+    const crypto::NodeId& accuser = record.header.publisher;
+    const bool is_credible = accusations_.is_credible(accuser, now.monotonic);
+    if (suspect->target == core_.self_id) {
+        own_.refute(*suspect, now.monotonic);
+        return true;
+    }
+    const auto found = members_.find(suspect->target);
+    if (found != members_.end() && is_credible)
+        accusations_.accept(found->second, *suspect, accuser, alive_count(), now.monotonic);
+    return true;
+}
+
+bool Membership::is_superfluous(const Record& record) const {
+    if (record.header.kind != wire::Kind::suspect) return false;
+    const auto suspect = decode_suspect(record.body);
+    const Member* const member = suspect ? find(suspect->target) : nullptr;
+    return member != nullptr && accusations_.is_superfluous(*member, *suspect);
+}
+
+bool Membership::accept_leave(const Record& record, Now now) {
+    if (!record.body.empty()) return false;
+    const crypto::NodeId& id = record.header.publisher;
+    if (id == core_.self_id) {
+        if (!own_.has_left())
+            own_.handle_own_record(record.epoch(), record.version(), now.monotonic, true);
+        return true;
+    }
+    Member* member = get(id, now.monotonic);
+    if (member == nullptr) return true;
+    member->epoch = record.epoch();
+    member->version = record.version();
+    member->heard = now.monotonic;
+    records_.put(record);
+    accusations_.forgive(*member);
+    if (member->state != MemberState::left) tell(core_, EventKind::member_left, *member);
+    set_state(*member, MemberState::left, now.monotonic);
+    return true;
+}
+
+Member* Membership::get(const crypto::NodeId& id, Instant now) {
+    if (const auto found = members_.find(id); found != members_.end()) return &found->second;
+    if (members_.size() + 1 >= core_.config.limits.members && !make_room(now)) return nullptr;
+    Member& member = members_[id];
+    member.id = id;
+    member.since = now;
+    member.heard = now;
+    ++alive_others_;
+    return &member;
+}
+
+bool Membership::make_room(Instant now) {
+    const auto rank = [](const Member& member) {
+        const bool is_gone = member.is_gone();
+        return std::make_tuple(!is_gone, member.was_linked, member.heard);
+    };
+    const auto worst = std::min_element(
+        members_.begin(), members_.end(),
+        [&](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
+    core_.count(Counter::members_evicted);
+    // Every entry is a member we have been linked with: the newcomer has to wait.
+    if (worst == members_.end() || worst->second.is_linked ||
+        (worst->second.was_linked && worst->second.state == MemberState::alive))
+        return false;
+    set_state(worst->second, MemberState::failed, now);
+    forget(worst->second);
+    return true;
+}
+
+void Membership::forget(Member& member) {
+    accusations_.forget(member);
+    std::replace(neighbours_.begin(), neighbours_.end(), &member, static_cast<Member*>(nullptr));
+    if (member.state == MemberState::failed) --failed_count_;
+    records_.erase(member.id);
+    members_.erase(members_.find(member.id));
+}
+
+void Membership::set_state(Member& member, MemberState state, Instant now) {
+    const auto lives = [](MemberState s) {
+        return s == MemberState::alive || s == MemberState::suspect;
+    };
+    if (lives(member.state) && !lives(state)) --alive_others_;
+    if (!lives(member.state) && lives(state)) ++alive_others_;
+    if (member.state == MemberState::failed) --failed_count_;
+    if (state == MemberState::failed) ++failed_count_;
+    member.become(state, now);
+    sweep_at_ = std::min(sweep_at_, lapse_of(member));
+}
+
+// When the member changes though nobody speaks of it: it has lapsed, or is forgotten. Mostly that
+// only moves away, each time it is heard of, so no order is kept of it.
+Instant Membership::lapse_of(const Member& member) {
+    if (member.is_gone()) return member.since + kReapAfter;
+    return member.is_linked ? Instant::max() : member.lapse_at;
+}
+
+void Membership::handle_link_up(const crypto::NodeId& id, std::size_t slot, const Endpoint& at,
+                                Instant now) {
+    const auto found = members_.find(id);
+    if (found == members_.end()) return;
+    Member& member = found->second;
+    neighbours_[slot] = &member;
+    if (!member.is_linked) ++linked_count_;
+    alone_at_.reset();
+    own_.note_linked(now);
+    member.is_linked = true;
+    member.was_linked = true;
+    member.is_watched = true;
+    member.reached_at = at;
+    member.heard = now;
+    accusations_.forgive(member);
+    const bool is_back = member.state == MemberState::failed;
+    if (member.state != MemberState::left) set_state(member, MemberState::alive, now);
+    if (!is_back) return;
+    tell(core_, EventKind::member_joined, member);
+    own_.answer_return(now);
+}
+
+void Membership::handle_link_down(const crypto::NodeId& id, std::size_t slot, bool is_silent,
+                                  Instant now) {
+    neighbours_[slot] = nullptr;
+    const auto found = members_.find(id);
+    if (found == members_.end()) return;
+    Member& member = found->second;
+    if (member.is_linked && --linked_count_ == 0) alone_at_ = now + kAloneAfter;
+    member.is_linked = false;
+    member.lapse_at =
+        std::max(member.lapse_at, now + OwnPresence::kRefreshesMissed * own_.refresh_interval());
+    sweep_at_ = std::min(sweep_at_, lapse_of(member));
+    if (is_silent) accuse(id, now);
+    accusations_.act_on(member, alive_count(), now);
+}
+
+void Membership::note_heard(std::size_t slot, Instant now) {
+    Member* const member = neighbours_[slot];
+    if (member == nullptr) return;
+    member->heard = now;
+    if (member->state == MemberState::alive && member->is_accused()) accusations_.forgive(*member);
+}
+
+void Membership::note_presence(const crypto::NodeId& id, std::uint8_t hops, Instant now) {
+    const auto found = members_.find(id);
+    if (found == members_.end()) return;
+    found->second.presence_hops = hops;
+    found->second.presence_at = now;
+}
+
+bool Membership::forget(const crypto::NodeId& id) {
+    const auto found = members_.find(id);
+    if (found == members_.end() || !found->second.is_gone()) return false;
+    found->second.is_forgotten = true;
+    return true;
+}
+
+void Membership::accuse(const crypto::NodeId& id, Instant now) {
+    const auto found = members_.find(id);
+    if (found == members_.end()) return;
+    found->second.is_watched = false;
+    if (!own_.has_left()) accusations_.accuse(found->second, alive_count(), now);
+}
+
+void Membership::handle_timeout(Instant now) {
+    own_.handle_timeout(now);
+    if (now < judge_at_) return;
+    if (alone_at_ && *alone_at_ <= now) fail_everybody(now);
+    while (Member* const member = accusations_.next_failed(alive_count(), now)) {
+        const crypto::NodeId accuser = member->suspicion->accusations.front().accuser;
+        fail(*member, accuser, "silent and did not answer the accusation", now);
+    }
+    accusations_.publish(now);
+    if (sweep_at_ <= now) sweep(now);
+}
+
+void Membership::fail_everybody(Instant now) {
+    alone_at_.reset();
+    for (auto& [id, member] : members_)
+        if (!member.is_gone()) fail(member, {}, "this node has no link to anybody", now);
+}
+
+void Membership::fail(Member& member, const crypto::NodeId& accuser, std::string why, Instant now) {
+    accusations_.drop(member);
+    set_state(member, MemberState::failed, now);
+    tell(core_, EventKind::member_failed, member, accuser, std::move(why));
+}
+
+void Membership::sweep(Instant now) {
+    sweep_at_ = Instant::max();
+    std::vector<Member*> due;
+    for (auto& [id, member] : members_) {
+        const Instant at = lapse_of(member);
+        if (at <= now)
+            due.push_back(&member);
+        else
+            sweep_at_ = std::min(sweep_at_, at);
+    }
+    sweep_at_ = std::max(sweep_at_, now + kSweepPause);
+    for (Member* member : due) {
+        if (member->is_gone())
+            forget(*member);
+        else
+            fail(*member, {}, "not heard of any more", now);
+    }
+}
+
+std::optional<Instant> Membership::next_deadline() const {
+    std::optional<Instant> next = earliest(accusations_.next_deadline(), alone_at_);
+    if (sweep_at_ != Instant::max()) next = earliest(next, sweep_at_);
+    if (next) next = std::max(*next, judge_at_);
+    return earliest(own_.next_deadline(), next);
+}
+
+std::vector<Whereabouts> Membership::remembered() const {
+    std::vector<Whereabouts> result;
+    for (const auto& [id, member] : members_) {
+        Whereabouts entry{id, {}};
+        if (member.reached_at.port != 0) entry.addresses.push_back(member.reached_at);
+        for (const Endpoint& at : member.presence().addresses)
+            if (at != member.reached_at) entry.addresses.push_back(at);
+        if (!entry.addresses.empty() && member.state != MemberState::left)
+            result.push_back(std::move(entry));
+    }
+    return result;
+}
+
+void Membership::check_invariants() const {
+    INSIST(members_.size() < std::max<std::size_t>(core_.config.limits.members, 1));
+    std::size_t alive = 0;
+    std::size_t failed = 0;
+    std::size_t linked = 0;
+    for (const auto& [id, member] : members_) {
+        INSIST(id == member.id && id != core_.self_id);
+        INSIST(sweep_at_ - kSweepPause <= lapse_of(member));
+        if (member.state == MemberState::alive || member.state == MemberState::suspect) ++alive;
+        if (member.state == MemberState::failed) ++failed;
+        if (member.is_linked) ++linked;
+    }
+    INSIST(linked == linked_count_);
+    accusations_.check_invariants();
+    INSIST(alive == alive_others_ && failed == failed_count_);
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,132 @@
+#pragma once
+
+#include <array>
+#include <numeric>
+
+#include "daemon/gossip/statements/accusations.h"
+#include "daemon/gossip/statements/own_presence.h"
+
+namespace hearsay::gossip {
+
+// The directory: who is known and who is alive.
+//
+// Rules:
+//   1. Only a member speaks of itself; the newest (epoch, version) wins, whoever brings it.
+//   2. Failed: accused and silent (see Accusations), or lapsed: no link and no refresh for long.
+//   3. A node that has lost its last link and finds no other for kAloneAfter cannot know who lives:
+//      everybody has failed.
+//   4. A node that was itself asleep first listens for as long, at most kAloneAfter, then judges.
+//   5. At most limits.members entries. A full table lets go of the left and failed first, then of
+//      those never linked: keys are cheap, links to this node are not.
+class Membership {
+public:
+    static constexpr Duration kAloneAfter = std::chrono::seconds(5);
+    static constexpr Duration kReapAfter = std::chrono::hours(24);
+    // All members are looked at for those that have lapsed or been gone for long, so often at most.
+    static constexpr Duration kSweepPause = std::chrono::seconds(1);
+
+    Membership(Core& core, Records& records, Instant now);
+
+    // What we say of ourselves.
+    OwnPresence& own() { return own_; }
+    const OwnPresence& own() const { return own_; }
+
+    enum class Standing { news, known, stale };
+    // An accusation of somebody whom everybody doubts: its signature is not worth a check.
+    bool is_ignored(const wire::BatchHeader& header, Instant now) const;
+    // Of a record that claims to be `header`, before its signature is looked at.
+    Standing standing_of(const wire::BatchHeader& header) const;
+    // A verified record. False when its body is none.
+    bool accept(const Record& record, Now now);
+    // Of a record, before it is accepted: nobody needs to hear of it from us.
+    bool is_superfluous(const Record& record) const;
+
+    // `slot`: of the link.
+    void handle_link_up(const crypto::NodeId& id, std::size_t slot, const Endpoint& at,
+                        Instant now);
+    void handle_link_down(const crypto::NodeId& id, std::size_t slot, bool is_silent, Instant now);
+    void note_heard(std::size_t slot, Instant now);
+    // Silent where it should have answered: says so to everybody.
+    // False: it is alive, or not known.
+    bool forget(const crypto::NodeId& id);
+    void accuse(const crypto::NodeId& id, Instant now);
+    // How a presence that was accepted came here.
+    void note_presence(const crypto::NodeId& id, std::uint8_t hops, Instant now);
+
+    // Members whose addresses are new to us.
+    std::vector<crypto::NodeId> take_news() { return std::exchange(news_, {}); }
+    // Members that have become suspect since the last call.
+    std::size_t take_suspicions() { return accusations_.take_suspicions(); }
+    Publications take_publications() { return std::exchange(publications_, {}); }
+
+    // This node was not running for so long: what others said meanwhile is still to be heard, and
+    // they may have given it up.
+    void note_slept(Duration length, Instant now) {
+        own_.assert_alive(now);
+        judge_at_ = now + std::min(length, kAloneAfter);
+    }
+    void handle_timeout(Instant now);
+    std::optional<Instant> next_deadline() const;
+
+    const Member* find(const crypto::NodeId& id) const;
+    const Members& all() const { return members_; }
+    // Up to `count` members that `fits` (const Member&), drawn at random: without looking at all of
+    // them where many fit.
+    template <typename Fits>
+    std::vector<const Member*> draw(std::size_t count, const Fits& fits) const;
+    std::size_t alive_count() const { return alive_others_ + 1; }
+    std::size_t failed_count() const { return failed_count_; }
+    // Everybody worth dialling after a restart.
+    std::vector<Whereabouts> remembered() const;
+    void check_invariants() const;
+
+private:
+    bool accept_presence(const Record& record, Now now);
+    bool accept_suspect(const Record& record, Now now);
+    bool accept_leave(const Record& record, Now now);
+    Member* get(const crypto::NodeId& id, Instant now);
+    bool make_room(Instant now);
+    void forget(Member& member);
+    void set_state(Member& member, MemberState state, Instant now);
+    static Instant lapse_of(const Member& member);
+    void fail(Member& member, const crypto::NodeId& accuser, std::string why, Instant now);
+    void sweep(Instant now);
+    void fail_everybody(Instant now);
+
+    Core& core_;
+    Records& records_;
+    Members members_;  // all but ourselves
+    Publications publications_;
+    OwnPresence own_;
+    Accusations accusations_;
+    std::array<Member*, kLinksMax> neighbours_{};  // by the slot of their link, once known
+    Instant sweep_at_ = Instant::max();            // nobody lapses or is forgotten earlier
+    std::size_t alive_others_ = 0;
+    std::size_t failed_count_ = 0;
+    std::size_t linked_count_ = 0;
+    std::optional<Instant> alone_at_;  // no link was left, and for how long that is borne
+    Instant judge_at_{};               // nobody fails or is accused earlier
+    std::vector<crypto::NodeId> news_;
+};
+
+// From a random bucket on, by a step that comes to every one of them before it returns.
+template <typename Fits>
+std::vector<const Member*> Membership::draw(std::size_t count, const Fits& fits) const {
+    std::vector<const Member*> drawn;
+    const std::size_t buckets = members_.bucket_count();
+    std::size_t step = 1 + core_.random.below(buckets);
+    while (std::gcd(step, buckets) != 1) step = 1 + core_.random.below(buckets);
+    std::size_t bucket = core_.random.below(buckets);
+    for (std::size_t i = 0; i < buckets && drawn.size() < count; ++i) {
+        for (auto each = members_.begin(bucket); each != members_.end(bucket); ++each)
+            if (fits(each->second)) drawn.push_back(&each->second);
+        bucket = (bucket + step) % buckets;
+    }
+    while (drawn.size() > count) {  // the last bucket had more than were wanted
+        std::swap(drawn[core_.random.below(drawn.size())], drawn.back());
+        drawn.pop_back();
+    }
+    return drawn;
+}
+
+}  // namespace hearsay::gossip

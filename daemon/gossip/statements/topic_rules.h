@@ -1,0 +1,33 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/gossip/statements/decisions.h"
+
+namespace hearsay::gossip {
+
+// Which roles a topic asks for. What was found for a topic is kept: most messages are about few of
+// them, and there may be 256 patterns.
+class TopicRules {
+public:
+    static constexpr std::size_t kTopicsKept = 1024;
+
+    explicit TopicRules(const Decisions& decisions) : decisions_(decisions) {}
+
+    // Of each pattern that matches, one of its roles is needed.
+    bool allows(const std::vector<std::string>& roles, std::string_view topic);
+    // Precondition of the next allows() after any decision: it holds on to what they say.
+    void forget() { found_.clear(); }
+
+private:
+    using Needed = std::vector<const std::vector<std::string>*>;
+    const Needed& needed_for(std::string_view topic);
+
+    const Decisions& decisions_;
+    std::map<std::string, Needed, std::less<>> found_;
+};
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,178 @@
+#include "daemon/gossip/statements/value_table.h"
+
+#include <algorithm>
+
+#include "base/byte_io.h"
+#include "crypto/hash.h"
+#include "crypto/labels.h"
+#include "wire/signed_bytes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+constexpr crypto::Label kValueLabel = crypto::label("hearsay/v1/value");
+constexpr std::uint8_t kFlagSet = 1;
+constexpr std::uint8_t kFlagHeld = 2;
+// Beside key and text, about: the nodes of two maps and a place in a list.
+constexpr std::size_t kOverhead = 400;
+
+void write_body(const Value& value, ByteWriter& writer) {
+    writer.u64(value.version);
+    writer.u64(value.since_ms);
+    writer.u64(value.until_ms);
+    writer.u8(
+        static_cast<std::uint8_t>((value.is_set ? kFlagSet : 0) | (value.is_held ? kFlagHeld : 0)));
+    writer.u8(static_cast<std::uint8_t>(value.key.size()));
+    writer.bytes(bytes_of(value.key));
+    writer.bytes(bytes_of(value.text));
+}
+
+std::uint64_t hash_of(ByteView bytes) {
+    const crypto::Hash hash = crypto::blake2b({bytes});
+    return ByteReader(hash.view()).u64();
+}
+
+std::size_t part_of(const Value& value) {
+    Bytes place;
+    ByteWriter(place).bytes(value.host.view());
+    ByteWriter(place).bytes(bytes_of(value.key));
+    return hash_of(place) % ValueTable::kParts;
+}
+
+std::size_t bytes_of_value(const Value& value) {
+    return kOverhead + value.key.size() + value.text.size();
+}
+
+}  // namespace
+
+SignedValue SignedValue::make(Value value, const crypto::Signer& signer,
+                              const crypto::NetworkId& network) {
+    SignedValue made{std::move(value), {}};
+    made.signature = signer.sign(made.signed_bytes(network));
+    return made;
+}
+
+Bytes SignedValue::signed_bytes(const crypto::NetworkId& network) const {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.bytes(kValueLabel.view());
+    writer.bytes(network.view());
+    writer.bytes(says.host.view());
+    write_body(says, writer);
+    return bytes;
+}
+
+Bytes SignedValue::encode() const {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.bytes(says.host.view());
+    writer.bytes(signature.view());
+    write_body(says, writer);
+    return bytes;
+}
+
+std::optional<SignedValue> SignedValue::parse(ByteView bytes) {
+    ByteReader reader(bytes);
+    SignedValue value;
+    value.says.host = reader.fixed<crypto::NodeId>();
+    value.signature = reader.fixed<crypto::Signature>();
+    value.says.version = reader.u64();
+    value.says.since_ms = reader.u64();
+    value.says.until_ms = reader.u64();
+    const std::uint8_t flags = reader.u8();
+    value.says.is_set = (flags & kFlagSet) != 0;
+    value.says.is_held = (flags & kFlagHeld) != 0;
+    const std::size_t key_size = reader.u8();
+    value.says.key = text_of(reader.bytes(key_size));
+    value.says.text = text_of(reader.rest());
+    const std::size_t size = value.says.key.size() + value.says.text.size();
+    const bool is_known = (flags & ~(kFlagSet | kFlagHeld)) == 0;
+    if (!reader.ok() || !is_known || size > Value::kSizeMax ||
+        !wire::is_valid_topic(value.says.key))
+        return std::nullopt;
+    return value;
+}
+
+const SignedValue* ValueTable::find(const crypto::NodeId& host, const std::string& key) const {
+    const auto found = held_.find(Place{host, key});
+    return found == held_.end() ? nullptr : &found->second.value;
+}
+
+void ValueTable::put(SignedValue value) {
+    if (parts_.empty()) {
+        parts_.resize(kParts);
+        sums_.resize(kParts);
+    }
+    const Place place{value.says.host, value.says.key};
+    if (const auto known = held_.find(place); known != held_.end()) erase(known);
+    Held& held = held_[place];
+    held.part = static_cast<std::uint16_t>(part_of(value.says));
+    held.hash = hash_of(value.encode());
+    held.value = std::move(value);
+    parts_[held.part].push_back(&held.value);
+    sums_[held.part] += held.hash;
+    digest_ += held.hash;
+    bytes_ += bytes_of_value(held.value.says);
+    ++counts_[place.first];
+}
+
+ValueTable::Table::iterator ValueTable::erase(Table::iterator held) {
+    const Held& gone = held->second;
+    std::erase(parts_[gone.part], &gone.value);
+    sums_[gone.part] -= gone.hash;
+    digest_ -= gone.hash;
+    bytes_ -= bytes_of_value(gone.value.says);
+    const auto count = counts_.find(held->first.first);
+    if (--count->second == 0) counts_.erase(count);
+    return held_.erase(held);
+}
+
+void ValueTable::erase_before(std::uint64_t version) {
+    for (auto held = held_.begin(); held != held_.end();)
+        held = held->second.value.says.version < version ? erase(held) : std::next(held);
+}
+
+std::size_t ValueTable::count_of(const crypto::NodeId& host) const {
+    const auto found = counts_.find(host);
+    return found == counts_.end() ? 0 : found->second;
+}
+
+ValueTable::Sums ValueTable::bucket_sums() const {
+    Sums sums{};
+    for (std::size_t part = 0; part < sums_.size(); ++part) sums[part / kBuckets] += sums_[part];
+    return sums;
+}
+
+ValueTable::Sums ValueTable::part_sums(std::size_t bucket) const {
+    Sums sums{};
+    for (std::size_t i = 0; i < kBuckets && !sums_.empty(); ++i)
+        sums[i] = sums_[bucket * kBuckets + i];
+    return sums;
+}
+
+std::vector<const SignedValue*> ValueTable::list(std::size_t bucket, std::uint64_t parts) const {
+    std::vector<const SignedValue*> result;
+    for (std::size_t i = 0; i < kBuckets && !parts_.empty(); ++i)
+        if ((parts >> i & 1) != 0) {
+            const auto& part = parts_[bucket * kBuckets + i];
+            result.insert(result.end(), part.begin(), part.end());
+        }
+    return result;
+}
+
+std::vector<const SignedValue*> ValueTable::all() const {
+    std::vector<const SignedValue*> result;
+    result.reserve(held_.size());
+    for (const auto& [place, held] : held_) result.push_back(&held.value);
+    return result;
+}
+
+std::vector<const SignedValue*> ValueTable::of(const crypto::NodeId& host) const {
+    std::vector<const SignedValue*> result;
+    for (auto held = held_.lower_bound(Place{host, {}});
+         held != held_.end() && held->first.first == host; ++held)
+        result.push_back(&held->second.value);
+    return result;
+}
+
+}  // namespace hearsay::gossip

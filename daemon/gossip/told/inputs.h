@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "base/time.h"
+#include "config/values/config.h"
+#include "daemon/gossip/told/letter.h"
+
+// What the engine is told: by its host, and through it by operators and applications.
+namespace hearsay::gossip {
+
+// An address this host can be reached at, with its range: beacons are sent on, and believed
+// from, these, and presence tells them to everybody. The host gives every unicast address its
+// sockets serve: those it is bound to, or all of its interfaces' but loopback when bound to "::".
+struct Interface {
+    std::uint32_t index = 0;
+    std::string name;
+    Endpoint address;              // port 0
+    std::uint8_t prefix_size = 0;  // bits; of 32 for IPv4
+    bool is_multicast = false;     // up, not loopback unless chosen by name: beacons go here
+};
+
+enum class LearntFrom : std::uint8_t { seed, operator_, beacon, remembered, presence, close, scan };
+
+// How this node presents itself.
+struct Self {
+    std::string name;
+    std::vector<config::Tag> tags;
+    std::string software;    // "hearsay 0.1.0"
+    std::uint16_t port = 0;  // the UDP port it is bound to
+};
+
+enum class PublishError : std::uint8_t {
+    payload_too_large,  // over wire::kPayloadSizeMax
+    bad_topic,          // empty, over 255 bytes, not UTF-8 or with control characters
+    bad_lifetime,       // outside 1 s to 1 h
+    busy,               // no room; try again after the next deadline
+    clock_skewed,       // our clock is further from the neighbours' than they accept
+    leaving,
+    not_in,   // this host does not belong to the network: it was put out, or not let in yet
+    no_role,  // a rule of the network keeps this topic for others
+};
+std::string_view name_of(PublishError error);
+
+struct PublishOptions {
+    std::optional<Duration> lifetime;  // default: [flood] lifetime
+    std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
+};
+
+}  // namespace hearsay::gossip

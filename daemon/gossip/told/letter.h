@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/values/config.h"
+#include "daemon/gossip/told/message_id.h"
+
+namespace hearsay::gossip {
+
+// What travels beside the payloads of a batch of wire::Kind::letter: for whom they are, and of
+// which question. Signed with them, so nobody on the way changes it; whoever gets it decides by it.
+//
+//     kind u8 | message and question: patience_ms u32 | count u8 | count x (size u8 | word)
+//             | answer: asker[32] | uid[16] | index u32 | outcome u8 | is_again u8
+//             | reminder: uid[16] | index u32 | count u8 | count x (first 8 bytes of a key)
+//
+// What follows is of a later version and ignored.
+struct Letter {
+    static constexpr std::size_t kWordsMax = 16;
+    static constexpr std::size_t kWordSizeMax = 255;
+    static constexpr std::size_t kSilentMax = 100;
+
+    enum class Kind : std::uint8_t { message = 1, question = 2, answer = 3, reminder = 4 };
+    enum class Outcome : std::uint8_t {
+        answered = 0,
+        failed = 1,  // the payload says why
+        nobody = 2,  // no program answers this there
+    };
+
+    Kind kind = Kind::message;
+    // "KEY=VALUE", "@ROLE" or a host's whole key; each fits some hosts, none: everybody.
+    std::vector<std::string> to;
+    std::uint32_t patience_ms = 0;  // of who asks
+    crypto::NodeId asker;           // of an answer, as are:
+    MessageId question;
+    Outcome outcome{};
+    bool is_again = false;  // it did not arrive the short way
+    // Of a reminder, with the question: whose answer has not come.
+    std::vector<std::uint64_t> silent;
+
+    bool operator==(const Letter&) const = default;
+};
+
+// By which a reminder names a host.
+std::uint64_t first_bytes_of(const crypto::NodeId& host);
+
+// Precondition: within the bounds above.
+Bytes encode_letter(const Letter& letter);
+// nullopt: damaged, or of a kind that only later versions know.
+std::optional<Letter> decode_letter(ByteView bytes);
+
+// A host as the words of `to` see it.
+struct Addressee {
+    const crypto::NodeId& id;
+    std::span<const config::Tag> tags;
+    std::span<const std::string> roles;
+};
+bool is_meant(const Addressee& host, std::span<const std::string> to);
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "daemon/gossip/told/outputs.h"
+
+// Reading what this node has delivered from its chunk store: for applications that were away, that
+// read slowly, or that want order. It changes nothing of what the engine does.
+namespace hearsay::gossip {
+
+// Where a reader begins; with neither, behind everything delivered so far.
+struct ReplayStart {
+    std::optional<MessageId> after;  // behind this message
+    std::optional<Duration> since;   // with what was delivered so long ago
+    bool in_order = false;           // each publisher's in the order of its numbers: PublisherOrder
+};
+
+// Why something may be missing.
+enum class ReplayGap : std::uint8_t {
+    none,
+    unknown_id,  // `after` is not remembered here: all that is there follows
+    restarted,   // what was delivered before this node started is gone
+    dropped,     // it left the store before it was read
+};
+std::string_view name_of(ReplayGap gap);
+
+// How far one reader has come. The reader keeps it and counts `index` up.
+struct ReplayPlace {
+    std::uint64_t log = 0;     // the engine it is of; 0: there was none yet
+    std::uint64_t number = 0;  // of the next batch
+    std::uint32_t index = 0;   // of the next message in it
+    bool in_order = false;
+    Instant began{};                  // what had expired by then is missed by nobody
+    ReplayGap gap = ReplayGap::none;  // to be told before the next message
+    std::uint64_t missed = 0;         // messages, as far as they could be counted
+};
+
+struct ReplayStep {
+    // Of one batch, from the place on; good until the next replay() or input of the engine. Empty:
+    // there is no more, or nothing wanted among what was looked at.
+    std::span<const Delivery> messages;
+    // Here something may be missing, of whatever topic: at least `missed` messages.
+    ReplayGap gap = ReplayGap::none;
+    std::uint64_t missed = 0;
+};
+
+// A batch as its reader is asked whether it wants it.
+struct ReplayBatch {
+    const wire::BatchHeader& header;
+    const crypto::Uid& uid;
+};
+using ReplayFilter = std::function<bool(const ReplayBatch& batch)>;
+
+}  // namespace hearsay::gossip
