@@ -35,7 +35,7 @@ MAY_INCLUDE = {
     "daemon/gossip/core": parts("told"),
     "daemon/gossip/store": parts("told core"),
     "daemon/gossip/neighbour": parts("told core store"),
-    "daemon/gossip/statements": parts("told core store neighbour messages"),
+    "daemon/gossip/statements": parts("told core store neighbour"),
     "daemon/gossip/messages": parts("told core store neighbour statements"),
     "daemon/gossip/overlay": parts("told core neighbour statements"),
     "daemon/gossip/engine": parts("told core store neighbour statements messages overlay"),

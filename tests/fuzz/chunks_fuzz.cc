@@ -75,7 +75,7 @@ private:
             case 6: stage_.run_checks(now()); return;
             case 7:
                 elapsed_ += 1ms * program_.below(1'000);
-                stage_.flood.handle_timeout(now().monotonic);
+                stage_.intake.handle_timeout(now().monotonic);
                 return;
         }
     }

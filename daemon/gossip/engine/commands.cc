@@ -117,7 +117,7 @@ void Engine::Parts::run_publishes(Now now) {
     Event event;
     event.kind = EventKind::accepted;
     event.member = core.self_id;
-    event.id = flood.publish(batch->topic, batch->payloads(), batch->lifetime_ms, batch->created,
+    event.id = intake.publish(batch->topic, batch->payloads(), batch->lifetime_ms, batch->created,
                              now, batch->letter);
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
@@ -129,7 +129,7 @@ void Engine::Parts::run_publishes(Now now) {
 void Engine::configure(const config::Gossip& config) {
     parts_->core.config = config;
     parts_->desk.configure();
-    parts_->flood.configure();
+    parts_->intake.configure();
     parts_->links.for_each([](Link& link) { link.touch(); });
     parts_->is_due_now = true;
 }
@@ -175,15 +175,15 @@ void Engine::leave() {
 }
 
 ReplayPlace Engine::begin_replay(const ReplayStart& start, Now now) const {
-    return parts_->flood.deliveries().begin(start, now.monotonic);
+    return parts_->deliverer.history().begin(start, now.monotonic);
 }
 
 ReplayStep Engine::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) const {
-    return parts_->flood.replay(place, wants, looks);
+    return parts_->deliverer.replay(place, wants, looks);
 }
 
 bool Engine::has_more(const ReplayPlace& place) const {
-    return parts_->flood.deliveries().has_more(place);
+    return parts_->deliverer.history().has_more(place);
 }
 
 bool Engine::has_left() const { return parts_->has_left; }
@@ -200,7 +200,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.batches_stored = parts.store.size();
     result.bytes_stored = parts.store.bytes();
     result.streams = parts.streams.size();
-    result.dedup_entries = parts.flood.dedup().size();
+    result.dedup_entries = parts.intake.dedup().size();
     result.verifications_pending = parts.desk.pending();
     result.clock_offset_ms = parts.links.clock_offset_ms();
     result.candidates = parts.overlay.snapshot(now.monotonic);
@@ -265,7 +265,7 @@ DiscoverySnapshot Engine::discovery(Now now) const {
 }
 
 void Engine::check_invariants() const {
-    parts_->flood.check_invariants();
+    parts_->intake.check_invariants();
     parts_->fetch.check_invariants();
 }
 

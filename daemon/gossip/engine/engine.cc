@@ -50,8 +50,10 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      flood(core, flood_parts()),
-      repair(core, flood_parts(), flood),
+      deliverer(core, store, streams, membership, keeping),
+      spread(links, store, tree, fetch, deliverer.history()),
+      intake(core, message_parts(), spread, deliverer),
+      repair(core, message_parts(), intake, spread),
       handshakes(core, desk),
       overlay(core, links, membership, handshakes, now.monotonic),
       beacons(core, now.monotonic),
@@ -179,7 +181,7 @@ Outputs Engine::handle_verified(VerifyTicket ticket, bool is_valid, Now now) {
 void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now) {
     switch (claim.purpose) {
         case VerifyDesk::Purpose::batch:
-            return flood.handle_verdict(claim.key, is_valid, now);
+            return intake.handle_verdict(claim.key, is_valid, now);
         case VerifyDesk::Purpose::handshake:
             return handshakes.handle_verdict(claim.key, is_valid);
         case VerifyDesk::Purpose::decision:
@@ -202,14 +204,14 @@ void Engine::Parts::handle_timeout(Now now) {
     is_due_now = false;
     run_commands(now);
     for (const VerifyDesk::Claim& claim : desk.expire(now.monotonic)) {
-        if (claim.purpose == VerifyDesk::Purpose::batch) flood.forget_check(claim.key);
+        if (claim.purpose == VerifyDesk::Purpose::batch) intake.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
     }
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
     membership.handle_timeout(now.monotonic);
-    flood.handle_timeout(now.monotonic);
+    intake.handle_timeout(now.monotonic);
     keeping.handle_timeout(now);
     board.handle_timeout(now);
     repair.handle_timeout(now.monotonic);
@@ -276,10 +278,10 @@ void Engine::Parts::settle(Now now) {
         sweep.handle_suspicion(now.monotonic);
     for (const crypto::NodeId& id : membership.take_news())
         learn_addresses(id, now.monotonic);
-    if (core.epoch != last_epoch) flood.start_own_stream();
+    if (core.epoch != last_epoch) intake.start_own_stream();
     last_epoch = core.epoch;
     for (const Publication& publication : membership.take_publications())
-        flood.publish_record(publication, now);
+        intake.publish_record(publication, now);
 }
 
 void Engine::Parts::begin(Now now) {
@@ -318,7 +320,7 @@ std::optional<Instant> Engine::next_deadline() const {
 
 std::optional<Instant> Engine::Parts::find_deadline() const {
     std::optional<Instant> next = earliest(links.next_deadline(), membership.next_deadline());
-    next = earliest(next, flood.next_deadline());
+    next = earliest(next, intake.next_deadline());
     next = earliest(next, pings.next_deadline());
     next = earliest(next, keeping.next_deadline());
     next = earliest(next, board.next_deadline());

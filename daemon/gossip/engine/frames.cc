@@ -8,7 +8,7 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
     wire::Codec* codec = core.codecs->find(packet.codec);
     if (codec == nullptr) return core.count(Counter::refused_codec);
     arena.reset();
-    flood.look_ahead(plaintext, *codec, arena);
+    intake.look_ahead(plaintext, *codec, arena);
     arena.reset();
     wire::PlaintextReader reader(plaintext, *codec, arena);
     wire::Frame frame;
@@ -44,7 +44,7 @@ void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame
                           std::holds_alternative<wire::Close>(frame);
     if (!is_heard) return;
     if (const auto* chunk = std::get_if<wire::Chunk>(&frame))
-        flood.handle_chunk(link, *chunk, now);
+        intake.handle_chunk(link, *chunk, now);
     else if (const auto* ack = std::get_if<wire::Ack>(&frame))
         handle_ack(link, channel, *ack, now.monotonic);
     else if (const auto* have = std::get_if<wire::Have>(&frame))
@@ -56,7 +56,7 @@ void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame
     else if (const auto* close = std::get_if<wire::Close>(&frame))
         handle_close(link, *close, now);
     else if (const auto* prune = std::get_if<wire::Prune>(&frame))
-        flood.handle_prune(link, prune->publisher, now.monotonic);
+        spread.handle_prune(link, prune->publisher, now.monotonic);
     else if (const auto* graft = std::get_if<wire::Graft>(&frame))
         tree.handle_graft(link, graft->publisher);
 }

@@ -63,7 +63,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     keeping.handle_link_up(link, now);  // first: it may not be told of messages
     tree.handle_link_up(link, now.monotonic);
     repair.handle_link_up(link, now.monotonic);
-    flood.handle_link_up(link);
+    spread.handle_link_up(link);
     sweep.handle_link_up(now.monotonic);
     for (const auto& [gone, member] : membership.all())
         if (member.is_forgotten) tell_forgotten(link, member);

@@ -23,7 +23,7 @@ struct Engine::Parts {
     static constexpr Duration kPublishPause = std::chrono::milliseconds(10);
 
     Parts(EngineSetup setup, Now now);
-    FloodParts flood_parts() {
+    MessageParts message_parts() {
         return {links,   store, streams,      records, membership, desk,
                 keeping, tree,  backpressure, fetch,   pace};
     }
@@ -80,7 +80,9 @@ struct Engine::Parts {
     Backpressure backpressure;
     Fetch fetch;
     PublishPace pace;
-    Flood flood;
+    Deliverer deliverer;
+    Spread spread;
+    Intake intake;
     Repair repair;
     Handshakes handshakes;
     Overlay overlay;

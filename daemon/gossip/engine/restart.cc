@@ -32,9 +32,9 @@ void Engine::Parts::restore(ByteView saved, ByteView saved_deliveries, bool is_f
     const auto state = decode_state(saved);
     const auto past = state ? decode_deliveries(saved_deliveries, saved) : std::nullopt;
     if (past)
-        flood.deliveries().restore(*past, has_others(*past, *state, core.self_id), now);
+        deliverer.history().restore(*past, has_others(*past, *state, core.self_id), now);
     else if (!is_first_start)
-        flood.deliveries().note_restart(now.monotonic);
+        deliverer.history().note_restart(now.monotonic);
     if (state && core.config.discovery.remember)
         for (const Whereabouts& member : state->members)
             for (const Endpoint& at : member.addresses)
@@ -45,7 +45,7 @@ void Engine::Parts::restore(ByteView saved, ByteView saved_deliveries, bool is_f
         return;
     }
     if (past) saved_epoch = past->epoch;
-    flood.expect_repeats(state->repeats_until_ms);
+    deliverer.expect_repeats(state->repeats_until_ms);
     restore_streams(*state, now.monotonic);
 }
 
@@ -53,8 +53,8 @@ void Engine::Parts::expect_repeats(Now now) {
     // A publisher's clock may be ahead of ours by as much as is accepted.
     const auto skew =
         std::chrono::duration_cast<std::chrono::milliseconds>(core.config.flood.clock_skew_max);
-    flood.expect_repeats(now.wall.ms + static_cast<std::uint64_t>(skew.count()), now);
-    flood.deliveries().note_restart(now.monotonic);
+    deliverer.expect_repeats(now.wall.ms + static_cast<std::uint64_t>(skew.count()), now);
+    deliverer.history().note_restart(now.monotonic);
 }
 
 // A neighbour remembers a run of this node between the one that saved the state and this one: an
@@ -66,7 +66,7 @@ void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
 }
 
 void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
-    const auto awaited = flood.deliveries().awaited();
+    const auto awaited = deliverer.history().awaited();
     for (const SavedState::SettledStream& settled : state.streams) {
         Stream& stream = streams.get(settled.key, now);
         const auto found = awaited.find(settled.key);
@@ -90,8 +90,8 @@ Bytes Engine::save(Now) const {
     SavedState state;
     state.members = parts_->membership.remembered();
     state.has_streams = true;
-    state.repeats_until_ms = parts_->flood.repeats_until_ms();
-    const auto awaited = parts_->flood.deliveries().awaited();
+    state.repeats_until_ms = parts_->deliverer.repeats_until_ms();
+    const auto awaited = parts_->deliverer.history().awaited();
     for (const auto& [key, stream] : parts_->streams.all()) {
         StreamWindow settled = stream.settled;
         if (const auto found = awaited.find(key); found != awaited.end())
@@ -102,7 +102,7 @@ Bytes Engine::save(Now) const {
 }
 
 Bytes Engine::save_deliveries(ByteView saved, Now now) const {
-    PastDeliveries past = parts_->flood.deliveries().save(now);
+    PastDeliveries past = parts_->deliverer.history().save(now);
     past.epoch = parts_->core.epoch;
     return encode_deliveries(past, saved);
 }

@@ -4,12 +4,13 @@
 
 namespace hearsay::gossip {
 
-Repair::Repair(Core& core, FloodParts parts, Flood& flood)
+Repair::Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread)
     : core_(core),
       parts_(parts),
-      flood_(flood),
+      intake_(intake),
+      spread_(spread),
       answers_(core),
-      records_(core, parts, flood, answers_) {}
+      records_(core, parts.links, parts.store, parts.records, parts.membership, answers_) {}
 
 bool Repair::Asking::is_full() const {
     std::size_t streams = 0;
@@ -110,7 +111,7 @@ void Repair::settle_outstanding(Peer& peer, std::size_t slot, Instant now) {
     // Asked in order, so mostly answered in order; the rest goes when its time is over.
     while (!peer.outstanding.empty()) {
         const auto& [until, seq] = peer.outstanding.front();
-        if (until + kElsewhereFirst > now && flood_.is_missing(seq.first, seq.second)) return;
+        if (until + kElsewhereFirst > now && intake_.is_missing(seq.first, seq.second)) return;
         judge_want(peer, seq, slot);
         const auto asked = asked_.find(seq);
         if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
@@ -120,7 +121,7 @@ void Repair::settle_outstanding(Peer& peer, std::size_t slot, Instant now) {
 
 // Of a number that was asked for: whether it has come, and by the answer.
 void Repair::judge_want(Peer& peer, const Seq& seq, std::size_t slot) {
-    if (flood_.is_missing(seq.first, seq.second)) core_.count(Counter::wants_unanswered);
+    if (intake_.is_missing(seq.first, seq.second)) core_.count(Counter::wants_unanswered);
     const Stream* stream = parts_.streams.find(seq.first);
     if (stream == nullptr) return;
     const auto stored = stream->slots.find(seq.second);
@@ -193,7 +194,7 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
     announced.range.first = *seq;
     const std::uint64_t end = announced.tries <= 1 ? last : announced.asked_to;
     // More large messages of one publisher than this node fetches at a time would be dropped again.
-    const bool is_held_up = parts_.fetch.is_full(flood_.charged_for(announced.key.publisher));
+    const bool is_held_up = parts_.fetch.is_full(intake_.charged_for(announced.key.publisher));
     Instant again_at = now + kWantRetry;
     while (seq && *seq <= end) {
         const bool is_new = stream == nullptr || !stream->slots.contains(*seq);
@@ -224,7 +225,7 @@ Instant Repair::free_at(const Seq& seq, std::size_t slot) const {
 }
 
 bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Instant now) {
-    if (!flood_.is_missing(seq.first, seq.second)) return false;
+    if (!intake_.is_missing(seq.first, seq.second)) return false;
     const Stream* stream = parts_.streams.find(seq.first);
     const StoredBatch* part = nullptr;
     if (stream != nullptr && stream->slots.contains(seq.second))
@@ -323,7 +324,7 @@ bool Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Insta
 
 // A neighbour that gets what is news by us alone gets it a link later than the others, so soon.
 void Repair::schedule_lazy_tells(Instant now) {
-    const LinkMask untold = flood_.take_untold();
+    const LinkMask untold = spread_.take_untold();
     parts_.links.for_each([&](const Link& link) {
         Peer& peer = peers_[link.slot()];
         if ((untold & link.mask()) == 0 || peer.tell_at) return;
@@ -347,7 +348,7 @@ void Repair::tend_peers(Instant now) {
 }
 
 void Repair::handle_timeout(Instant now) {
-    if (flood_.has_untold()) schedule_lazy_tells(now);
+    if (spread_.has_untold()) schedule_lazy_tells(now);
     if (peers_due_ <= now) tend_peers(now);
     if (tell_at_ <= now) {
         // Not all at once, though all hear of a message at once.
@@ -369,7 +370,7 @@ bool Repair::is_behind(const Link& link) const {
 
 std::optional<Instant> Repair::next_deadline() const {
     if (parts_.links.size() == 0) return std::nullopt;
-    if (flood_.has_untold()) return Instant{};
+    if (spread_.has_untold()) return Instant{};
     bool is_one_behind = false;
     parts_.links.for_each([&](const Link& link) { is_one_behind |= is_behind(link); });
     const Instant next = std::min(records_.next_deadline(), peers_due_);

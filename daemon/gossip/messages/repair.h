@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/messages/intake.h"
 #include "daemon/gossip/statements/record_repair.h"
 
 namespace hearsay::gossip {
@@ -47,7 +48,7 @@ public:
     static constexpr std::uint64_t kRangeSizeMax = 65'536;
     static constexpr std::size_t kDelaysMax = 32;  // streams of a link whose time is not the least
 
-    Repair(Core& core, FloodParts parts, Flood& flood);
+    Repair(Core& core, MessageParts parts, const Intake& intake, Spread& spread);
 
     void handle_link_up(Link& link, Instant now);
     void handle_link_down(std::size_t slot);
@@ -111,8 +112,9 @@ private:
     bool answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now);
 
     Core& core_;
-    FloodParts parts_;
-    Flood& flood_;
+    MessageParts parts_;
+    const Intake& intake_;
+    Spread& spread_;
     AnswerBudget answers_;
     RecordRepair records_;
     PerLink<Peer> peers_;

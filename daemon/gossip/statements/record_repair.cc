@@ -4,8 +4,14 @@
 
 namespace hearsay::gossip {
 
-RecordRepair::RecordRepair(Core& core, FloodParts parts, Flood& flood, AnswerBudget& answers)
-    : core_(core), parts_(parts), flood_(flood), answers_(answers) {}
+RecordRepair::RecordRepair(Core& core, Links& links, ChunkStore& store, Records& records,
+                           Membership& membership, AnswerBudget& answers)
+    : core_(core),
+      links_(links),
+      store_(store),
+      records_(records),
+      membership_(membership),
+      answers_(answers) {}
 
 void RecordRepair::handle_link_up(Link& link, Instant now) {
     Peer& peer = peers_[link.slot()];
@@ -25,15 +31,15 @@ void RecordRepair::handle_have(Link& from, const wire::Have& have, Instant now) 
 void RecordRepair::answer(Link& to, std::span<const crypto::NodeId> members, Instant now) {
     for (const crypto::NodeId& member : members) {
         if (!answers_.take(to, now)) return;
-        if (const Record* record = parts_.records.find(member))
-            flood_.send_record(to, *record, now);
+        if (const Record* record = records_.find(member))
+            send_record(to, *record, now);
     }
 }
 
 void RecordRepair::handle_timeout(Instant now) {
     if (again_at_ <= now) {
         again_at_ = Instant::max();
-        parts_.links.for_each([&](Link& link) {
+        links_.for_each([&](Link& link) {
             Peer& peer = peers_[link.slot()];
             if (peer.again_at && *peer.again_at <= now) {
                 peer.again_at.reset();
@@ -45,13 +51,13 @@ void RecordRepair::handle_timeout(Instant now) {
     if (next_at_ > now) return;
     const Duration interval = now < young_until_ ? kIntervalYoung : kInterval;
     next_at_ = now + core_.random.between(interval * 9 / 10, interval * 11 / 10);
-    if (Link* link = parts_.links.random()) tell(*link, now);
+    if (Link* link = links_.random()) tell(*link, now);
 }
 
 void RecordRepair::tell(Link& link, Instant now) {
     peers_[link.slot()].told_at = now;
     wire::Have have;
-    have.bucket_hashes = parts_.records.bucket_hashes();
+    have.bucket_hashes = records_.bucket_hashes();
     link.queue_control(have);
 }
 
@@ -61,7 +67,7 @@ void RecordRepair::compare_hashes(Link& from, const wire::Have& have, Instant no
     std::uint64_t unclear = 0;
     int apart = 0;  // of those, which are to be listed whole
     for (std::size_t i = 0; i < wire::kRecordBuckets; ++i) {
-        const auto lacked = parts_.records.lacked_by(have.bucket_hashes[i], i);
+        const auto lacked = records_.lacked_by(have.bucket_hashes[i], i);
         if (!lacked) {
             unclear |= std::uint64_t{1} << i;
             apart += is_to_be_listed_whole(peer, i) ? 1 : 0;
@@ -69,7 +75,7 @@ void RecordRepair::compare_hashes(Link& from, const wire::Have& have, Instant no
         }
         peer.holds_until[i] = std::max(peer.holds_until[i], lacked->holds_until);
         for (const Record* record : lacked->records)
-            if (answers_.take(from, now)) flood_.send_record(from, *record, now);
+            if (answers_.take(from, now)) send_record(from, *record, now);
     }
     if (unclear == 0) return;
     const bool is_torn = apart >= kTornApart;
@@ -85,7 +91,7 @@ void RecordRepair::compare_hashes(Link& from, const wire::Have& have, Instant no
 // Else it is enough to list what has changed since the neighbour had all of it. A bucket that fits
 // a frame is always listed whole: then the neighbour sees what we lack, too.
 bool RecordRepair::is_to_be_listed_whole(const Peer& peer, std::size_t bucket) const {
-    const Records& records = parts_.records;
+    const Records& records = records_;
     return records.size_of(bucket) <= wire::kRecordsPerFrameMax || peer.holds_until[bucket] == 0 ||
            !records.remembers_after(peer.holds_until[bucket], bucket);
 }
@@ -111,8 +117,8 @@ void RecordRepair::list(Link& to, std::uint64_t buckets, std::size_t frames_max)
         if ((buckets >> bucket & 1) == 0) continue;
         const bool is_whole = is_to_be_listed_whole(peer, bucket);
         const auto listed = is_whole
-                                ? parts_.records.list(bucket)
-                                : parts_.records.changed_after(peer.holds_until[bucket], bucket);
+                                ? records_.list(bucket)
+                                : records_.changed_after(peer.holds_until[bucket], bucket);
         if (records.size() + listed.size() > wire::kRecordsPerFrameMax && !records.empty()) send();
         if (frames >= frames_max) return;
         for (const wire::RecordVersion& record : listed) {
@@ -132,39 +138,49 @@ void RecordRepair::compare_versions(Link& from, const wire::Have& have, Instant 
     std::set<crypto::NodeId> listed;
     for (const wire::RecordVersion& theirs : have.records) {
         listed.insert(theirs.member);
-        const Record* mine = parts_.records.find(theirs.member);
+        const Record* mine = records_.find(theirs.member);
         if (mine == nullptr ||
             is_newer(theirs.epoch, theirs.version, mine->epoch(), mine->version())) {
             wanted.push_back(theirs.member);
         } else if (is_newer(mine->epoch(), mine->version(), theirs.epoch, theirs.version)) {
-            if (answers_.take(from, now)) flood_.send_record(from, *mine, now);
+            if (answers_.take(from, now)) send_record(from, *mine, now);
         }
     }
     if (!wanted.empty()) want(from, wanted);
     for (std::size_t bucket = 0; bucket < wire::kRecordBuckets; ++bucket) {
         if ((have.expanded >> bucket & 1) == 0) continue;
-        for (const wire::RecordVersion& record : parts_.records.list(bucket)) {
+        for (const wire::RecordVersion& record : records_.list(bucket)) {
             if (listed.contains(record.member)) continue;
             if (!answers_.take(from, now)) return;
-            flood_.send_record(from, *parts_.records.find(record.member), now);
+            send_record(from, *records_.find(record.member), now);
         }
     }
 }
 
 void RecordRepair::handle_known_of_us(Link& from, std::uint64_t epoch, std::uint64_t version,
                                       Instant now) {
-    if (is_newer(epoch, version, core_.epoch, parts_.membership.own().version()))
+    if (is_newer(epoch, version, core_.epoch, membership_.own().version()))
         return want(from, {&core_.self_id, 1});
     // A neighbour that has missed what we say of ourselves hears it now: nobody else may have it.
-    const Record* own = parts_.records.find(core_.self_id);
+    const Record* own = records_.find(core_.self_id);
     if (own != nullptr && is_newer(own->epoch(), own->version(), epoch, version))
-        flood_.send_record(from, *own, now);
+        send_record(from, *own, now);
 }
 
 void RecordRepair::want(Link& from, std::span<const crypto::NodeId> members) {
     wire::Want frame;
     frame.records = members;
     from.queue_control(frame);
+}
+
+void RecordRepair::send_record(Link& to, const Record& record, Instant now) {
+    StoredBatch* batch = store_.find(record.uid);
+    if (batch == nullptr) {
+        batch = &store_.add(record.header, record.uid, record.signature, record.root,
+                                  now + kSendTime);
+        store_.add_chunk(*batch, record.frame());
+    }
+    to.queue_chunk(*batch, 0);
 }
 
 }  // namespace hearsay::gossip

@@ -1,7 +1,8 @@
 #pragma once
 
-#include "daemon/gossip/messages/flood.h"
+#include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/neighbour/per_link.h"
+#include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
 
@@ -23,8 +24,12 @@ public:
     static constexpr std::size_t kListFrames = 8;  // what a handful of datagrams hold
     static constexpr std::size_t kListsWhenTorn = 4;
     static constexpr double kListRate = 20;  // listings a second and link
+    // Sent to one neighbour that lacks it; what is lost is found missing again. Who joins a large
+    // network is sent thousands at once.
+    static constexpr Duration kSendTime = std::chrono::seconds(2);
 
-    RecordRepair(Core& core, FloodParts parts, Flood& flood, AnswerBudget& answers);
+    RecordRepair(Core& core, Links& links, ChunkStore& store, Records& records,
+                 Membership& membership, AnswerBudget& answers);
 
     void handle_link_up(Link& link, Instant now);
     void handle_link_down(std::size_t slot) { peers_[slot] = {}; }
@@ -49,6 +54,7 @@ private:
         std::size_t list_from = 0;  // the next bucket to list
     };
 
+    void send_record(Link& to, const Record& record, Instant now);
     void tell(Link& link, Instant now);
     bool is_to_be_listed_whole(const Peer& peer, std::size_t bucket) const;
     void list(Link& to, std::uint64_t buckets, std::size_t frames_max);
@@ -57,8 +63,10 @@ private:
     void compare_versions(Link& from, const wire::Have& have, Instant now);
 
     Core& core_;
-    FloodParts parts_;
-    Flood& flood_;
+    Links& links_;
+    ChunkStore& store_;
+    Records& records_;
+    Membership& membership_;
     AnswerBudget& answers_;
     PerLink<Peer> peers_;
     Instant next_at_{};

@@ -14,8 +14,10 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      flood(core, parts()),
-      repair(core, parts(), flood) {}
+      deliverer(core, store, streams, membership, keeping),
+      spread(links, store, tree, fetch, deliverer.history()),
+      intake(core, parts(), spread, deliverer),
+      repair(core, parts(), intake, spread) {}
 
 Link& Stage::add_link(unsigned number, Now now, bool reads_extras) {
     SessionEnds ends = make_session(ground, number, false);
@@ -31,7 +33,7 @@ Link& Stage::add_link(unsigned number, Now now, bool reads_extras) {
 
 MessageId Stage::publish(std::string_view payload, Now now, std::string_view topic) {
     const std::array<ByteView, 1> payloads{bytes_of(payload)};
-    return flood.publish(topic, payloads, 30'000, now, now);
+    return intake.publish(topic, payloads, 30'000, now, now);
 }
 
 void Stage::add_member(unsigned number, const Presence& presence, Now now) {
@@ -48,7 +50,7 @@ std::size_t Stage::run_checks(Now now) {
         for (const VerifyJob& job : jobs) {
             ++count;
             if (const auto claim = desk.settle(job.ticket))
-                flood.handle_verdict(claim->key, is_valid(job), now);
+                intake.handle_verdict(claim->key, is_valid(job), now);
         }
         collect();
     }
@@ -74,7 +76,7 @@ void Stage::acknowledge(unsigned number, Now now) {
 }
 
 void Stage::receive(unsigned number, const wire::Chunk& chunk, Now now) {
-    flood.handle_chunk(link(number), chunk, now);
+    intake.handle_chunk(link(number), chunk, now);
 }
 
 void Stage::receive_and_check(unsigned number, const wire::Chunk& chunk, Now now) {

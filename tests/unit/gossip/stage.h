@@ -9,7 +9,7 @@ namespace hearsay::gossip::ground {
 // part and look at all of them. Neighbours are far ends of made-up sessions.
 struct Stage {
     explicit Stage(const config::Gossip& config = {}, unsigned number = 1);
-    FloodParts parts() {
+    MessageParts parts() {
         return {links,   store, streams,      records, membership, desk,
                 keeping, tree,  backpressure, fetch,   pace};
     }
@@ -34,7 +34,7 @@ struct Stage {
     // ... and is checked.
     void receive_and_check(unsigned number, const wire::Chunk& chunk, Now now);
     std::uint64_t counted(Counter counter) const { return core.counters[counter]; }
-    void check_invariants() const { flood.check_invariants(), fetch.check_invariants(); }
+    void check_invariants() const { intake.check_invariants(), fetch.check_invariants(); }
 
     Ground ground;
     Core& core;
@@ -49,7 +49,9 @@ struct Stage {
     Backpressure backpressure;
     Fetch fetch;
     PublishPace pace;
-    Flood flood;
+    Deliverer deliverer;
+    Spread spread;
+    Intake intake;
     Repair repair;
     Put put;
     std::map<unsigned, FarEnd> far;

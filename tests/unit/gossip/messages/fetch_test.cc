@@ -265,7 +265,7 @@ TEST_CASE("of one publisher a few large messages are fetched at a time", "[fetch
     // One that gets nothing more makes room, and may come again.
     CHECK(begin(101, Fetch::kStalledAfter));
     CHECK(scene.counted(Counter::partial_evicted) == 2);
-    CHECK(scene.flood.is_missing({scene.author.id(), ground::kEpoch}, 1));
+    CHECK(scene.intake.is_missing({scene.author.id(), ground::kEpoch}, 1));
     CHECK(scene.fetch.size() == Fetch::kPerPublisherMax + 1);
 }
 

@@ -127,14 +127,14 @@ TEST_CASE("chunks come in any order, each is passed on at once, the whole is del
     std::size_t relayed = 0;
     for (const std::size_t index : {2U, 0U, 3U, 1U}) {
         CHECK(scene.put.deliveries.empty());
-        CHECK(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+        CHECK(scene.intake.is_missing(scene.stream_of(scene.author), 1));
         scene.receive_and_check(2, batch.chunk(index), after(0s));
         relayed += scene.chunks_to(4).size();
         CHECK(relayed == scene.store.find(batch.uid)->held_count);
         scene.check_invariants();
     }
     CHECK(payloads_of(scene.put) == std::vector<std::string>{payload});
-    CHECK_FALSE(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+    CHECK_FALSE(scene.intake.is_missing(scene.stream_of(scene.author), 1));
     CHECK(scene.counted(Counter::batches_verified) == 1);
 }
 
@@ -233,7 +233,7 @@ TEST_CASE("a signed body that is no list of messages is passed on and not delive
     CHECK(scene.put.deliveries.empty());
     CHECK(scene.counted(Counter::refused_bad_body) == 1);
     CHECK(scene.chunks_to(4).size() == 1);
-    CHECK_FALSE(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+    CHECK_FALSE(scene.intake.is_missing(scene.stream_of(scene.author), 1));
 }
 
 TEST_CASE("chunks that do not add up to the body are not delivered", "[flood]") {
@@ -275,17 +275,17 @@ TEST_CASE("a partial batch that has expired or was evicted may come again", "[fl
     CHECK(scene.store.find(partial.uid) == nullptr);
     CHECK(scene.counted(Counter::store_evicted) >= 1);
     CHECK(scene.counted(Counter::partial_evicted) == 1);
-    CHECK(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+    CHECK(scene.intake.is_missing(scene.stream_of(scene.author), 1));
     for (std::size_t i = 0; i < 2; ++i) scene.receive_and_check(3, partial.chunk(i), after(0s));
     CHECK(scene.put.deliveries.size() == 4);
 
     const Batch short_lived =
         scene.author.message(9, std::string(1'500, 'x'), {.lifetime_ms = 5'000});
     scene.receive_and_check(2, short_lived.chunk(0), after(0s));
-    scene.flood.handle_timeout(after(5s).monotonic);
+    scene.intake.handle_timeout(after(5s).monotonic);
     CHECK(scene.counted(Counter::partial_evicted) == 2);
     // Early, where this clock is ahead: others still have it.
-    CHECK(scene.flood.is_missing(scene.stream_of(scene.author), 9));
+    CHECK(scene.intake.is_missing(scene.stream_of(scene.author), 9));
     for (std::size_t i = 0; i < 2; ++i)
         scene.receive_and_check(3, short_lived.chunk(i), after(5s));
     CHECK(scene.put.deliveries.size() == 5);
@@ -316,7 +316,7 @@ TEST_CASE("after a crash old messages are flagged as possible repeats, later one
           "[flood]") {
     Scene scene;
     const std::uint64_t skew_ms = 300'000;
-    scene.flood.expect_repeats(kWallMs + skew_ms);
+    scene.deliverer.expect_repeats(kWallMs + skew_ms);
     scene.receive_and_check(2, scene.author.message(1, "p").chunk(), after(1s));
     scene.receive_and_check(
         2, scene.author.message(2, "p", {.created_ms = kWallMs + skew_ms + 1}).chunk(),
@@ -331,10 +331,10 @@ TEST_CASE("a check whose verdict never came is forgotten and the batch may come 
     Scene scene;
     const Batch batch = scene.author.message(1, "payload");
     scene.receive(2, batch.chunk(), after(0s));
-    CHECK_FALSE(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+    CHECK_FALSE(scene.intake.is_missing(scene.stream_of(scene.author), 1));
     for (const VerifyDesk::Claim& claim : scene.desk.expire(after(1h).monotonic))
-        scene.flood.forget_check(claim.key);
-    CHECK(scene.flood.is_missing(scene.stream_of(scene.author), 1));
+        scene.intake.forget_check(claim.key);
+    CHECK(scene.intake.is_missing(scene.stream_of(scene.author), 1));
     CHECK(scene.links.find(ground::node_of(2)) != nullptr);
     CHECK(scene.counted(Counter::refused_bad_signature) == 0);
     scene.put.jobs.clear();
@@ -345,8 +345,8 @@ TEST_CASE("a check whose verdict never came is forgotten and the batch may come 
 
 TEST_CASE("a verdict on nothing does nothing", "[flood]") {
     Scene scene;
-    scene.flood.handle_verdict(12'345, true, after(0s));
-    scene.flood.handle_verdict(12'345, false, after(0s));
+    scene.intake.handle_verdict(12'345, true, after(0s));
+    scene.intake.handle_verdict(12'345, false, after(0s));
     CHECK(scene.counted(Counter::refused_bad_signature) == 0);
     CHECK(scene.links.size() == 3);
 }
@@ -389,7 +389,7 @@ TEST_CASE("what is published is numbered from one, above what was used before", 
     scene.collect();
     CHECK(scene.put.deliveries.back().facts.seq == 11);
     scene.core.epoch = kEpoch + 1;
-    scene.flood.start_own_stream();
+    scene.intake.start_own_stream();
     scene.publish("p", after(0s));
     scene.collect();
     CHECK(scene.put.deliveries.back().facts.seq == 1);

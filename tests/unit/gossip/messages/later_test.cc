@@ -72,7 +72,7 @@ TEST_CASE("a later kind is passed on once, for as long as it lives", "[flood][la
     CHECK(scene.chunks_to(4, 500s).size() == batch.built.chunks.size());
     const Duration skew = scene.core.config.flood.clock_skew_max;
     for (const Duration at : {501s + 0ns, 599s + 0ns, 601s + 0ns, 600s + skew - 1s}) {
-        scene.flood.handle_timeout(after(at).monotonic);
+        scene.intake.handle_timeout(after(at).monotonic);
         scene.receive_all(3, batch, at);
         CHECK(scene.chunks_to(4, at).empty());
         CHECK(scene.counted(Counter::batches_verified) == 1);

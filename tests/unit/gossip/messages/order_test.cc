@@ -2,7 +2,7 @@
 #include "tests/unit/gossip/stage.h"
 #include "wire/signed_bytes.h"
 
-// The order of Flood's checks is a security property. A test per arrow: what fails at one step is
+// The order of Intake's checks is a security property. A test per arrow: what fails at one step is
 // counted there and leaves no trace in the table of any later step. The order:
 //   consistent -> lifetime -> settled or held -> same header being checked -> rates -> hash
 //   -> parking space -> verify budget -> signature -> dedup, stream, store -> deliver, relay
@@ -27,7 +27,7 @@ Trace trace_of(Stage& stage) {
     stage.collect();
     Trace trace{};
     trace.checks = stage.desk.pending();
-    trace.dedup = stage.flood.dedup().size();
+    trace.dedup = stage.intake.dedup().size();
     trace.streams = stage.streams.size();
     trace.stored = stage.store.size();
     trace.bytes = stage.store.bytes();
@@ -134,9 +134,9 @@ TEST_CASE("a settled number is refused when its batch is long gone from the stor
     Scene scene;
     const Batch batch = scene.author.message(1, "payload");
     scene.receive_and_check(2, batch.chunk(), after(0s));
-    scene.flood.handle_timeout(after(62s).monotonic);
+    scene.intake.handle_timeout(after(62s).monotonic);
     REQUIRE(scene.store.size() == 0);
-    REQUIRE(scene.flood.dedup().size() == 0);
+    REQUIRE(scene.intake.dedup().size() == 0);
     check_refused(scene, 3, batch.chunk(), after(62s), Counter::duplicates);
     // Another batch at that number as well.
     const Batch other = scene.author.message(1, "other");
@@ -257,9 +257,9 @@ TEST_CASE("no check is started for what finds no parking space", "[flood][order]
     REQUIRE(scene.desk.pending() < VerifyDesk::kPendingMax);  // it was not the desk
     const Batch batch = scene.author.message(++seq, body);
     check_refused(scene, 2, batch.chunk(), after(0s), Counter::refused_verify_busy);
-    CHECK(scene.flood.is_missing({scene.author.id(), ground::kEpoch}, seq));
+    CHECK(scene.intake.is_missing({scene.author.id(), ground::kEpoch}, seq));
     scene.receive(3, batch.chunk(), after(0s));  // another link has its own
-    CHECK_FALSE(scene.flood.is_missing({scene.author.id(), ground::kEpoch}, seq));
+    CHECK_FALSE(scene.intake.is_missing({scene.author.id(), ground::kEpoch}, seq));
 }
 
 TEST_CASE("what is over the verify budget is not parked and may come again", "[flood][order]") {
@@ -269,7 +269,7 @@ TEST_CASE("what is over the verify budget is not parked and may come again", "[f
     scene.receive_and_check(2, scene.author.message(1, "p").chunk(), after(0s));
     const Batch batch = scene.author.message(2, "p");
     check_refused(scene, 2, batch.chunk(), after(0s), Counter::refused_verify_busy);
-    CHECK(scene.flood.is_missing({scene.author.id(), ground::kEpoch}, 2));
+    CHECK(scene.intake.is_missing({scene.author.id(), ground::kEpoch}, 2));
     scene.receive_and_check(2, batch.chunk(), after(1'100ms));
     CHECK(scene.put.deliveries.size() == 2);
 }

@@ -43,10 +43,13 @@ TEST_CASE("a presence is believed, kept and passed on once", "[flood]") {
 
 TEST_CASE("a record can be sent long after it has left the store", "[flood]") {
     Scene scene;
-    scene.flood.handle_timeout(after(1h).monotonic);
+    scene.intake.handle_timeout(after(1h).monotonic);
     REQUIRE(scene.store.size() == 0);
     const Record& record = *scene.records.find(scene.author.id());
-    scene.flood.send_record(scene.link(3), record, after(1h).monotonic);
+    const std::array members{scene.author.id()};
+    wire::Want want;
+    want.records = members;
+    scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
     const auto chunks = scene.chunks_to(3, 1h);
     REQUIRE(chunks.size() == 1);
     CHECK(chunks[0].header.kind == wire::Kind::presence);
@@ -74,26 +77,26 @@ TEST_CASE("who links again is told the accusations of the last seconds", "[flood
     const Bytes body = encode_suspect({ground::node_of(3), kEpoch, 1});
     const Batch batch = scene.author.record(wire::Kind::suspect, kEpoch, 1, body);
     scene.receive_and_check(2, batch.chunk(), after(0s));
-    scene.flood.handle_link_up(scene.add_link(9, after(9s)));
+    scene.spread.handle_link_up(scene.add_link(9, after(9s)));
     const auto told = scene.chunks_to(9, 9s);
     REQUIRE(told.size() == 1);
     CHECK(told[0].signature == batch.signature);
-    scene.flood.handle_link_up(scene.link(2));
+    scene.spread.handle_link_up(scene.link(2));
     CHECK(scene.chunks_to(2, 9s).empty());  // it told us
-    scene.flood.handle_timeout(after(10s).monotonic);
-    scene.flood.handle_link_up(scene.add_link(10, after(10s)));
+    scene.intake.handle_timeout(after(10s).monotonic);
+    scene.spread.handle_link_up(scene.add_link(10, after(10s)));
     CHECK(scene.chunks_to(10, 10s).empty());
 }
 
 TEST_CASE("of very many accusations the newest are told", "[flood]") {
     Scene scene;
-    for (std::uint64_t i = 1; i <= Flood::kAccusationsMax + 1; ++i)
-        scene.flood.publish_record({wire::Kind::suspect, kEpoch, i,
+    for (std::uint64_t i = 1; i <= Spread::kAccusationsMax + 1; ++i)
+        scene.intake.publish_record({wire::Kind::suspect, kEpoch, i,
                                     encode_suspect({ground::node_of(3), kEpoch, i}), true, 10'000},
                                    after(0s));
     Link& link = scene.add_link(9);
-    scene.flood.handle_link_up(link);
-    CHECK(link.chunks_queued() == Flood::kAccusationsMax);
+    scene.spread.handle_link_up(link);
+    CHECK(link.chunks_queued() == Spread::kAccusationsMax);
 }
 
 }  // namespace

@@ -402,7 +402,7 @@ TEST_CASE("a new neighbour is told everything at once", "[repair]") {
 TEST_CASE("what has left the store is no longer told of", "[repair]") {
     Scene scene;
     scene.hold(1, 3);
-    scene.flood.handle_timeout(after(2min).monotonic);
+    scene.intake.handle_timeout(after(2min).monotonic);
     for (Duration now = 2min; now < 2min + 2s; now += 10ms) {
         scene.repair.handle_timeout(after(now).monotonic);
         for (const auto& have : only<wire::Have>(scene.flush_to(2, after(now))))

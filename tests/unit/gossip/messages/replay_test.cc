@@ -27,14 +27,14 @@ struct Scene : Stage {
         bring(author.message(seq, payload), now);
     }
     ReplayPlace begin(const ReplayStart& start, Now now) {
-        return flood.deliveries().begin(start, now.monotonic);
+        return deliverer.history().begin(start, now.monotonic);
     }
     // Everything from the place on; a gap as its name and count.
     Texts read(ReplayPlace& place, const ReplayFilter& wants = kAll) {
         Texts texts;
         while (true) {
             std::size_t looks = 1'000'000;
-            const ReplayStep step = flood.replay(place, wants, looks);
+            const ReplayStep step = deliverer.replay(place, wants, looks);
             if (step.gap != ReplayGap::none)
                 texts.push_back(std::string(name_of(step.gap)) + " " + std::to_string(step.missed));
             else if (step.messages.empty())
@@ -74,11 +74,11 @@ TEST_CASE("what was delivered is read from a time, from a message, or from now o
     CHECK(scene.read_from(behind(batch.uid, 2), now) == Texts{"d", "e"});
     CHECK(scene.read_from(behind(batch.uid, UINT32_MAX), now) == Texts{"d", "e"});
     ReplayPlace place = scene.begin({}, now);
-    CHECK_FALSE(scene.flood.deliveries().has_more(place));
+    CHECK_FALSE(scene.deliverer.history().has_more(place));
     scene.publish("f", now);
-    CHECK(scene.flood.deliveries().has_more(place));
+    CHECK(scene.deliverer.history().has_more(place));
     CHECK(scene.read(place) == Texts{"f"});
-    CHECK_FALSE(scene.flood.deliveries().has_more(place));
+    CHECK_FALSE(scene.deliverer.history().has_more(place));
     scene.check_invariants();
 }
 
@@ -89,9 +89,9 @@ TEST_CASE("only wanted topics are read, and no more is looked at than was allowe
     ReplayPlace place = scene.begin(since(1s), after(0s));
     const ReplayFilter mine = [](const ReplayBatch& batch) { return batch.header.topic == "mine"; };
     std::size_t looks = 10;
-    CHECK(scene.flood.replay(place, mine, looks).messages.empty());
+    CHECK(scene.deliverer.replay(place, mine, looks).messages.empty());
     CHECK(looks == 0);
-    CHECK(scene.flood.deliveries().has_more(place));
+    CHECK(scene.deliverer.history().has_more(place));
     CHECK(scene.read(place, mine) == Texts{"y"});
 }
 
@@ -101,7 +101,7 @@ TEST_CASE("a replayed message is what was delivered, word for word", "[replay]")
     scene.collect();
     ReplayPlace place = scene.begin(since(1s), after(0s));
     std::size_t looks = 10;
-    const ReplayStep step = scene.flood.replay(place, kAll, looks);
+    const ReplayStep step = scene.deliverer.replay(place, kAll, looks);
     REQUIRE(step.messages.size() == 2);
     for (std::size_t i = 0; i < 2; ++i) {
         const Delivery& again = step.messages[i];
@@ -121,7 +121,7 @@ TEST_CASE("what has expired is missed by nobody who comes later, and known by na
     const Batch old = scene.five.message(1, "old", {.lifetime_ms = 10'000});
     scene.bring(old, after(0s));
     ReplayPlace slow = scene.begin(since(60s), after(5s));
-    scene.flood.handle_timeout(after(20s).monotonic);
+    scene.intake.handle_timeout(after(20s).monotonic);
     scene.bring(scene.five, 2, "new", after(20s));
     CHECK(scene.read_from(behind(old.uid, 0), after(21s)) == Texts{"new"});
     CHECK(scene.read_from(since(60s), after(21s)) == Texts{"new"});
@@ -147,7 +147,7 @@ TEST_CASE("a message nobody remembers, or a start since, is told before all that
     scene.publish("a", after(0s));
     CHECK(scene.read_from(behind(crypto::Uid{{9}}, 0), after(1s)) == Texts{"unknown_id 0", "a"});
     CHECK(scene.read_from(since(60s), after(1s)) == Texts{"a"});
-    scene.flood.deliveries().note_restart(after(0s).monotonic);
+    scene.deliverer.history().note_restart(after(0s).monotonic);
     CHECK(scene.read_from(since(60s), after(1s)) == Texts{"restarted 0", "a"});
     CHECK(scene.read_from(since(500ms), after(1s)).empty());
     // What was there before has expired by now.
@@ -158,8 +158,8 @@ TEST_CASE("behind a message from before a crash everything comes, in whatever or
           "[replay]") {
     Scene scene;
     const Now now = after(1s);
-    scene.flood.expect_repeats(now.wall.ms + 300'000, now);
-    scene.flood.deliveries().note_restart(now.monotonic);
+    scene.deliverer.expect_repeats(now.wall.ms + 300'000, now);
+    scene.deliverer.history().note_restart(now.monotonic);
     scene.bring(scene.six, 1, "unread", now);  // had come last before the crash
     const Batch read = scene.five.message(1, "read");
     scene.bring(read, now);
@@ -178,7 +178,7 @@ TEST_CASE("a place of an engine that is gone leads to all there is now", "[repla
     of_another.log = 12345;
     of_another.number = 99;
     scene.publish("a", after(0s));
-    CHECK(scene.flood.deliveries().has_more(of_none));
+    CHECK(scene.deliverer.history().has_more(of_none));
     CHECK(scene.read(of_none) == Texts{"a"});
     CHECK(scene.read(of_another) == Texts{"restarted 0", "a"});
 }

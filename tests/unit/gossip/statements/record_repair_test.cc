@@ -45,7 +45,7 @@ struct Couple {
             if (const auto* want = std::get_if<wire::Want>(&frame))
                 to.repair.handle_want(link, *want, after(now).monotonic);
             if (const auto* chunk = std::get_if<wire::Chunk>(&frame)) {
-                to.flood.handle_chunk(link, *chunk, after(now));
+                to.intake.handle_chunk(link, *chunk, after(now));
                 ++chunks;
             }
         }
@@ -356,7 +356,7 @@ TEST_CASE("a neighbour that has missed our presence is sent it", "[repair][recor
     Stage stage;
     stage.add_link(2);
     const Bytes body = encode_presence({});
-    stage.flood.publish_record({wire::Kind::presence, kEpoch, 1, body, true, 60'000}, after(0s));
+    stage.intake.publish_record({wire::Kind::presence, kEpoch, 1, body, true, 60'000}, after(0s));
     stage.flush_to(2, after(0s));
     stage.repair.handle_known_of_us(stage.link(2), kEpoch, 1, after(0s).monotonic);
     CHECK(only<wire::Chunk>(stage.flush_to(2, after(1ms))).empty());

@@ -1,0 +1,124 @@
+#include "daemon/gossip/messages/deliverer.h"
+
+#include <algorithm>
+
+#include "base/insist.h"
+#include "daemon/gossip/messages/batch_builder.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+}  // namespace
+
+void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
+    if (deliveries_.find_again(batch, now)) return;
+    if (!open_body(batch)) {
+        core_.count(Counter::refused_bad_body);
+        deliveries_.note_skipped();
+        return;
+    }
+    if (letter_ && !is_for_us()) return deliveries_.note_skipped();
+    Delivery delivery = delivery_of(batch);
+    for (const ByteView payload : payloads_) {
+        delivery.payload = payload;
+        core_.outbox.deliver(delivery);
+        core_.count(Counter::messages_delivered);
+        ++delivery.id.index;
+    }
+    // Nobody reads later what was asked, or answers it.
+    if (letter_ && letter_->kind != Letter::Kind::message) return deliveries_.note_skipped();
+    deliveries_.add(batch, payloads_.size(), stream, is_displaced(batch, now), now);
+}
+
+std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
+    if (!open_body(batch) || !letter_) {
+        core_.count(Counter::refused_bad_body);
+        return std::nullopt;
+    }
+    if (letter_->asker != core_.self_id) return letter_->question;
+    Delivery delivery = delivery_of(batch);
+    delivery.payload = payloads_.front();
+    core_.outbox.deliver(delivery);
+    core_.count(Counter::messages_delivered);
+    return std::nullopt;
+}
+
+ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) {
+    ReplayStep step;
+    replayed_.clear();
+    const StoredBatch* const batch = deliveries_.next(place, wants, looks, step);
+    if (batch == nullptr) return step;
+    INSIST(open_body(*batch));  // or it would not have been delivered
+    Delivery delivery = delivery_of(*batch);
+    for (std::size_t i = place.index; i < payloads_.size(); ++i) {
+        delivery.id.index = static_cast<std::uint32_t>(i);
+        delivery.payload = payloads_[i];
+        replayed_.push_back(delivery);
+    }
+    step.messages = replayed_;
+    return step;
+}
+
+void Deliverer::follow_clock(Now now) {
+    if (!started_after_crash_) return;
+    const auto elapsed = (now.monotonic - started_after_crash_->monotonic) / 1ms;
+    const std::uint64_t expected =
+        started_after_crash_->wall.ms + static_cast<std::uint64_t>(elapsed);
+    if (now.wall.ms <= expected) return;
+    repeats_until_ms_ += now.wall.ms - expected;
+    started_after_crash_ = now;
+}
+
+// Into `body_`, views of it into `payloads_`, and into `letter_` what came beside them.
+bool Deliverer::open_body(const StoredBatch& batch) {
+    body_.clear();
+    for (const StoredChunk& chunk : batch.chunks)
+        body_.insert(body_.end(), chunk.bytes.begin(), chunk.bytes.end());
+    letter_.reset();
+    if (body_.size() != batch.header.body_size || !split_body(body_, payloads_)) return false;
+    if (batch.header.kind != wire::Kind::letter && batch.header.kind != wire::Kind::answer)
+        return true;
+    letter_ = decode_letter(payloads_.back());
+    payloads_.pop_back();
+    return letter_ && !payloads_.empty();
+}
+
+// Precondition: a letter is open.
+bool Deliverer::is_for_us() const {
+    if (letter_->kind == Letter::Kind::answer) return letter_->asker == core_.self_id;
+    if (letter_->kind == Letter::Kind::reminder)
+        return std::ranges::find(letter_->silent, first_bytes_of(core_.self_id)) !=
+               letter_->silent.end();
+    const auto& roles = keeping_.decisions().roles_of(core_.self_id);
+    return is_meant({core_.self_id, membership_.own().says().tags, roles}, letter_->to);
+}
+
+// Its first message, without the payload.
+Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
+    Delivery delivery;
+    delivery.id.uid = batch.uid;
+    delivery.publisher = batch.header.publisher;
+    delivery.epoch = batch.header.epoch;
+    delivery.seq = batch.header.seq;
+    delivery.topic = batch.header.topic;
+    delivery.created = {batch.header.created_ms};
+    delivery.lifetime_ms = batch.header.lifetime_ms;
+    delivery.letter = letter_ ? &*letter_ : nullptr;
+    delivery.hops = batch.hops;
+    delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;
+    return delivery;
+}
+
+// Whether it may have been delivered before a crash: it is older than the start, or comes with what
+// the neighbours bring then and its publisher's clock may be ahead.
+bool Deliverer::is_displaced(const StoredBatch& batch, Instant now) const {
+    const std::uint64_t created = batch.header.created_ms;
+    const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
+    return created <= repeats_until_ms_ &&
+           (created + static_cast<std::uint64_t>(skew) <= repeats_until_ms_ ||
+            deliveries_.has_just_restarted(now));
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,61 @@
+#pragma once
+
+#include "daemon/gossip/messages/deliveries.h"
+#include "daemon/gossip/statements/keeping.h"
+#include "daemon/gossip/statements/membership.h"
+
+namespace hearsay::gossip {
+
+// From a whole batch to its messages, if they are meant for this host: once to the programs that
+// listen, and again, from the store, to those that read later. What may have been delivered before
+// a crash is marked.
+class Deliverer {
+public:
+    Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
+              Keeping& keeping)
+        : core_(core),
+          membership_(membership),
+          keeping_(keeping),
+          deliveries_(core, store, streams) {}
+
+    // Precondition: its number is settled in `stream`.
+    void deliver(const StoredBatch& batch, Stream& stream, Instant now);
+    // Returns the question if another host has asked it: the answer has to go on.
+    std::optional<MessageId> deliver_answer(const StoredBatch& batch);
+    // See Engine.
+    ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks);
+    Deliveries& history() { return deliveries_; }
+    const Deliveries& history() const { return deliveries_; }
+
+    // Messages created up to then (Unix time) may have been delivered before a crash.
+    void expect_repeats(std::uint64_t until_ms) { repeats_until_ms_ = until_ms; }
+    // The same of a crash before this start. Our clock may have been behind then, as of a host
+    // that starts in 1970: when it is put right, that time moves with it.
+    void expect_repeats(std::uint64_t until_ms, Now start) {
+        repeats_until_ms_ = until_ms;
+        started_after_crash_ = start;
+    }
+    std::uint64_t repeats_until_ms() const { return repeats_until_ms_; }
+    void follow_clock(Now now);
+
+private:
+    bool is_displaced(const StoredBatch& batch, Instant now) const;
+    bool open_body(const StoredBatch& batch);
+    Delivery delivery_of(const StoredBatch& batch) const;
+    bool is_for_us() const;
+
+    Core& core_;
+    Membership& membership_;
+    Keeping& keeping_;
+    Deliveries deliveries_;
+    std::uint64_t repeats_until_ms_ = 0;
+    std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by
+
+    // Scratch.
+    std::vector<ByteView> payloads_;
+    std::optional<Letter> letter_;  // of the body that was opened last
+    std::vector<Delivery> replayed_;
+    Bytes body_;
+};
+
+}  // namespace hearsay::gossip

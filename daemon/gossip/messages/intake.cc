@@ -1,0 +1,628 @@
+#include "daemon/gossip/messages/intake.h"
+
+#include "wire/plaintext.h"
+#include "wire/signed_bytes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr double kEquivocationRate = 10;
+// What arrives late (or from a publisher whose clock is behind) still gets this long to spread.
+constexpr Duration kSpreadTimeMin = 5s;
+
+std::uint64_t saturating_add(std::uint64_t a, std::uint64_t b) {
+    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+}
+
+std::uint64_t milliseconds(Duration duration) {
+    return static_cast<std::uint64_t>(
+        std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
+}
+
+Duration relay_time(wire::Kind kind) {
+    return kind == wire::Kind::presence || kind == wire::Kind::leave ? Intake::kRecordRelayTime
+                                                                     : Spread::kAccusationRelayTime;
+}
+
+}  // namespace
+
+Intake::Intake(Core& core, MessageParts parts, Spread& spread, Deliverer& deliverer)
+    : core_(core),
+      parts_(parts),
+      spread_(spread),
+      deliverer_(deliverer),
+      dedup_({core.config.limits.dedup_entries}, core.hash_key),
+      rates_(core, parts.membership),
+      equivocation_bucket_(kEquivocationRate, kEquivocationRate) {}
+
+void Intake::handle_chunk(Link& from, const wire::Chunk& chunk, Now now) {
+    if (!chunk.has_header) {
+        StoredBatch* batch = parts_.store.find(chunk.uid);
+        if (batch != nullptr && chunk.index < batch->chunks.size())
+            handle_known_chunk(from, *batch, chunk, now);
+        else
+            core_.count(dedup_.contains(chunk.uid) ? Counter::duplicates
+                                                   : Counter::refused_unknown_batch);
+        return;
+    }
+    if (!wire::is_consistent(chunk.header, chunk)) {
+        core_.count(Counter::refused_inconsistent);
+        return;
+    }
+    if (check_known(from, chunk, now) == Gate::refused) return;
+    if (PendingBatch* pending = pending_.find(chunk.header, chunk.signature)) {
+        if (!pending->tree.prove(leaves_.of(chunk), chunk.index, chunk.path))
+            core_.count(Counter::refused_bad_path);
+        else if (!pending_.park(*pending, chunk, from.slot()))
+            core_.count(Counter::refused_verify_busy);
+        return;
+    }
+    if (!rates_.take(from, chunk.header, now.monotonic)) return;
+    start_check(from, chunk, now);
+}
+
+void Intake::look_ahead(ByteView plaintext, wire::Codec& codec, wire::FrameArena& arena) {
+    leaves_.begin();
+    if (plaintext.size() <= wire::kPlaintextSizeDefault) return;  // a chunk or little ones
+    wire::PlaintextReader reader(plaintext, codec, arena);
+    wire::Frame frame;
+    using Step = wire::PlaintextReader::Step;
+    for (auto step = reader.next(frame); step != Step::end && step != Step::malformed;
+         step = reader.next(frame))
+        if (step == Step::frame)
+            if (const auto* chunk = std::get_if<wire::Chunk>(&frame); chunk && is_news(*chunk))
+                leaves_.add(*chunk);
+    leaves_.hash();
+}
+
+// To guess wrong costs a hash, now or later.
+bool Intake::is_news(const wire::Chunk& chunk) const {
+    const StoredBatch* batch = nullptr;
+    if (!chunk.has_header) {
+        batch = parts_.store.find(chunk.uid);
+        if (batch == nullptr) return false;
+    } else {
+        if (!wire::is_message(chunk.header.kind)) return false;
+        const Stream* const stream = parts_.streams.find(stream_of(chunk.header));
+        if (stream == nullptr) return true;
+        if (stream->settled.is_settled(chunk.header.seq)) return false;
+        const auto stored = stream->slots.find(chunk.header.seq);
+        if (stored == stream->slots.end()) return true;
+        batch = &parts_.store.at(stored->second);
+    }
+    return chunk.index < batch->chunks.size() && !batch->chunks[chunk.index].is_held;
+}
+
+// ---- before anything is spent: cheap, and without a trace ---------------------------------------
+
+Intake::Gate Intake::check_known(Link& from, const wire::Chunk& chunk, Now now) {
+    if (wire::is_record(chunk.header.kind)) return check_record(from, chunk, now.monotonic);
+    if (check_lifetime(chunk.header, now.wall) == Gate::refused) return Gate::refused;
+    if (wire::is_known(chunk.header.kind) && check_message(from, chunk, now) == Gate::refused)
+        return Gate::refused;
+    return check_right(chunk.header);
+}
+
+// Without a trace: who may say it later has it asked for again.
+Intake::Gate Intake::check_right(const wire::BatchHeader& header) {
+    const auto refused = parts_.keeping.refusal(header.publisher, header.topic);
+    if (refused) core_.count(*refused);
+    return refused ? Gate::refused : Gate::pass;
+}
+
+Intake::Gate Intake::check_lifetime(const wire::BatchHeader& header, WallTime now) {
+    const std::uint64_t skew = milliseconds(core_.config.flood.clock_skew_max);
+    if (header.created_ms > saturating_add(now.ms, skew)) {
+        core_.count(Counter::refused_from_future);
+        return Gate::refused;
+    }
+    const std::uint64_t ends = saturating_add(header.created_ms, header.lifetime_ms);
+    if (saturating_add(ends, skew) <= now.ms) {
+        core_.count(Counter::refused_expired);
+        return Gate::refused;
+    }
+    return Gate::pass;
+}
+
+Intake::Gate Intake::check_message(Link& from, const wire::Chunk& chunk, Now now) {
+    Stream* stream = parts_.streams.find(stream_of(chunk.header));
+    if (stream == nullptr) return Gate::pass;
+    const auto stored = stream->slots.find(chunk.header.seq);
+    if (stored != stream->slots.end()) {
+        StoredBatch& batch = parts_.store.at(stored->second);
+        if (batch.signature == chunk.signature) {
+            handle_known_chunk(from, batch, chunk, now);
+            return Gate::refused;
+        }
+        // Another batch at a taken seq: checked only to catch a publisher that signs two.
+        if (equivocation_bucket_.take(1, now.monotonic)) return Gate::pass;
+        core_.count(Counter::refused_verify_busy);
+        return Gate::refused;
+    }
+    if (stream->settled.is_settled(chunk.header.seq)) {
+        core_.count(Counter::duplicates);
+        return Gate::refused;
+    }
+    return Gate::pass;
+}
+
+Intake::Gate Intake::check_record(Link& from, const wire::Chunk& chunk, Instant now) {
+    if (parts_.membership.is_ignored(chunk.header, now)) {
+        core_.count(Counter::refused_publisher_rate);
+        return Gate::refused;
+    }
+    switch (parts_.membership.standing_of(chunk.header)) {
+        case Membership::Standing::news:
+            return Gate::pass;
+        case Membership::Standing::known: {
+            const Record* held = parts_.records.find(chunk.header.publisher);
+            StoredBatch* batch = parts_.store.find(held->uid);
+            if (batch != nullptr) batch->chunks[0].held_by |= from.mask();
+            core_.count(Counter::duplicates);
+            return Gate::refused;
+        }
+        case Membership::Standing::stale:
+            core_.count(Counter::refused_stale_record);
+            return Gate::refused;
+    }
+    return Gate::refused;
+}
+
+// ---- the signature ------------------------------------------------------------------------------
+
+void Intake::start_check(Link& from, const wire::Chunk& chunk, Now now) {
+    auto tree = crypto::PartialTree::from_path(leaves_.of(chunk), chunk.index,
+                                               chunk.header.chunk_count, chunk.path);
+    if (!tree) {
+        core_.count(Counter::refused_inconsistent);
+        return;
+    }
+    wire::write_signed_bytes(core_.network.id, chunk.header, tree->root(), signed_bytes_);
+    const crypto::Uid uid = crypto::uid_of(signed_bytes_);
+    StoredBatch* const batch = parts_.store.find(uid);
+    if (batch != nullptr || dedup_.contains(uid)) {
+        // Every neighbour brings each accusation: copies are not charged to its publisher.
+        rates_.give_back(chunk.header);
+        if (batch != nullptr) return handle_known_chunk(from, *batch, chunk, now);
+        core_.count(Counter::duplicates);
+        return;
+    }
+    if (!rates_.take_later(chunk.header, now.monotonic)) return;
+    PendingBatch& pending = pending_.add(chunk, uid, std::move(*tree), from.slot(), from.id());
+    if (!pending_.park(pending, chunk, from.slot())) {
+        core_.count(Counter::refused_verify_busy);
+        pending_.take(pending.id);
+        return;
+    }
+    if (!parts_.desk.ask(VerifyDesk::Purpose::batch, pending.id, chunk.header.publisher,
+                         signed_bytes_, chunk.signature, now.monotonic))
+        pending_.take(pending.id);
+}
+
+void Intake::handle_verdict(std::uint64_t id, bool is_valid, Now now) {
+    const auto pending = pending_.take(id);
+    if (!pending) return;
+    if (is_valid) {
+        core_.count(Counter::batches_verified);
+        accept(*pending, now);
+        return;
+    }
+    core_.count(Counter::refused_bad_signature);
+    // Honest relays pass on only what they have verified, so this neighbour made it up.
+    Link* link = parts_.links.find(pending->first_link);
+    if (link != nullptr)
+        parts_.links.close(*link, wire::CloseReason::misbehaved, "it sent a forged batch", now);
+}
+
+void Intake::forget_check(std::uint64_t id) { pending_.take(id); }
+
+void Intake::accept(PendingBatch& pending, Now now) {
+    // Two copies with different, equally valid signatures may have been checked side by side.
+    if (dedup_.contains(pending.uid) || parts_.store.find(pending.uid) != nullptr) {
+        core_.count(Counter::duplicates);
+        return;
+    }
+    // Its publisher may have been put out while the signature was checked.
+    if (!wire::is_record(pending.header.kind) && check_right(pending.header) == Gate::refused)
+        return;
+    if (wire::is_message(pending.header.kind))
+        accept_message(pending, now);
+    else if (wire::is_known(pending.header.kind))
+        accept_record(pending, now);
+    else if (!accept_answer(pending, now))
+        accept_later(pending, now);
+}
+
+// ---- messages -----------------------------------------------------------------------------------
+
+// When a batch that has just been checked has lived, by our clock.
+Instant Intake::end_of(const wire::BatchHeader& header, Now now) {
+    const Duration lifetime = std::chrono::milliseconds(header.lifetime_ms);
+    const auto left =
+        std::chrono::milliseconds(static_cast<std::int64_t>(header.created_ms - now.wall.ms)) +
+        lifetime;
+    return now.monotonic + std::clamp<Duration>(left, std::min(kSpreadTimeMin, lifetime), lifetime);
+}
+
+void Intake::accept_message(PendingBatch& pending, Now now) {
+    Stream& stream = parts_.streams.get(stream_of(pending.header), now.monotonic);
+    const std::uint64_t seq = pending.header.seq;
+    if (stream.slots.contains(seq)) {
+        note_equivocation(pending.header.publisher, seq);
+        return;
+    }
+    if (stream.settled.is_settled(seq)) {
+        core_.count(Counter::duplicates);
+        return;
+    }
+    if (check_room_for_large(pending.header, now.monotonic) == Gate::refused) return;
+    parts_.streams.touch(stream, now.monotonic);
+    StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
+                                          pending.tree.root(), end_of(pending.header, now));
+    batch.tree = std::move(pending.tree);
+    parts_.streams.note_stored(stream, seq, batch.slot);
+    batch.first_from = mask_of(pending.first_slot);
+    // Nobody needs to tell a publisher what it has said.
+    const Link* const home = parts_.links.find(pending.header.publisher);
+    if (home != nullptr && home->peer_epoch() == wire::run_of(pending.header.epoch))
+        for (StoredChunk& chunk : batch.chunks) chunk.held_by |= home->mask();
+    note_arrivals(pending, now.monotonic);
+    store_chunks(batch, pending, now);
+    parts_.pace.note_heard(pending.header.publisher, pending.header.created_ms,
+                           pending.header.body_size, now);
+    if (batch.is_large() && !batch.is_whole()) fetch_rest(batch, pending, now.monotonic);
+}
+
+// Copies that came while the signature was being checked.
+void Intake::note_arrivals(const PendingBatch& pending, Instant now) {
+    LinkMask earlier = 0;
+    for (const std::size_t slot : pending.arrivals) {
+        if (Link* link = parts_.links.at(slot)) {
+            if (earlier == 0)
+                parts_.backpressure.note_received(*link, pending.header.publisher, now);
+            parts_.tree.note_batch(*link, pending.header, earlier, now);
+        }
+        earlier |= mask_of(slot);
+    }
+}
+
+void Intake::store_chunks(StoredBatch& batch, PendingBatch& pending, Now now) {
+    for (ParkedChunk& parked : pending.chunks) {
+        wire::Chunk chunk;
+        chunk.index = parked.index;
+        chunk.first_message = parked.first_message;
+        chunk.lead = parked.lead;
+        batch.hops = hops_after(parked.hops);
+        parts_.store.add_chunk(batch, chunk, std::move(parked.bytes));
+        batch.chunks[parked.index].held_by |= parked.from;
+        spread_.relay(batch, parked.index, now.monotonic);
+    }
+    if (batch.is_whole()) settle(batch, now);
+    make_room(batch);
+}
+
+void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chunk& chunk, Now now) {
+    // A header of its own may have come with it, and it may lie about the number of chunks.
+    if (chunk.index >= batch.chunks.size()) {
+        core_.count(Counter::refused_inconsistent);
+        return;
+    }
+    StoredChunk& stored = batch.chunks[chunk.index];
+    if (stored.is_held) {
+        if (chunk.index == 0 && batch.is_message())
+            parts_.tree.note_batch(from, batch.header, stored.held_by, now.monotonic);
+        stored.held_by |= from.mask();
+        parts_.fetch.add_source(batch, from, false);
+        core_.count(Counter::duplicates);
+        return;
+    }
+    const std::size_t bytes_max = wire::chunk_bytes_max(batch.topic.size(), batch.chunks.size());
+    if (chunk.bytes.size() > bytes_max ||
+        !batch.tree.prove(leaves_.of(chunk), chunk.index, chunk.path)) {
+        // What its short path leans on was lost or is late.
+        if (!chunk.has_header &&
+            chunk.path.size() < crypto::merkle_path_size(chunk.index, batch.chunks.size()) &&
+            from.ask_whole_paths(now.monotonic)) {
+            core_.count(Counter::pieces_early);
+            return parts_.fetch.note_useless(batch, chunk.index, from);
+        }
+        core_.count(Counter::refused_bad_path);
+        return;
+    }
+    parts_.store.add_chunk(batch, chunk);
+    stored.held_by |= from.mask();
+    if (batch.is_large())
+        parts_.fetch.note_chunk(batch, chunk.index, from, now.monotonic);
+    else if (batch.is_message())
+        parts_.backpressure.note_received(from, batch.header.publisher, now.monotonic);
+    spread_.relay(batch, chunk.index, now.monotonic);
+    if (batch.is_whole()) settle(batch, now);
+    make_room(batch);
+}
+
+// Whole: never again, and now to the subscribers.
+void Intake::settle(StoredBatch& batch, Now now) {
+    const wire::BatchHeader& header = batch.header;
+    if (!wire::is_known(header.kind)) return remember_later(batch, now);
+    if (!batch.is_message()) return;
+    dedup_.insert(batch.uid, batch.deadline, now.monotonic);
+    Stream& stream = parts_.streams.get(stream_of(header), now.monotonic);
+    const std::uint64_t given_up = stream.settled.given_up();
+    stream.settled.settle(header.seq);
+    core_.count(Counter::streams_given_up, stream.settled.given_up() - given_up);
+    parts_.streams.note_whole(stream, header.seq);
+    if (batch.is_large()) spread_.tell_of_large(batch, now.monotonic);
+    deliverer_.follow_clock(now);
+    // It may have been banned while its message was arriving in pieces.
+    if (batch.chunks.size() > 1 && check_right(header) == Gate::refused) return;
+    deliverer_.deliver(batch, stream, now.monotonic);
+}
+
+bool Intake::is_missing(const StreamKey& key, std::uint64_t seq) const {
+    const Stream* stream = parts_.streams.find(key);
+    if (stream != nullptr && (stream->settled.is_settled(seq) || stream->whole.contains(seq)))
+        return false;
+    return !pending_.has(key, seq);
+}
+
+void Intake::note_equivocation(const crypto::NodeId& publisher, std::uint64_t seq) {
+    core_.count(Counter::refused_equivocation);
+    Event event;
+    event.kind = EventKind::equivocation;
+    event.member = publisher;
+    if (const Member* const known = parts_.membership.find(publisher))
+        event.name = known->presence().name;
+    event.text = "two batches with number " + std::to_string(seq);
+    core_.outbox.tell(std::move(event));
+}
+
+// ---- large messages: only the first chunk is flooded, Fetch brings the rest ---------------------
+
+crypto::NodeId Intake::charged_for(const crypto::NodeId& publisher) const {
+    return parts_.membership.find(publisher) == nullptr ? crypto::NodeId{} : publisher;
+}
+
+// A header may claim 4,096 chunks, each with its place in the store, and none may ever come.
+Intake::Gate Intake::check_room_for_large(const wire::BatchHeader& header, Instant now) {
+    if (header.chunk_count <= wire::kFloodedChunksMax) return Gate::pass;
+    StoredBatch* stalled = nullptr;
+    const bool has_room = parts_.fetch.has_room(charged_for(header.publisher), now, stalled);
+    if (stalled != nullptr) {
+        removed_.clear();
+        parts_.store.give_up(*stalled, removed_);
+        note_removed(removed_);
+    }
+    if (has_room) return Gate::pass;
+    core_.count(Counter::partial_evicted);
+    return Gate::refused;
+}
+
+void Intake::fetch_rest(const StoredBatch& batch, const PendingBatch& pending, Instant now) {
+    LinkMask sources = mask_of(pending.first_slot);
+    for (const std::size_t slot : pending.arrivals) sources |= mask_of(slot);
+    parts_.fetch.begin(batch, charged_for(batch.header.publisher), sources, now);
+}
+
+// ---- batches without a stream: records, answers, later kinds ------------------------------------
+
+void Intake::accept_record(PendingBatch& pending, Now now) {
+    if (parts_.membership.standing_of(pending.header) != Membership::Standing::news) {
+        core_.count(Counter::duplicates);
+        return;
+    }
+    const ParkedChunk& chunk = pending.chunks.front();
+    const Record record{pending.header, pending.uid, pending.signature, pending.tree.root(),
+                        chunk.bytes};
+    const bool is_superfluous = parts_.membership.is_superfluous(record);
+    if (!parts_.membership.accept(record, now)) {
+        core_.count(Counter::refused_bad_record);
+        return;
+    }
+    if (record.header.kind == wire::Kind::presence)
+        parts_.membership.note_presence(record.header.publisher, hops_after(chunk.hops),
+                                        now.monotonic);
+    const Instant deadline = now.monotonic + relay_time(record.header.kind);
+    dedup_.insert(pending.uid, deadline, now.monotonic);
+    if (is_superfluous) {
+        core_.count(Counter::duplicates);
+        return;
+    }
+    if (Link* link = parts_.links.find(record.header.publisher);
+        link != nullptr && record.header.kind == wire::Kind::presence)
+        link->set_known_record(record.epoch(), record.version());
+    StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
+                                          pending.tree.root(), deadline);
+    if (record.header.kind == wire::Kind::suspect) spread_.note_accusation(batch);
+    store_chunks(batch, pending, now);
+}
+
+// False: to be passed on to everybody.
+bool Intake::accept_answer(PendingBatch& pending, Now now) {
+    if (pending.header.kind != wire::Kind::answer || pending.header.chunk_count != 1) return false;
+    StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
+                                          pending.tree.root(), now.monotonic + kAnswerRelayTime);
+    batch.tree = std::move(pending.tree);
+    ParkedChunk& parked = pending.chunks.front();
+    wire::Chunk chunk;
+    chunk.index = parked.index;
+    batch.hops = hops_after(parked.hops);
+    parts_.store.add_chunk(batch, chunk, std::move(parked.bytes));
+    batch.chunks[0].held_by |= parked.from;
+    make_room(batch);
+    remember_later(batch, now);
+    if (const auto question = deliverer_.deliver_answer(batch))
+        spread_.relay_answer(batch, *question, now.monotonic);
+    return true;
+}
+
+// Batches of kinds that only later versions know: passed on whole for as long as they live, and
+// delivered to nobody.
+void Intake::accept_later(PendingBatch& pending, Now now) {
+    StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
+                                          pending.tree.root(), end_of(pending.header, now));
+    batch.tree = std::move(pending.tree);
+    store_chunks(batch, pending, now);
+}
+
+// No stream says that it is settled: its uid has to, until check_lifetime() refuses every copy.
+void Intake::remember_later(const StoredBatch& batch, Now now) {
+    const auto left =
+        std::chrono::milliseconds(static_cast<std::int64_t>(batch.header.created_ms - now.wall.ms) +
+                                  batch.header.lifetime_ms);
+    dedup_.insert(batch.uid, now.monotonic + left + core_.config.flood.clock_skew_max,
+                  now.monotonic);
+}
+
+// ---- what this node says itself -----------------------------------------------------------------
+
+MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payloads,
+                          std::uint32_t lifetime_ms, Now created, Now now, ByteView letter) {
+    payloads_.assign(payloads.begin(), payloads.end());
+    if (!letter.empty()) payloads_.push_back(letter);
+    const BuiltBatch built = build_batch(payloads_, topic.size());
+    wire::BatchHeader header;
+    header.publisher = core_.self_id;
+    header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
+    header.created_ms = created.wall.ms;
+    header.lifetime_ms = lifetime_ms;
+    header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());
+    header.body_size = static_cast<std::uint32_t>(built.body.size());
+    header.topic = topic;
+    if (const auto sent_back =
+            letter.empty() ? std::nullopt : send_back(header, built, letter, now))
+        return *sent_back;
+    header.epoch = core_.epoch | (letter.empty() ? 0 : wire::kLetterEpoch);
+    header.seq = next_own_seq(header.epoch);
+    const Instant deadline = created.monotonic + std::chrono::milliseconds(lifetime_ms);
+    Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
+    parts_.streams.touch(stream, now.monotonic);
+    StoredBatch& batch = sign_and_store(header, built, deadline);
+    parts_.streams.note_stored(stream, header.seq, batch.slot);
+    settle(batch, now);
+    for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);
+    if (batch.is_large()) parts_.fetch.note_published(batch, now.monotonic);
+    make_room(batch);
+    core_.count(Counter::messages_published, payloads.size());
+    core_.count(Counter::batches_published);
+    return MessageId{batch.uid, 0};
+}
+
+// Without a number: nobody misses it who is not on its way.
+std::optional<MessageId> Intake::send_back(wire::BatchHeader header, const BuiltBatch& built,
+                                           ByteView letter, Now now) {
+    const auto answer = decode_letter(letter);
+    const bool is_short = answer && answer->kind == Letter::Kind::answer && !answer->is_again &&
+                          built.chunks.size() == 1;
+    if (!is_short) return std::nullopt;
+    Link* const to = spread_.way_back(answer->question);
+    if (to == nullptr) return std::nullopt;
+    header.kind = wire::Kind::answer;
+    header.epoch = core_.epoch;
+    header.seq = ++sent_back_;
+    StoredBatch& batch = sign_and_store(header, built, now.monotonic + kAnswerRelayTime);
+    remember_later(batch, now);
+    to->queue_chunk(batch, 0);
+    core_.count(Counter::batches_published);
+    core_.count(Counter::messages_published);
+    return MessageId{batch.uid, 0};
+}
+
+void Intake::publish_record(const Publication& publication, Now now) {
+    const BuiltBatch built = build_record(publication.body);
+    wire::BatchHeader header;
+    header.publisher = core_.self_id;
+    header.epoch = publication.epoch;
+    header.seq = publication.version;
+    header.created_ms = now.wall.ms;
+    header.lifetime_ms = publication.lifetime_ms;
+    header.kind = publication.kind;
+    if (publication.kind == wire::Kind::presence)
+        header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters;
+    if (!publication.is_news) header.flags |= wire::kFlagQuiet;
+    header.body_size = static_cast<std::uint32_t>(built.body.size());
+    StoredBatch& batch = sign_and_store(header, built, now.monotonic + relay_time(header.kind));
+    dedup_.insert(batch.uid, batch.deadline, now.monotonic);
+    if (publication.kind == wire::Kind::suspect)
+        spread_.note_accusation(batch);
+    else
+        parts_.records.put({batch.header, batch.uid, batch.signature, batch.tree.root(),
+                            publication.body});
+    spread_.relay(batch, 0, now.monotonic);
+}
+
+// Above whatever was used under our key in this epoch, even by a clone of us.
+std::uint64_t Intake::next_own_seq(std::uint64_t epoch) {
+    const Stream* stream = parts_.streams.find({core_.self_id, epoch});
+    std::uint64_t& last = epoch == core_.epoch ? own_seq_ : own_letter_seq_;
+    if (stream != nullptr) last = std::max({last, stream->top, stream->settled.top()});
+    return ++last;
+}
+
+StoredBatch& Intake::sign_and_store(const wire::BatchHeader& header, const BuiltBatch& built,
+                                    Instant deadline) {
+    wire::write_signed_bytes(core_.network.id, header, built.root, signed_bytes_);
+    StoredBatch& batch = parts_.store.add(header, crypto::uid_of(signed_bytes_),
+                                          core_.signer->sign(signed_bytes_), built.root, deadline);
+    batch.tree = built.tree;
+    for (std::size_t i = 0; i < built.chunks.size(); ++i) {
+        wire::Chunk chunk;
+        chunk.index = static_cast<std::uint16_t>(i);
+        chunk.first_message = built.chunks[i].first_message;
+        chunk.lead = built.chunks[i].lead;
+        chunk.bytes = built.bytes(i);
+        parts_.store.add_chunk(batch, chunk);
+    }
+    return batch;
+}
+
+// ---- room and time ------------------------------------------------------------------------------
+
+// For what has just been stored.
+void Intake::make_room(const StoredBatch& batch) {
+    removed_.clear();
+    parts_.store.evict(batch, removed_);
+    note_removed(removed_);
+}
+
+void Intake::note_removed(const std::vector<RemovedBatch>& removed) {
+    for (const RemovedBatch& batch : removed) {
+        if (!batch.is_expired) core_.count(Counter::store_evicted);
+        if (!wire::is_message(batch.kind)) continue;
+        parts_.streams.note_removed({batch.publisher, batch.epoch}, batch.seq);
+        // One that was not whole may come again, though it has expired: a clock that is ahead makes
+        // that early.
+        if (!batch.was_whole) core_.count(Counter::partial_evicted);
+    }
+}
+
+void Intake::handle_timeout(Instant now) {
+    removed_.clear();
+    parts_.store.expire(now, removed_);
+    note_removed(removed_);
+    dedup_.expire(now);
+    core_.count(Counter::dedup_evicted, dedup_.evicted_live() - dedup_evicted_);
+    dedup_evicted_ = dedup_.evicted_live();
+    deliverer_.history().handle_timeout(now);
+    parts_.streams.expire(now);
+}
+
+std::optional<Instant> Intake::next_deadline() const {
+    // What has expired takes room and nothing else: not worth waking up for one by one.
+    std::optional<Instant> expiry = parts_.store.next_deadline();
+    if (expiry) *expiry += kExpiryPause;
+    return earliest(earliest(expiry, dedup_.next_deadline()),
+                    earliest(parts_.streams.next_deadline(), deliverer_.history().next_deadline()));
+}
+
+void Intake::check_invariants() const {
+    dedup_.check_invariants();
+    deliverer_.history().check_invariants();
+    parts_.store.check_invariants();
+    parts_.streams.check_invariants();
+    parts_.records.check_invariants();
+    parts_.membership.check_invariants();
+}
+
+}  // namespace hearsay::gossip

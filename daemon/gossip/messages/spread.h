@@ -1,0 +1,54 @@
+#pragma once
+
+#include <deque>
+
+#include "daemon/gossip/messages/deliveries.h"
+#include "daemon/gossip/messages/fetch.h"
+#include "daemon/gossip/messages/tree.h"
+
+namespace hearsay::gossip {
+
+// Who gets it? A chunk that is in the store goes to every neighbour not known to hold it: at once
+// along its publisher's tree, while the others are only told, by Repair. Records go to everybody,
+// the rest of a large message to who asks, and an answer back the way that its question came.
+class Spread {
+public:
+    // After a mass failure the network is in pieces just when most is accused. Whoever links again
+    // is told the accusations of the last seconds, the newest if there are more; nothing else
+    // would tell it, as accusations are no state that record repair compares. A death makes two or
+    // three of them: there is room for half of limits.members.
+    static constexpr Duration kAccusationRelayTime = std::chrono::seconds(10);
+    static constexpr std::size_t kAccusationsMax = 8192;
+
+    Spread(Links& links, ChunkStore& store, Tree& tree, Fetch& fetch, const Deliveries& deliveries)
+        : links_(links), store_(store), tree_(tree), fetch_(fetch), deliveries_(deliveries) {}
+
+    void relay(StoredBatch& batch, std::uint16_t index, Instant now);
+    void relay_answer(StoredBatch& answer, const MessageId& question, Instant now);
+    // The link that brought the question; null: it has gone, or the question, or it takes no
+    // answers.
+    Link* way_back(const MessageId& question);
+    // It is whole now.
+    void tell_of_large(const StoredBatch& batch, Instant now);
+    // Also for links that come up while it is in the store.
+    void note_accusation(const StoredBatch& batch);
+
+    void handle_link_up(Link& link);
+    // The neighbour gets this publisher's messages sooner from others.
+    void handle_prune(Link& from, const crypto::NodeId& publisher, Instant now);
+
+    // Links that are only told of messages and have not been told of all; none afterwards.
+    LinkMask take_untold() { return std::exchange(untold_, 0); }
+    bool has_untold() const { return untold_ != 0; }
+
+private:
+    Links& links_;
+    ChunkStore& store_;
+    Tree& tree_;
+    Fetch& fetch_;
+    const Deliveries& deliveries_;
+    std::deque<ChunkRef> accusations_;  // oldest first; some may have left the store
+    LinkMask untold_ = 0;
+};
+
+}  // namespace hearsay::gossip
