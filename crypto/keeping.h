@@ -6,7 +6,7 @@
 #include "crypto/network.h"
 
 // Who keeps a network, and how others are let in. The keeper key is an Ed25519 key of its own: it
-// signs decisions (daemon/gossip/decisions) and nothing else, and stays on the hosts that keep the
+// signs decisions (gossip::Decision) and nothing else, and stays on the hosts that keep the
 // network. An invitation is another one, whose seed travels in a token.
 namespace hearsay::crypto {
 

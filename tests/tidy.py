@@ -2,7 +2,8 @@
 """Fails when a source file breaks a rule that a reviewer should not have to check.
 
 The rules: one-way includes, third-party headers only in the folder that owns them, nothing in
-the protocol core that reads a clock, makes a thread or throws, and no file grown too long.
+the protocol core that reads a clock, makes a thread or throws, and the methods of a class in one
+file.
 """
 import collections
 import pathlib
@@ -81,6 +82,7 @@ BANNED_IN_CORE = re.compile(
 )
 TESTS = "tests/"
 COLUMNS_MAX = 100
+METHOD = re.compile(r"^(?=\S)(?:[^(=/\n]*[ &*>])?([A-Z]\w*(?:::[A-Z]\w*)*)::~?\w+\(", re.MULTILINE)
 
 
 def folder_of(path):
@@ -105,6 +107,16 @@ def problems_in(home, line):
         yield f"not in the core: {line.strip()}"
 
 
+def classes_in_pieces(paths: list[pathlib.Path]) -> list[str]:
+    """A class that has outgrown its file has a second job: that is a class of its own."""
+    homes = collections.defaultdict(set)
+    for path in paths:
+        for name in METHOD.findall(path.read_text()):
+            homes[path.parent, name].add(path.name)
+    return [f"{folder}: the methods of {name} stand in {' and '.join(sorted(files))}, not in one file"
+            for (folder, name), files in sorted(homes.items()) if len(files) > 1]
+
+
 def main():
     errors = []
     tops = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} | {"tests"})
@@ -115,6 +127,8 @@ def main():
         home = folder_of(str(path))
         for number, line in enumerate(lines, 1):
             errors += [f"{path}:{number}: {p}" for p in problems_in(home, line)]
+    errors += classes_in_pieces([path for top in tops if top != "tests"
+                                 for path in pathlib.Path(top).rglob("*.cc")])
     print("\n".join(errors) or "tidy")
     return bool(errors)
 

@@ -14,12 +14,12 @@ namespace hearsay::wire {
 enum class Extra : std::uint8_t {
     reads = 1,  // u64: bit i says that its sender reads the extra i
     digest =
-        2,  // of the decisions held (daemon/gossip/keeping): keeper[32] | u64 | wants_answer u8
+        2,  // of the decisions held (gossip::Keeping): keeper[32] | u64 | wants_answer u8
     hashes = 3,    // the same in 64 parts, u64 each
     decision = 4,  // one of them
     forget = 5,    // a member that is gone for good: member[32] | epoch u64
     letters = 6,   // never sent: its bit says that wire::Kind::letter is known
-    // What hosts say about keys (daemon/gossip/board):
+    // What hosts say about keys (gossip::Board):
     value = 7,
     value_digest = 8,   // u64, of all that are held
     value_buckets = 9,  // the same in 64 buckets, u64 each

@@ -7,6 +7,31 @@
 #include "wire/limits.h"
 
 namespace hearsay::host {
+namespace {
+
+using namespace std::chrono_literals;
+
+void write_many(ApiReply& reply, const ApiPublish& publish) {
+    JsonWriter& json = reply.json();
+    json.key("accepted").number(publish.ids.size() - publish.refused);
+    json.key("refused").number(publish.refused);
+    json.key("messages").begin_array();
+    for (const auto& id : publish.ids) id ? json.text(message_id_text(*id)) : json.null();
+    json.end_array();
+}
+
+// What waits for one reader, at most, and one message more: enough to keep it busy, while the rest
+// stays in the store.
+constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
+// Of one turn, shared by all who read: about a quarter of a millisecond each.
+constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
+constexpr std::size_t kLooksPerTurn = 2048;
+
+constexpr Duration kTimeoutDefault = 10s;
+constexpr Duration kTimeoutMin = 100ms;
+constexpr Duration kTimeoutMax = 1h;
+
+}  // namespace
 
 ApiSession::ApiSession(ApiHub& hub, Peer peer)
     : hub_(hub), peer_(std::move(peer)), outbox_(hub.config().subscriber_queue) {
@@ -233,6 +258,357 @@ void ApiSession::tell(std::string_view line) {
     if (!has_events_) return;
     outbox_.add_event(line);
     if (on_output) on_output();
+}
+
+// ---- publishing ---------------------------------------------------------------------------------
+// Publishing over one connection: from the request to its one reply.
+
+void ApiSession::begin_publish(const ApiRequest& request) {
+    publish_ = std::make_shared<ApiPublish>();
+    publish_->id = request.id;
+    publish_->is_many = request.has_sizes;
+    publish_->may_wait = request.wait;
+    publish_->lifetime = request.lifetime;
+    publish_->topic = request.topic.value_or("");
+    publish_->op = request.op;
+    publish_->ids.resize(request.sizes.size());
+    publish_->unread = request.sizes.size();
+    const bool is_reading = request.op == ApiOp::ask && request.topic == ApiHub::kLinksTopic;
+    if (is_reading || hub_.allows(peer_, ApiRight::publish)) {
+        if (auto error = begin_letter(request)) publish_->refusal = std::move(*error);
+        return;
+    }
+    publish_->may_wait = false;
+    publish_->refusal = {"forbidden",
+                         "you may not publish: `publishers` in [api] of the "
+                         "configuration says who may, beside root"};
+}
+
+bool ApiSession::publish_payload() {
+    ApiPublish& publish = *publish_;
+    if (publish.refusal) return refuse_message(*publish.refusal), true;
+    if (reader_.is_payload_too_large())
+        return refuse_message(error_of(gossip::PublishError::payload_too_large)), true;
+
+    gossip::PublishTicket ticket = 0;
+    if (publish.op == ApiOp::reply && answer_here(publish)) return true;
+    const gossip::PublishOptions options{publish.lifetime, publish.letter};
+    const auto refusal = hub_.target().publish(publish.topic, reader_.payload(), options, ticket);
+    if (!refusal) {
+        if (publish.op == ApiOp::reply)
+            hub_.answering().note_said(*publish.letter, reader_.payload(), publish.until);
+        --publish.unread;
+        ++publish.unaccepted;
+        ++unaccepted_;
+        hub_.await(ticket, *this, publish_, reader_.payload_index());
+        return true;
+    }
+    if (refusal->engine == gossip::PublishError::busy && publish.may_wait) {
+        if (!room_deadline_ || hub_.now().monotonic < *room_deadline_) return false;
+        publish.may_wait = false;  // the rest of the request does not wait as long each
+    }
+    refuse_message(error_of(*refusal));
+    return true;
+}
+
+void ApiSession::refuse_message(ApiError error) {
+    // Whoever asked hears why there is no answer.
+    if (publish_->op == ApiOp::reply && publish_->letter)
+        hub_.answering().refuse(*publish_->letter, error.message, hub_.now().monotonic);
+    if (publish_->refused == 0) publish_->error = std::move(error);
+    ++publish_->refused;
+    --publish_->unread;
+    answer_if_complete(*publish_);
+}
+
+void ApiSession::accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id) {
+    publish.ids[index] = id;
+    --publish.unaccepted;
+    --unaccepted_;
+    answer_if_complete(publish);
+    if (has_stopped_ && on_output) on_output();  // to be taken up again
+}
+
+void ApiSession::answer_if_complete(const ApiPublish& publish) {
+    if (publish.unread > 0 || publish.unaccepted > 0) return;
+    std::string line;
+    ApiReply reply(line, publish.id, publish.refused == 0);
+    if (publish.is_many) {
+        write_many(reply, publish);
+    } else if (publish.refused == 0) {
+        const std::string_view key = publish.op == ApiOp::ask ? "question" : "message";
+        if (publish.ids[0]) reply.json().key(key).text(message_id_text(*publish.ids[0]));
+    }
+    if (publish.op != ApiOp::reply && publish.letter && publish.refused == 0)
+        write_meant(reply.json(), publish.meant);
+    if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
+    reply.end();
+    put(line);
+    if (publish.op != ApiOp::ask || publish.refused > 0) return;
+    const Instant now = hub_.now().monotonic;
+    hub_.asked().begin(*publish.ids[0], *this, publish.meant, now, now + *publish.timeout);
+}
+
+// ---- following ----------------------------------------------------------------------------------
+// Subscribers that read from the node's chunk store: what was delivered before they came, and each
+// publisher's messages in order.
+
+bool ApiSession::begin_following(const ApiRequest& request) {
+    if (!request.since && !request.since_id && !request.ordered && !request.name) return true;
+    gossip::ReplayStart start{std::nullopt, request.since, request.ordered};
+    if (request.since_id) start.after = message_id_from(*request.since_id);
+    ApiError problem{"bad_request", ""};
+    if (request.since_id && !start.after)
+        problem.message = "\"since\" is a number of seconds, or the id of a message: \"UID/INDEX\"";
+    if (start.since && *start.since < Duration::zero())
+        problem.message = "\"since\" is a time that has passed: a negative one has not";
+    if (!topics_.empty())
+        problem.message =
+            "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
+    if (problem.message.empty() && request.name)
+        named_ = hub_.readers().enter(peer_.uid, *request.name, hub_.now().wall, problem);
+    if (!problem.message.empty()) {
+        append_error(scratch_, request.id, problem);
+        put(scratch_);
+        return false;
+    }
+    place_ = named_ == nullptr ? hub_.target().begin_replay(start) : find_place(request, start);
+    hub_.add_follower();
+    return true;
+}
+
+// Of a reader with a name: where it was, or as the request says if it is new.
+gossip::ReplayPlace ApiSession::find_place(const ApiRequest& request,
+                                           const gossip::ReplayStart& start) {
+    const Now now = hub_.now();
+    NamedReader::Saved& saved = named_->saved();
+    if (request.keep) saved.keep = std::clamp(*request.keep, Duration::zero(), NamedReaders::kKeep);
+    const bool is_new = named_->is_new();
+    const auto place = named_->resume(request.ordered, now.monotonic);
+    if (place) return *place;
+    if (is_new && start.since)
+        saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
+    if (is_new) return hub_.target().begin_replay(start);
+    gossip::ReplayStart again{saved.last, std::nullopt, request.ordered};
+    if (!saved.last)
+        again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
+    gossip::ReplayPlace found = hub_.target().begin_replay(again);
+    // Its own id it cannot have made up.
+    if (found.gap == gossip::ReplayGap::unknown_id) found.gap = gossip::ReplayGap::restarted;
+    return found;
+}
+
+void ApiSession::stop_following() {
+    if (!place_) return;
+    if (named_ != nullptr) named_->leave(*place_, hub_.now().wall);
+    named_ = nullptr;
+    place_.reset();
+    hub_.remove_follower();
+}
+
+// Also for one whose connection has ended: then it says its name.
+void ApiSession::confirm(const ApiRequest& request) {
+    scratch_.clear();
+    const auto message = message_id_from(*request.message);
+    NamedReader* const reader =
+        request.name ? hub_.readers().find(peer_.uid, *request.name) : named_;
+    if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
+        ++unaccepted_;
+        return hub_.await_saving(*this, request.id);
+    }
+    append_error(
+        scratch_, request.id,
+        reader == nullptr
+            ? ApiError{"bad_request", "nobody reads here: `subscribe` with a \"name\" comes before"}
+            : ApiError{"no_such_message",
+                       "no such message has been sent to this reader and waits to be "
+                       "confirmed"});
+    put(scratch_);
+}
+
+// A notice that this reader has missed events comes first.
+bool ApiSession::has_room_to_follow() const {
+    const bool may_send = named_ == nullptr || (!is_named_over_ && !named_->is_full());
+    return may_send && !outbox_.is_lagging() &&
+           queued() < std::min<std::uint64_t>(kQueuedMax, outbox_.limit() / 2);
+}
+
+bool ApiSession::can_follow() const {
+    return place_ && has_room_to_follow() && hub_.target().has_more(*place_);
+}
+
+void ApiSession::follow() {
+    if (!place_) return;
+    const std::size_t enough = queued() + kBytesPerTurn / hub_.follower_count();
+    std::size_t looks = 1 + kLooksPerTurn / hub_.follower_count();
+    const auto wants = [this](const gossip::ReplayBatch& batch) {
+        const bool is_topic_wanted = topics_.match(batch.header.topic);
+        return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
+    };
+    while (has_room_to_follow() && queued() < enough) {
+        const gossip::ReplayStep step = hub_.target().replay(*place_, wants, looks);
+        if (step.gap != gossip::ReplayGap::none) {
+            tell_gap(step);
+            continue;
+        }
+        if (step.messages.empty()) return;
+        for (const gossip::Delivery& delivery : step.messages) {
+            if (named_ == nullptr) {
+                put_followed(delivery);
+            } else if (!named_->has_finished(delivery)) {
+                named_->note_sent(delivery, *place_, &delivery == &step.messages.back());
+                put_followed(delivery);
+            }
+            ++place_->index;
+            if (!has_room_to_follow()) return;
+        }
+    }
+}
+
+void ApiSession::tell_gap(const gossip::ReplayStep& step) {
+    flush_batch();
+    missed_ += step.missed;
+    std::string& line = outbox_.admitted();
+    JsonWriter json(line);
+    json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(step.gap));
+    json.key("messages").number(step.missed).end_object();
+    line += '\n';
+}
+
+// There was room for it before it was read.
+void ApiSession::put_followed(const gossip::Delivery& delivery) {
+    if (wants_runs_ && batch_.continues(delivery)) {
+        batch_.add_to_run(delivery);
+    } else {
+        const ApiMessage& message = hub_.write_anew(delivery);
+        if (wants_batches_)
+            put_in_batch(delivery, message);
+        else
+            outbox_.admitted().append(message.line).append(text_of(message.payload));
+    }
+    if (batch_.is_full()) flush_batch();
+}
+
+// ---- questions and values -----------------------------------------------------------------------
+// Over one connection: messages to some hosts, questions, answers and values.
+
+std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
+    if (request.op == ApiOp::reply) {
+        const auto id = message_id_from(*request.question);
+        const auto answer = id ? hub_.answering().take(*id, *this) : std::nullopt;
+        if (!answer)
+            return ApiError{"no_such_question", "it was answered already, or its time is over"};
+        publish_->letter = answer->letter;
+        publish_->until = answer->until;
+        if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
+        publish_->lifetime = letter_lifetime(answer->until - hub_.now().monotonic);
+        return std::nullopt;
+    }
+    if (request.op == ApiOp::publish && !request.to) return std::nullopt;
+    gossip::Letter letter;
+    letter.to = request.to.value_or(std::vector<std::string>());
+    if (auto error = resolve_words(hub_.target(), letter.to)) return error;
+    publish_->meant = find_meant(hub_.target(), letter.to);
+    if (request.op == ApiOp::ask) {
+        const Duration timeout = request.timeout.value_or(kTimeoutDefault);
+        if (timeout < kTimeoutMin || timeout > kTimeoutMax)
+            return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
+        if (hub_.asked().count_of(*this) >= AskedQuestions::kOpenMax)
+            return ApiError{"busy", "64 questions of this connection are open already"};
+        letter.kind = gossip::Letter::Kind::question;
+        letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
+        publish_->timeout = timeout;
+        publish_->lifetime = letter_lifetime(timeout);
+    }
+    publish_->letter = std::move(letter);
+    return std::nullopt;
+}
+
+bool ApiSession::answer_here(ApiPublish& publish) {
+    if (publish.letter->asker != hub_.target().status().id) return false;
+    hub_.answer_here(*publish.letter, reader_.payload());
+    --publish.unread;
+    answer_if_complete(publish);
+    return true;
+}
+
+void ApiSession::answer_questions(const ApiRequest& request) {
+    scratch_.clear();
+    TopicPatterns topics;
+    if (const auto error = add_patterns(topics, *request.topics)) {
+        append_error(scratch_, request.id, *error);
+    } else {
+        hub_.answering().listen(*this, std::move(topics));
+        append_ok(scratch_, request.id);
+    }
+    put(scratch_);
+}
+
+bool ApiSession::hand(std::string_view line, ByteView payload) {
+    const std::size_t size = line.size() + payload.size();
+    if (outbox_.size() + size > std::max<std::uint64_t>(outbox_.limit(), 2 * kUnreadMax))
+        return false;
+    outbox_.add_reply(line);
+    outbox_.add_reply(text_of(payload));
+    if (on_output) on_output();
+    return true;
+}
+
+// ---- values
+
+void ApiSession::change_value(const ApiRequest& request) {
+    scratch_.clear();
+    const std::string& key = *request.key;
+    std::optional<NodeCommands::ValueRefusal> refusal;
+    std::optional<ApiError> error;
+    if (request.op == ApiOp::unset) {
+        refusal = hub_.target().unset_value(key);
+    } else if (request.lifetime && *request.lifetime < 1s) {
+        error = ApiError{"bad_lifetime", "a value lives for a second or longer"};
+    } else {
+        gossip::ValueOrder order{key, *request.value, 0, request.while_connected};
+        if (request.lifetime)
+            order.until_ms =
+                hub_.now().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
+        refusal = hub_.target().set_value(order);
+    }
+    if (refusal) error = error_of(*refusal);
+    if (error) {
+        append_error(scratch_, request.id, *error);
+    } else {
+        hub_.note_holder(key, request.while_connected ? this : nullptr);
+        append_ok(scratch_, request.id);
+    }
+    put(scratch_);
+}
+
+void ApiSession::get_values(const ApiRequest& request) {
+    scratch_.clear();
+    TopicPatterns wanted;
+    if (const auto error =
+            add_patterns(wanted, request.keys.value_or(std::vector<std::string>()))) {
+        append_error(scratch_, request.id, *error);
+        return put(scratch_);
+    }
+    const auto values = find_values(hub_.target(), wanted);
+    ApiReply reply(scratch_, request.id, true);
+    JsonWriter& json = reply.json();
+    json.key("values").begin_array();
+    for (const gossip::Value* value : values) {
+        const auto names = hub_.naming(value->host);
+        write_value(json.begin_object(), *value, names.name, names.label);
+        json.end_object();
+    }
+    json.end_array();
+    reply.end();
+    if (request.watch) watched_.watch(std::move(wanted), values);
+    put(scratch_);
+}
+
+bool ApiSession::tell_values() {
+    if (!watched_.is_watching()) return true;
+    return watched_.tell(
+        hub_.target(), [this](const crypto::NodeId& host) { return hub_.naming(host); }, *this);
 }
 
 }  // namespace hearsay::host

@@ -92,7 +92,7 @@ public:
     // Puts what a batch has collected into the outbox.
     void flush_batch();
 
-    // ---- reading from the store: session_follow.cc
+    // ---- reading from the store
     // Whether there is more to read and room for it.
     bool can_follow() const;
     // Reads on, as far as there is room and one turn may take.
@@ -119,7 +119,7 @@ private:
     void handle_request();
     void handle_problem();
     void begin_publish(const ApiRequest& request);
-    // What is needed beside the payload of a letter: session_letters.cc.
+    // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const ApiRequest& request);
     // Whether this host has asked itself: then nobody else need hear the answer.
     bool answer_here(ApiPublish& publish);

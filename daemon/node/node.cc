@@ -1,50 +1,69 @@
 #include "daemon/node/node.h"
 
+#include <unistd.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <variant>
+
 #include "base/insist.h"
+#include "config/keys.h"
+#include "config/load.h"
+#include "config/text/endpoint.h"
+#include "config/validate.h"
+#include "config/version.h"
+#include "crypto/keeping.h"
+#include "daemon/loop/memory_limit.h"
+#include "daemon/net/udp/socket_address.h"
 #include "daemon/node/codec_plugins.h"
+#include "daemon/node/facts.h"
+#include "daemon/node/findings.h"
+#include "daemon/node/labels.h"
 #include "daemon/node/parts.h"
+#include "daemon/state/keeper_key.h"
 
 namespace hearsay::host {
 namespace {
 
-crypto::ShortHashKey short_hash_key(crypto::Random& random) {
-    crypto::ShortHashKey key;
-    random.fill(key);
-    return key;
+NodeError error_of(gossip::DecidingError error) {
+    switch (error) {
+        case gossip::DecidingError::too_many_roles:
+            return NodeError::too_many_roles;
+        case gossip::DecidingError::no_role:
+            return NodeError::bad_role;
+        case gossip::DecidingError::no_pattern:
+            return NodeError::bad_pattern;
+        case gossip::DecidingError::too_many_hosts:
+            return NodeError::too_many_hosts;
+        case gossip::DecidingError::too_many_rules:
+            return NodeError::too_many_rules;
+    }
+    return NodeError::too_many_hosts;
+}
+
+gossip::MemberSnapshot self_snapshot(const config::Config& config,
+                                     const std::vector<config::Tag>& tags,
+                                     const crypto::NodeId& id) {
+    gossip::MemberSnapshot self;
+    self.id = id;
+    self.is_self = true;
+    self.name = node_name(config);
+    self.tags = tags;
+    self.software = software_name();
+    return self;
+}
+
+// While both are there, either finds a new sign of the other about once a minute.
+constexpr Duration kDuplicateShown = std::chrono::minutes(3);
+
+void copy_key(const config::Key& key, config::Config& from, config::Config& to) {
+    const config::Field source = key.field(from);
+    const config::Field target = key.field(to);
+    std::visit([&](auto* value) { *std::get<decltype(value)>(target) = *value; }, source);
 }
 
 }  // namespace
-
-Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, std::string file)
-    : node(owner),
-      loop(the_loop),
-      config(initial),
-      config_file(std::move(file)),
-      log(config.log.level),
-      state(config, log),
-      random(crypto::random_secret()),
-      signer(state.identity()),
-      codecs(make_codecs(config.wire, log)),
-      sockets(loop, config.listen, short_hash_key(random),
-              [this](const Endpoint& from, ByteView datagram) { handle_datagram(from, datagram); }),
-      interface_watch(loop,
-                      [this](const GoneInterfaces& gone) {
-                          sockets.forget_interfaces(gone);
-                          read_interfaces();
-                      }),
-      seeds(
-          loop, log, [this](const Endpoint& at) { add_candidate(at, gossip::LearntFrom::seed); },
-          [this](const std::vector<Endpoint>& at) { return is_linked_at(at); }),
-      joined_seeds(state.seeds()),
-      connects(loop),
-      name(node_name(config)),
-      tags(config.node.tags),
-      network(state.network()),
-      turn_end(loop, [this] { end_turn(); }),
-      engine_timer(loop, [this] { handle_due(); }),
-      house_timer(loop, [this] { keep_house(); }),
-      leave_timer(loop, [this] { finish_leaving(); }),
-      names_timer(loop, [this] { tell_shared_names(); }) {}
 
 Node::Node(Loop& loop, const config::Config& config, std::string config_file)
     : parts_(std::make_unique<Parts>(*this, loop, config, std::move(config_file))) {
@@ -143,5 +162,425 @@ std::string Node::summary() const {
 }
 
 void Node::stop() { parts_->begin_leaving(true); }
+
+// ---- networks and tokens ------------------------------------------------------------------------
+
+std::string explain(NodeError error) {
+    switch (error) {
+        case NodeError::no_network:
+            return "this host is in no network yet: run `sudo hearsay network create NAME` or "
+                   "`sudo hearsay network join`";
+        case NodeError::already_in_network:
+            return "this host is in another network: leave that first with `sudo hearsay network "
+                   "leave`";
+        case NodeError::bad_token:
+            return "that is no network token, or part of it is missing or changed: copy the whole "
+                   "line that `sudo hearsay network token` prints";
+        case NodeError::bad_name:
+            return "a network's name has 1 to 32 of the characters a-z, 0-9 and -";
+        case NodeError::cannot_write_state:
+            return "the daemon cannot write its state files, nothing was changed: see its log";
+        case NodeError::not_linked:
+            return "no neighbour has that identity";
+        case NodeError::too_many_secrets:
+            return "a network has at most 3 secrets: finish the rotation under way first";
+        case NodeError::no_second_secret:
+            return "the network has only one secret: add one with `sudo hearsay network rotate "
+                   "add`";
+        case NodeError::network_is_open:
+            return "the secret of an open network follows from its name: it cannot be changed";
+        case NodeError::bad_address:
+            return "that is no address or name of a host";
+        case NodeError::no_scope:
+            return "a link-local address needs its interface: fe80::1%eth0";
+        case NodeError::own_address:
+            return "that is this host itself";
+        case NodeError::leaving:
+            return "the daemon is leaving the network";
+        case NodeError::tags_too_large:
+            return "all tags of a host together take at most 600 bytes, two for each among them: "
+                   "give shorter values";
+        case NodeError::no_keeper:
+            return "nobody keeps this network yet: run `sudo hearsay network keeper create` on one "
+                   "host, and on the others what that prints";
+        case NodeError::not_keeper:
+            return "this host does not keep the network: run it on one that does";
+        case NodeError::has_keeper:
+            return "somebody keeps this network already: see `sudo hearsay network keeper`";
+        case NodeError::other_keeper:
+            return "that is not the key that keeps this network: see `sudo hearsay network keeper`";
+        case NodeError::bad_keeper_key:
+            return "that is no keeper key, or part of it is missing or changed: copy the whole "
+                   "line that `sudo hearsay network keeper export` prints";
+        case NodeError::own_ban:
+            return "this host keeps the network: once it is out, only another host that keeps it "
+                   "can let it in again. If that is meant: `sudo hearsay network ban HOST --yes`";
+        case NodeError::too_many_hosts:
+            return "a network has at most 4096 hosts that were let in by name: ban some first";
+        case NodeError::too_many_roles:
+            return "a host, a topic or an invitation has at most 8 roles";
+        case NodeError::bad_role:
+            return "a role has 1 to 32 of the characters a-z, 0-9 and -";
+        case NodeError::bad_pattern:
+            return "a topic has 1 to 255 bytes of UTF-8 without control characters";
+        case NodeError::too_many_rules:
+            return "a network has at most 256 rules for topics: lift one first with "
+                   "`sudo hearsay network allow TOPIC --everyone`";
+        case NodeError::still_there:
+            return "only a host that has left or failed can be forgotten: put one that lives out "
+                   "with `sudo hearsay network ban`";
+    }
+    return "";
+}
+
+std::optional<NodeError> Node::create_network(const std::string& name) {
+    if (!crypto::is_valid_network_name(name)) return NodeError::bad_name;
+    if (parts_->network) return NodeError::already_in_network;
+    crypto::Network network = crypto::Network::create(name, parts_->random);
+    const crypto::Secret keeper = parts_->random.secret();
+    network.id = crypto::kept_network_id(crypto::Ed25519Signer(keeper).id());
+    // First the key: a network whose keeper was lost could never be mended.
+    if (!parts_->state.save_keeper(network.id, keeper)) return NodeError::cannot_write_state;
+    return parts_->enter(std::move(network));
+}
+
+std::optional<NodeError> Node::open_network(const std::string& name) {
+    if (!crypto::is_valid_network_name(name)) return NodeError::bad_name;
+    return parts_->enter(crypto::Network::open(name));
+}
+
+std::optional<NodeError> Node::join_network(std::string_view token,
+                                            const std::vector<config::HostPort>& seeds) {
+    auto decoded = crypto::decode_any_token(token);
+    if (!decoded) return NodeError::bad_token;
+    Parts& p = *parts_;
+    crypto::Token& joined = *decoded;
+    crypto::Network& network = joined.network;
+    const bool is_known = p.network && p.network->id == network.id;
+    if (p.network && !is_known) return NodeError::already_in_network;
+    if (joined.invitation && !p.use_invitation(*joined.invitation, network.id))
+        return NodeError::cannot_write_state;
+    // The token of the network it is in: how a rotated secret is brought to the other hosts.
+    if (is_known && p.leaving == Parts::Leaving::no) {
+        if (!p.state.save_network(network)) return NodeError::cannot_write_state;
+        p.network = std::move(network);
+        p.engine->set_network(*p.network);
+    } else if (const auto refused = p.enter(std::move(network))) {
+        return refused;
+    }
+    if (joined.invitation) {
+        p.engine->follow_keeper(joined.invitation->keeper, Loop::both());
+        p.engine->set_pass(p.state.pass(), Loop::both());
+    }
+    if (!seeds.empty()) {
+        p.joined_seeds = seeds;
+        p.state.save_seeds(seeds);
+        p.set_seeds(false);
+    }
+    p.touch();
+    return std::nullopt;
+}
+
+std::optional<NodeError> Node::leave_network() {
+    Parts& p = *parts_;
+    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
+    if (!p.network) return NodeError::no_network;
+    if (!p.state.forget_network()) return NodeError::cannot_write_state;
+    p.log.info("", "leaving the network " + p.network->name);
+    p.network.reset();
+    p.joined_seeds.clear();
+    p.begin_leaving(false);
+    return std::nullopt;
+}
+
+std::optional<NodeError> Node::rotate_network(Rotation step) {
+    Parts& p = *parts_;
+    if (!p.network) return NodeError::no_network;
+    if (p.network->is_open) return NodeError::network_is_open;
+    crypto::Network rotated = p.network->clone();
+    auto& secrets = rotated.secrets;
+    switch (step) {
+        case Rotation::add:
+            if (secrets.size() >= crypto::kNetworkSecretsMax) return NodeError::too_many_secrets;
+            secrets.insert(secrets.begin() + 1, p.random.secret());
+            break;
+        case Rotation::promote:
+            if (secrets.size() < 2) return NodeError::no_second_secret;
+            std::swap(secrets[0], secrets[1]);
+            break;
+        case Rotation::finish:
+            secrets.resize(1);
+            break;
+    }
+    if (!p.state.save_network(rotated)) return NodeError::cannot_write_state;
+    p.network = std::move(rotated);
+    p.engine->set_network(*p.network);
+    p.touch();
+    return std::nullopt;
+}
+
+// ---- who belongs --------------------------------------------------------------------------------
+
+gossip::KeepingSnapshot Node::keeping() const {
+    return parts_->engine && parts_->network ? parts_->engine->keeping()
+                                             : gossip::KeepingSnapshot{};
+}
+
+std::optional<NodeError> Node::decide(const gossip::Order& order) {
+    Parts& p = *parts_;
+    if (const auto refused = p.refuse_deciding()) return refused;
+    const auto* ban = std::get_if<gossip::BanHost>(&order);
+    if (ban != nullptr && ban->host == p.signer.id() && !ban->is_sure) return NodeError::own_ban;
+    if (const auto error = p.engine->decide(order, Loop::both())) return error_of(*error);
+    p.touch();
+    return std::nullopt;
+}
+
+Result<std::string, NodeError> Node::invite(const Invitation& invitation) {
+    Parts& p = *parts_;
+    if (const auto refused = p.refuse_deciding()) return *refused;
+    const Now now = Loop::both();
+    crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, now.wall.ms);
+    gossip::Invite invite{crypto::Ed25519Signer(seed).id(), invitation.roles, 0,
+                          invitation.is_passing};
+    if (invitation.ends_after)
+        invite.until_ms = now.wall.ms + static_cast<std::uint64_t>(*invitation.ends_after /
+                                                                   std::chrono::milliseconds(1));
+    if (const auto error = p.engine->decide(invite, now)) return error_of(*error);
+    p.touch();
+    return crypto::encode_invitation(*p.network, {std::move(seed), p.keeper->signer.id()});
+}
+
+// On a host that keeps the network this is the open invitation, if there is one: what lets in.
+Result<std::string, NodeError> Node::network_token() const {
+    const Parts& p = *parts_;
+    if (!p.network) return NodeError::no_network;
+    if (p.keeper && p.engine)
+        for (const auto& open : p.engine->keeping().invitations) {
+            crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, open.since_ms);
+            if (crypto::Ed25519Signer(seed).id() == open.id)
+                return crypto::encode_invitation(*p.network,
+                                                 {std::move(seed), p.keeper->signer.id()});
+        }
+    return crypto::encode_token(*p.network);
+}
+
+std::optional<NodeError> Node::create_keeper() {
+    Parts& p = *parts_;
+    if (!p.network || !p.engine) return NodeError::no_network;
+    if (p.engine->keeping().keeper) return NodeError::has_keeper;
+    return p.keep_network(p.random.secret());
+}
+
+std::optional<NodeError> Node::follow_keeper(const crypto::NodeId& keeper) {
+    Parts& p = *parts_;
+    if (!p.network || !p.engine) return NodeError::no_network;
+    if (!p.engine->follow_keeper(keeper, Loop::both())) return NodeError::other_keeper;
+    p.touch();
+    return std::nullopt;
+}
+
+Result<std::string, NodeError> Node::export_keeper() const {
+    if (const auto refused = parts_->refuse_deciding()) return *refused;
+    return encode_keeper_key(parts_->keeper->seed);
+}
+
+std::optional<NodeError> Node::import_keeper(std::string_view key) {
+    Parts& p = *parts_;
+    if (!p.network || !p.engine) return NodeError::no_network;
+    auto seed = decode_keeper_key(key);
+    if (!seed) return NodeError::bad_keeper_key;
+    const crypto::NodeId id = crypto::Ed25519Signer(*seed).id();
+    if (p.keeper && p.keeper->signer.id() == id) return std::nullopt;
+    if (p.keeper || !p.engine->follow_keeper(id, Loop::both())) return NodeError::other_keeper;
+    return p.keep_network(std::move(*seed));
+}
+
+std::optional<NodeError> Node::forget(const crypto::NodeId& member) {
+    Parts& p = *parts_;
+    if (!p.network || !p.engine) return NodeError::no_network;
+    if (!p.engine->forget(member, Loop::both())) return NodeError::still_there;
+    p.touch();
+    return std::nullopt;
+}
+
+// ---- interfaces, seeds, connect -----------------------------------------------------------------
+
+std::optional<NodeError> Node::connect(const config::HostPort& at) {
+    Parts& p = *parts_;
+    if (!p.engine || !p.network) return NodeError::no_network;
+    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
+    if (const auto endpoint = parse_numeric(at)) {
+        if (!endpoint->is_dialable()) return NodeError::bad_address;
+        if (endpoint->is_link_local() && endpoint->scope == 0) return NodeError::no_scope;
+        if (p.is_own(*endpoint)) return NodeError::own_address;
+        p.add_candidate(*endpoint, gossip::LearntFrom::operator_);
+        return std::nullopt;
+    }
+    const bool is_accepted = p.connects.resolve(at, [&p, at](const std::vector<Endpoint>& found) {
+        if (found.empty()) p.log.warning("connect", "no address is known for the host " + at.host);
+        for (const Endpoint& endpoint : found)
+            p.add_candidate(endpoint, gossip::LearntFrom::operator_);
+    });
+    return is_accepted ? std::nullopt : std::optional(NodeError::bad_address);
+}
+
+std::optional<NodeError> Node::disconnect(const crypto::NodeId& member) {
+    Parts& p = *parts_;
+    if (!p.engine) return NodeError::no_network;
+    p.touch();
+    return p.engine->disconnect(member) ? std::nullopt : std::optional(NodeError::not_linked);
+}
+
+// ---- tags, pings, names -------------------------------------------------------------------------
+
+const std::vector<config::Tag>& Node::tags() const { return parts_->tags; }
+
+std::optional<NodeError> Node::set_tags(std::vector<config::Tag> tags) {
+    Parts& p = *parts_;
+    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
+    if (config::size_of(tags) > config::kTagsSizeMax) return NodeError::tags_too_large;
+    p.tags = std::move(tags);
+    if (!p.engine) return std::nullopt;
+    p.engine->set_tags(p.tags);
+    p.touch();
+    return std::nullopt;
+}
+
+std::optional<gossip::PublishTicket> Node::ping(const crypto::NodeId& member) {
+    Parts& p = *parts_;
+    if (!p.engine) return std::nullopt;
+    p.touch();
+    return p.engine->ping(member, Loop::both());
+}
+
+// ---- status -------------------------------------------------------------------------------------
+
+std::string software_name() { return std::string("hearsay ") + config::kVersion; }
+
+std::string node_name(const config::Config& config) {
+    if (!config.node.name.empty()) return config.node.name;
+    std::array<char, 256> host{};
+    if (gethostname(host.data(), host.size() - 1) != 0) return "unnamed";
+    std::string name = std::string(host.data()).substr(0, 63);
+    for (char& c : name)
+        if (!config::is_valid_node_name(std::string_view(&c, 1))) c = '-';
+    return config::is_valid_node_name(name) ? name : "unnamed";
+}
+
+NodeStatus Node::status() const {
+    const Parts& p = *parts_;
+    NodeStatus status;
+    status.id = p.signer.id();
+    status.name = node_name(p.config);
+    status.version = config::kVersion;
+    status.bound = p.sockets.bound();
+    if (p.network) {
+        status.network = p.network->name;
+        const std::uint64_t tag = crypto::network_tag(p.network->id);
+        status.network_id =
+            crypto::to_hex({reinterpret_cast<const std::uint8_t*>(&tag), sizeof tag});
+        status.network_is_open = p.network->is_open;
+        status.network_secrets = static_cast<std::uint32_t>(p.network->secrets.size());
+    }
+    status.is_leaving = p.leaving == Parts::Leaving::network;
+    status.started = p.started;
+    status.started_wall = p.started_wall;
+    status.receive_buffer = p.sockets.receive_buffer();
+    status.sockets = p.sockets.counts();
+    status.receive_dropped = status.sockets.receive_dropped;
+    status.sends_together = p.sockets.sends_together();
+    status.receives_together = p.sockets.receives_together();
+    status.loop_lag_max = p.lag.longest(Loop::now());
+    return status;
+}
+
+gossip::Snapshot Node::snapshot() const {
+    const Parts& p = *parts_;
+    if (p.engine) return p.engine->snapshot(Loop::both());
+    gossip::Snapshot snapshot;
+    snapshot.self = p.signer.id();
+    snapshot.members.push_back(self_snapshot(p.config, p.tags, p.signer.id()));
+    return snapshot;
+}
+
+// ---- what findings judge by ---------------------------------------------------------------------
+
+NodeFacts Node::facts() const {
+    const Parts& p = *parts_;
+    const Now now = Loop::both();
+    NodeFacts facts;
+    facts.status = status();
+    facts.snapshot = snapshot();
+    facts.keeping = keeping();
+    facts.interfaces = p.interfaces;
+    facts.seeds = p.seeds.facts();
+    if (p.engine) {
+        facts.discovery = p.engine->discovery(now);
+        if (p.engine->alive_count() <= 1) facts.alone_for = now.monotonic - p.alone_since;
+    }
+    facts.our_codecs = codec_names(p.codecs);
+    if (facts.discovery.no_common_codec)
+        facts.their_codecs = codec_names(facts.discovery.no_common_codec->codecs, p.codecs);
+    facts.duplicate_at = p.duplicate_at;
+    facts.duplicate_ago = now.monotonic - p.duplicate_seen;
+    facts.has_duplicate = p.has_duplicate && facts.duplicate_ago < kDuplicateShown;
+    facts.dropped_lately = p.sockets.counts().receive_dropped - p.drops_before;
+    facts.send_failed = p.sockets.counts().send_failed;
+    facts.beacon_problem = p.sockets.beacon_problem();
+    facts.missing_interfaces = missing_interfaces(p.config.discovery);
+    facts.disk_problem = p.state.problem();
+    // A secret that everybody can work out needs no hiding.
+    if (p.network && !p.network->is_open && p.state.is_network_exposed())
+        facts.exposed_network_file = p.state.network_file();
+    if (p.network && p.state.is_keeper_exposed(p.network->id))
+        facts.exposed_network_file = p.state.keeper_file(p.network->id);
+    return facts;
+}
+
+// ---- reload -------------------------------------------------------------------------------------
+
+ReloadResult Node::reload() {
+    Parts& p = *parts_;
+    ReloadResult result;
+    const auto need = p.config_file == kDefaultConfigFile ? config::MainFile::optional
+                                                          : config::MainFile::required;
+    config::Loaded loaded = config::load_files(p.config_file, need);
+    for (const auto& problem : loaded.problems) {
+        result.problems.push_back(config::to_text(problem));
+        p.log.error("", result.problems.back());
+    }
+    for (const auto& doubt : loaded.doubts) p.log.warning("", config::to_text(doubt));
+    if (!loaded.is_good()) {
+        p.log.error("", "the configuration has not been reloaded: the former one stays in force");
+        return result;
+    }
+    result.is_ok = true;
+    if (const auto limit = memory_limit()) fit_into_memory(loaded.config, *limit);
+    for (const std::string& path : config::changed_keys(p.config, loaded.config)) {
+        if (!config::is_reloadable(path)) {
+            result.needs_restart.push_back(path);
+            p.log.warning("", path + " has changed and waits for a restart");
+            continue;
+        }
+        copy_key(*config::find_key(path), loaded.config, p.config);
+        result.changed.push_back(path);
+        p.log.info("", path + " has changed");
+    }
+    if (p.follow_name()) result.changed.push_back("node.name");
+    if (result.changed.empty()) return result;
+    p.log.set_level(p.config.log.level);
+    // Those set at run time stay as long as the file says what it said before.
+    const auto tags = std::find(result.changed.begin(), result.changed.end(), "node.tags");
+    if (tags != result.changed.end()) p.tags = p.config.node.tags;
+    if (p.engine) {
+        p.engine->configure(p.config.gossip());
+        p.engine->set_tags(p.tags);
+        p.touch();
+    }
+    p.read_interfaces();
+    p.set_seeds(false);
+    return result;
+}
 
 }  // namespace hearsay::host

@@ -23,21 +23,12 @@
 // What the sources of Node share; nobody else includes it.
 namespace hearsay::host {
 
-// The life of a Node, by file:
-//     node.cc            construction and the public face
-//     turn.cc            one turn: inputs into the engine, its outputs into the world
-//     life.cc            the engine's start, leaving and stop; what is saved
-//     network.cc         networks and tokens
-//     discovery.cc       interfaces, seeds, connect
-//     members.cc         tags, pings, names that are shared
-//     events.cc          what the engine tells, as log lines
-//     status.cc          status, snapshot
-//     facts.cc           what findings.cc and `hearsay doctor` judge by
-//     reload.cc          SIGHUP
+// One engine and the world around it: sockets, files, timers and threads. Node is its face for
+// the API.
 struct Node::Parts {
     Parts(Node& owner, Loop& the_loop, const config::Config& initial, std::string file);
 
-    // ---- turn.cc
+    // One turn.
     void handle_datagram(const Endpoint& from, ByteView datagram);
     void handle_verdicts(std::span<const Verdict> verdicts);
     void handle_due();
@@ -49,22 +40,22 @@ struct Node::Parts {
     bool run_round();
     void arm_timer();
 
-    // ---- life.cc
+    // Start and stop.
     void start_engine();
     void begin_leaving(bool is_for_good);
     void finish_leaving();
     void save_members();
     void keep_house();
 
-    // ---- network.cc
+    // Networks and tokens.
     std::optional<NodeError> enter(crypto::Network entered);
     bool use_invitation(const crypto::Invitation& invitation, const crypto::NetworkId& id);
 
-    // ---- keeping.cc
+    // Who belongs.
     std::optional<NodeError> refuse_deciding() const;
     std::optional<NodeError> keep_network(crypto::Secret seed);
 
-    // ---- discovery.cc
+    // Interfaces and seeds.
     void read_interfaces();
     std::vector<gossip::Interface> served_interfaces() const;
     void set_seeds(bool tell_all);
@@ -72,13 +63,13 @@ struct Node::Parts {
     bool is_own(const Endpoint& at) const;
     bool is_linked_at(const std::vector<Endpoint>& addresses) const;
 
-    // ---- members.cc
+    // Names.
     void note_names();
     void tell_shared_names();
     // The host may get its name after the daemon has started, or another. Whether it has.
     bool follow_name();
 
-    // ---- events.cc
+    // The log.
     void handle_event(const gossip::Event& event);
 
     Node& node;

@@ -1,7 +1,7 @@
 #include "tests/catch.h"
 #include "tests/sim/world/network.h"
 
-// Messages of many chunks: the first floods, the rest is asked for (daemon/gossip/messages/fetch.h).
+// Messages of many chunks: the first floods, the rest is asked for (Fetch).
 namespace hearsay::sim {
 namespace {
 

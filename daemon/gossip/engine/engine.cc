@@ -1,3 +1,6 @@
+#include "daemon/gossip/engine/engine.h"
+
+#include "base/byte_io.h"
 #include "base/insist.h"
 #include "daemon/gossip/engine/parts.h"
 #include "wire/signed_bytes.h"
@@ -5,64 +8,45 @@
 namespace hearsay::gossip {
 namespace {
 
-using namespace std::chrono_literals;
+std::int64_t milliseconds(Duration duration) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
 
-// A host that calls this much later than it was asked to was itself asleep or starved.
-constexpr Duration kLateness = 250ms;
-// Leaving: how long the goodbye may spread before the links close.
-constexpr Duration kGoodbyeTime = 300ms;
+MemberSnapshot snapshot_of(const Member& member, const Links& links, Instant now) {
+    MemberSnapshot result;
+    result.id = member.id;
+    result.is_linked = member.is_linked;
+    result.state = member.state;
+    result.name = member.presence().name;
+    if (member.reached_at.port != 0) result.addresses.push_back(member.reached_at);
+    for (const Endpoint& at : member.presence().addresses)
+        if (at != member.reached_at) result.addresses.push_back(at);
+    result.tags = member.presence().tags;
+    result.software = member.presence().software;
+    result.reads_letters =
+        member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagReadsLetters) != 0;
+    result.epoch = member.epoch;
+    result.version = member.version;
+    result.age = now - member.since;
+    result.last_heard = now - member.heard;
+    if (member.presence_at != Instant{}) {
+        result.presence_age = now - member.presence_at;
+        result.presence_hops = member.presence_hops;
+    }
+    if (const Link* link = links.find(member.id)) {
+        result.rtt = link->round_trip();
+        result.clock_offset_ms = link->clock_offset_ms();
+    }
+    return result;
+}
 
-Core make_core(EngineSetup setup, Now now) {
-    crypto::Random random(setup.seed);
-    Core core{setup.config,
-              std::move(setup.network),
-              setup.signer,
-              setup.sealer,
-              setup.aes_sealer,
-              setup.codecs,
-              std::move(setup.self),
-              setup.signer->id(),
-              setup.epoch,
-              now.wall,
-              std::move(random),
-              {},
-              {},
-              {},
-              {},
-              setup.record_pool};
-    core.random.fill(core.hash_key);
-    return core;
+std::optional<TurnedAway> turned_away(const std::optional<Core::Sighting>& sighting, Instant now) {
+    if (!sighting) return std::nullopt;
+    return TurnedAway{sighting->at, now - sighting->when, sighting->clock_offset_ms,
+                      sighting->codecs};
 }
 
 }  // namespace
-
-Engine::Parts::Parts(EngineSetup setup, Now now)
-    : core(make_core(std::move(setup), now)),
-      store(core.config.limits.store, core.hash_key),
-      streams(core, core.config.limits.streams),
-      records(core.record_pool),
-      membership(core, records, now.monotonic),
-      links(core, store),
-      pings(core, links),
-      desk(core),
-      keeping(core, links, membership, desk),
-      board(core, links, desk, keeping),
-      tree(core, links),
-      backpressure(core, links, tree),
-      fetch(core, store, links),
-      deliverer(core, store, streams, membership, keeping),
-      spread(links, store, tree, fetch, deliverer.history()),
-      intake(core, message_parts(), spread, deliverer),
-      repair(core, message_parts(), intake, spread),
-      handshakes(core, desk),
-      overlay(core, links, membership, handshakes, now.monotonic),
-      beacons(core, now.monotonic),
-      sweep(core, membership, handshakes),
-      scan(core, links, handshakes, overlay, beacons, now.monotonic),
-      sources({}, core.hash_key),
-      last_epoch(core.epoch),
-      first_epoch(core.epoch),
-      last_call(now.monotonic) {}
 
 Engine::Engine(EngineSetup setup, Now now) {
     const Bytes saved = std::move(setup.saved);
@@ -118,77 +102,10 @@ Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now
     return finish(now);
 }
 
-void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,
-                             Now now) {
-    switch (type) {
-        case wire::PacketType::hello:
-        case wire::PacketType::hello2:
-            return handshakes.handle_hello(from, datagram, now.monotonic);
-        case wire::PacketType::cookie:
-            return handshakes.handle_cookie(from, datagram, now.monotonic);
-        case wire::PacketType::auth_r:
-            return handshakes.handle_auth_r(from, datagram, now.monotonic);
-        case wire::PacketType::auth_i:
-            return handshakes.handle_auth_i(from, datagram, now.monotonic);
-        case wire::PacketType::beacon: return handle_beacon(from, datagram, now);
-        case wire::PacketType::sealed: return;
-    }
-}
-
-void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now now) {
-    const auto hint = beacons.handle(from, datagram, now);
-    if (!hint || links.find(hint->node) != nullptr) return;
-    const Member* member = membership.find(hint->node);
-    const bool is_alive = member != nullptr && member->state == MemberState::alive;
-    if (is_alive && !overlay.is_small()) return;  // chosen from the directory, or not
-    // All who hear a newcomer need not dial it at once: four of them are enough.
-    const std::size_t known = membership.alive_count();
-    if (known > 4 && core.random.below(known) >= 4) return;
-    overlay.add(hint->at, LearntFrom::beacon, std::nullopt, now.monotonic);
-}
-
-void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now now) {
-    const auto packet = wire::parse_sealed(datagram);
-    if (!packet) return core.count(Counter::refused_malformed_packet);
-    Link* link = links.find(packet->session);
-    if (link == nullptr) {
-        links.answer_closed(packet->session, now);
-        return core.count(Counter::refused_unknown_session);
-    }
-    Channel& channel = *link->channel(packet->session);
-    if (from != channel.facts().at) return core.count(Counter::refused_unknown_session);
-    if (packet->sealed.size() > wire::kPlaintextSizeMax + crypto::kTagSize)
-        return core.count(Counter::refused_malformed_packet);
-
-    alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax + crypto::kTagSize> plain;
-    const auto opened = channel.open(*packet, plain);
-    if (!opened) {
-        core.count(opened.error() == crypto::OpenError::replayed ? Counter::refused_replayed
-                                                                 : Counter::refused_forged);
-        return;
-    }
-    link->note_received(datagram.size(), now.monotonic);
-    membership.note_heard(link->slot(), now.monotonic);
-    handle_plaintext(*link, channel, *packet, ByteView(plain).first(*opened), now);
-}
-
 Outputs Engine::handle_verified(VerifyTicket ticket, bool is_valid, Now now) {
     parts_->begin(now);
     if (const auto claim = parts_->desk.settle(ticket)) parts_->apply(*claim, is_valid, now);
     return finish(now);
-}
-
-void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now) {
-    switch (claim.purpose) {
-        case VerifyDesk::Purpose::batch:
-            return intake.handle_verdict(claim.key, is_valid, now);
-        case VerifyDesk::Purpose::handshake:
-            return handshakes.handle_verdict(claim.key, is_valid);
-        case VerifyDesk::Purpose::decision:
-            return keeping.handle_verdict(claim.key, is_valid, now);
-        case VerifyDesk::Purpose::value:
-            return board.handle_verdict(claim.key, is_valid, now);
-    }
 }
 
 Outputs Engine::handle_timeout(Now now) {
@@ -198,107 +115,6 @@ Outputs Engine::handle_timeout(Now now) {
     parts_->expected = next_deadline();
     if (parts_->expected) parts_->expected = std::max(*parts_->expected, now.monotonic);
     return outputs;
-}
-
-void Engine::Parts::handle_timeout(Now now) {
-    is_due_now = false;
-    run_commands(now);
-    for (const VerifyDesk::Claim& claim : desk.expire(now.monotonic)) {
-        if (claim.purpose == VerifyDesk::Purpose::batch) intake.forget_check(claim.key);
-        if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
-        if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
-    }
-    links.handle_timeout(now);
-    pings.handle_timeout(now.monotonic);
-    membership.handle_timeout(now.monotonic);
-    intake.handle_timeout(now.monotonic);
-    keeping.handle_timeout(now);
-    board.handle_timeout(now);
-    repair.handle_timeout(now.monotonic);
-    fetch.handle_timeout(now.monotonic);
-    handshakes.handle_timeout(now.monotonic);
-    if (!leave_asked) {
-        overlay.handle_timeout(now);
-        beacons.handle_timeout(now);
-        scan.handle_timeout(now.monotonic);
-        sweep.handle_timeout(now.monotonic);
-    }
-    rekey(now);
-    watch_clock(now);
-    settle(now);
-    backpressure.update(now.monotonic);
-    links.flush(now);
-}
-
-void Engine::Parts::run_commands(Now now) {
-    if (tags) membership.own().set_tags(*std::exchange(tags, {}), now.monotonic);
-    if (name) membership.own().set_name(*std::exchange(name, {}), now.monotonic);
-    for (const crypto::NodeId& id : std::exchange(disconnects, {}))
-        if (Link* link = links.find(id)) {
-            overlay.avoid(id, true, now.monotonic);
-            links.close(*link, wire::CloseReason::asked, "an operator closed it", now);
-        }
-    if (std::exchange(secrets_changed, false)) {
-        links.for_each([&](Link& link) {
-            if (link.uses_removed_secret())
-                links.close(link, wire::CloseReason::secret_removed,
-                            "its network secret was removed", now);
-        });
-    }
-    run_publishes(now);
-    if (leave_asked && !close_at) {
-        membership.own().leave();
-        pings.give_up();
-        close_at = now.monotonic + kGoodbyeTime;
-    }
-    if (close_at && *close_at <= now.monotonic && !has_left) {
-        has_left = true;
-        links.for_each([&](Link& link) {
-            links.close(link, wire::CloseReason::leaving, "this node left", now);
-        });
-    }
-}
-
-// Carries from part to part what the last input caused, until nothing is left.
-void Engine::Parts::settle(Now now) {
-    for (Established& established : handshakes.take_established())
-        open_link(std::move(established), now);
-    for (const FailedDial& failed : handshakes.take_failed()) {
-        if (failed.why == FailedDial::Why::self)
-            membership.own().note_clone(failed.at, failed.epoch);
-        overlay.handle_failed_dial(failed, now.monotonic);
-    }
-    for (const Endpoint& at : handshakes.take_answers()) {
-        scan.handle_answer(at, now.monotonic);
-        sweep.handle_answer(at);
-    }
-    enforce_decisions(now);
-    handle_closed(now.monotonic);
-    for (std::size_t i = membership.take_suspicions(); i > 0; --i)
-        sweep.handle_suspicion(now.monotonic);
-    for (const crypto::NodeId& id : membership.take_news())
-        learn_addresses(id, now.monotonic);
-    if (core.epoch != last_epoch) intake.start_own_stream();
-    last_epoch = core.epoch;
-    for (const Publication& publication : membership.take_publications())
-        intake.publish_record(publication, now);
-}
-
-void Engine::Parts::begin(Now now) {
-    core.outbox.begin();
-    is_deadline_known = false;
-    // We were asleep or starved: what the neighbours sent meanwhile waits to be read, so their
-    // silence proves nothing (Lifeguard). Some heartbeat is due within its interval of any call.
-    const Instant due = last_call + core.config.link.heartbeat_interval * 11 / 10;
-    const Duration lateness = now.monotonic - std::min(expected.value_or(due), due);
-    if (lateness > kLateness) {
-        links.forgive(now.monotonic);
-        sweep.forget_asked();
-    }
-    if (lateness > core.config.link.dead_after / 2)
-        membership.note_slept(lateness, now.monotonic);
-    expected.reset();
-    last_call = std::max(last_call, now.monotonic);
 }
 
 Outputs Engine::finish(Now now) {
@@ -318,27 +134,292 @@ std::optional<Instant> Engine::next_deadline() const {
     return parts_->deadline;
 }
 
-std::optional<Instant> Engine::Parts::find_deadline() const {
-    std::optional<Instant> next = earliest(links.next_deadline(), membership.next_deadline());
-    next = earliest(next, intake.next_deadline());
-    next = earliest(next, pings.next_deadline());
-    next = earliest(next, keeping.next_deadline());
-    next = earliest(next, board.next_deadline());
-    for (const auto& [id, until] : trials) next = earliest(next, until);
-    next = earliest(next, repair.next_deadline());
-    next = earliest(next, fetch.next_deadline());
-    next = earliest(next, handshakes.next_deadline());
-    next = earliest(next, desk.next_deadline());
-    if (!leave_asked) {
-        next = earliest(next, overlay.next_deadline());
-        next = earliest(next, beacons.next_deadline());
-        next = earliest(next, scan.next_deadline());
-        next = earliest(next, sweep.next_deadline());
+// ---- what the host asks for ---------------------------------------------------------------------
+
+Outputs Engine::add_candidate(const Endpoint& at, LearntFrom source, Now now) {
+    parts_->begin(now);
+    parts_->overlay.add(at, source, std::nullopt, now.monotonic);
+    return finish(now);
+}
+
+void Engine::handle_refused_size(const Endpoint& to, std::size_t size, Now now) {
+    parts_->is_deadline_known = false;
+    parts_->links.for_each([&](Link& link) {
+        if (link.at() == to) link.handle_refused_size(size, now.monotonic);
+    });
+}
+
+Outputs Engine::handle_interfaces(std::span<const Interface> interfaces, Now now) {
+    parts_->begin(now);
+    parts_->beacons.set_interfaces(interfaces, now.monotonic);
+    std::vector<Endpoint> addresses;
+    for (const Interface& interface : interfaces) {
+        const Endpoint at = interface.address.with_port(parts_->core.self.port);
+        if (at.is_dialable() && !at.is_link_local() && addresses.size() < kAddressesMax)
+            addresses.push_back(at);
     }
-    if (close_at && !has_left) next = earliest(next, close_at);
-    const auto publishing = publishes.next_deadline(core.config.flood.batch_delay);
-    next = earliest(next, publish_again_at ? publish_again_at : publishing);
-    return next;
+    parts_->membership.own().set_addresses(std::move(addresses), now.monotonic);
+    return finish(now);
+}
+
+Result<PublishTicket, PublishError> Engine::publish(std::string_view topic, ByteView payload,
+                                                    const PublishOptions& options, Now now) {
+    Parts& parts = *parts_;
+    const config::Flood& flood = parts.core.config.flood;
+    const std::int64_t lifetime = milliseconds(options.lifetime.value_or(flood.lifetime));
+    if (payload.size() > wire::kPayloadSizeMax) return PublishError::payload_too_large;
+    const bool needs_topic = !options.letter || options.letter->kind < Letter::Kind::answer;
+    if (needs_topic && !wire::is_valid_topic(topic)) return PublishError::bad_topic;
+    if (lifetime < wire::kLifetimeMsMin || lifetime > wire::kLifetimeMsMax)
+        return PublishError::bad_lifetime;
+    if (parts.leave_asked) return PublishError::leaving;
+    const auto offset = parts.links.clock_offset_ms();
+    if (offset && std::abs(*offset) > milliseconds(flood.clock_skew_max)) {
+        parts.core.count(Counter::clock_refused_publish);
+        return PublishError::clock_skewed;
+    }
+    if (const auto refused = parts.keeping.refuse_own(topic)) return *refused;
+    if (!parts.publishes.has_room(payload.size())) return PublishError::busy;
+    parts.publishes.push(topic, payload, static_cast<std::uint32_t>(lifetime), ++parts.last_ticket,
+                         now, options.letter ? encode_letter(*options.letter) : Bytes());
+    parts.is_due_now = true;
+    parts.last_call = std::max(parts.last_call, now.monotonic);
+    return PublishTicket{parts.last_ticket};
+}
+
+void Engine::configure(const config::Gossip& config) {
+    parts_->core.config = config;
+    parts_->desk.configure();
+    parts_->intake.configure();
+    parts_->links.for_each([](Link& link) { link.touch(); });
+    parts_->is_due_now = true;
+}
+
+void Engine::set_tags(std::vector<config::Tag> tags) {
+    parts_->tags = std::move(tags);
+    parts_->is_due_now = true;
+}
+
+void Engine::set_name(std::string name) {
+    parts_->name = std::move(name);
+    parts_->is_due_now = true;
+}
+
+void Engine::set_network(const crypto::Network& network) {
+    parts_->core.network = network.clone();
+    parts_->handshakes.reset();  // at once: a packet or verdict may come before the next timeout
+    parts_->secrets_changed = true;
+    parts_->is_due_now = true;
+}
+
+bool Engine::disconnect(const crypto::NodeId& member) {
+    if (parts_->links.find(member) == nullptr) return false;
+    parts_->disconnects.push_back(member);
+    parts_->is_due_now = true;
+    return true;
+}
+
+std::optional<PublishTicket> Engine::ping(const crypto::NodeId& member, Now now) {
+    Parts& parts = *parts_;
+    Link* link = parts.links.find(member);
+    if (parts.leave_asked || link == nullptr ||
+        !parts.pings.start(parts.last_ticket + 1, *link, now.monotonic))
+        return std::nullopt;
+    parts.is_due_now = true;
+    parts.last_call = std::max(parts.last_call, now.monotonic);
+    return ++parts.last_ticket;
+}
+
+void Engine::leave() {
+    parts_->leave_asked = true;
+    parts_->is_due_now = true;
+}
+
+ReplayPlace Engine::begin_replay(const ReplayStart& start, Now now) const {
+    return parts_->deliverer.history().begin(start, now.monotonic);
+}
+
+ReplayStep Engine::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) const {
+    return parts_->deliverer.replay(place, wants, looks);
+}
+
+bool Engine::has_more(const ReplayPlace& place) const {
+    return parts_->deliverer.history().has_more(place);
+}
+
+bool Engine::has_left() const { return parts_->has_left; }
+std::size_t Engine::link_count() const { return parts_->links.size(); }
+std::size_t Engine::alive_count() const { return parts_->membership.alive_count(); }
+const Counters& Engine::counters() const { return parts_->core.counters; }
+
+Snapshot Engine::snapshot(Now now) const {
+    const Parts& parts = *parts_;
+    Snapshot result;
+    result.self = parts.core.self_id;
+    result.epoch = parts.core.epoch;
+    result.counters = parts.core.counters;
+    result.batches_stored = parts.store.size();
+    result.bytes_stored = parts.store.bytes();
+    result.streams = parts.streams.size();
+    result.dedup_entries = parts.intake.dedup().size();
+    result.verifications_pending = parts.desk.pending();
+    result.clock_offset_ms = parts.links.clock_offset_ms();
+    result.candidates = parts.overlay.snapshot(now.monotonic);
+    result.scan = parts.scan.snapshot(now.monotonic);
+
+    MemberSnapshot self;
+    self.id = parts.core.self_id;
+    self.is_self = true;
+    self.state = parts.leave_asked ? MemberState::left : MemberState::alive;
+    self.name = parts.membership.own().says().name;
+    self.addresses = parts.membership.own().says().addresses;
+    self.tags = parts.membership.own().says().tags;
+    self.software = parts.membership.own().says().software;
+    self.reads_letters = true;
+    self.epoch = parts.core.epoch;
+    self.version = parts.membership.own().version();
+    self.age = now.monotonic - parts.membership.own().started();
+    result.members.push_back(std::move(self));
+    for (const auto& [id, member] : parts.membership.all())
+        if (!parts.keeping.is_hidden(member))
+            result.members.push_back(snapshot_of(member, parts.links, now.monotonic));
+    std::sort(result.members.begin() + 1, result.members.end(), [](const auto& a, const auto& b) {
+        return std::tie(a.name, a.id) < std::tie(b.name, b.id);
+    });
+    parts.links.for_each([&](const Link& link) {
+        LinkSnapshot snapshot = link.snapshot(now.monotonic);
+        if (const Member* member = parts.membership.find(link.id()))
+            snapshot.name = member->presence().name;
+        result.links.push_back(std::move(snapshot));
+    });
+    std::sort(result.links.begin(), result.links.end(), [](const auto& a, const auto& b) {
+        return std::tie(a.name, a.id) < std::tie(b.name, b.id);
+    });
+    return result;
+}
+
+DiscoverySnapshot Engine::discovery(Now now) const {
+    const Parts& parts = *parts_;
+    DiscoverySnapshot result;
+    result.ears = parts.beacons.ears(now.monotonic);
+    for (HeardSnapshot& heard : parts.beacons.heard(now.monotonic)) {
+        if (result.heard.size() == DiscoverySnapshot::kHeardShown) break;
+        const Member* member = parts.membership.find(heard.id);
+        // What it said before it was lost does not show that it still speaks.
+        const bool is_lost = member != nullptr && member->state != MemberState::alive &&
+                             heard.age >= now.monotonic - member->since;
+        if (is_lost) continue;
+        heard.is_linked = parts.links.find(heard.id) != nullptr;
+        heard.is_alive = member != nullptr && member->state == MemberState::alive;
+        result.heard.push_back(heard);
+    }
+    parts.links.for_each([&](const Link& link) {
+        const Interface* interface = parts.beacons.interface_of(link.at());
+        result.neighbours.push_back({link.at(), interface == nullptr ? 0 : interface->index,
+                                     now.monotonic - link.opened_at});
+    });
+    result.wrong_network = turned_away(parts.core.sightings.wrong_network, now.monotonic);
+    result.wrong_secret = turned_away(parts.core.sightings.wrong_secret, now.monotonic);
+    result.wrong_clock = turned_away(parts.core.sightings.wrong_clock, now.monotonic);
+    result.no_common_codec = turned_away(parts.core.sightings.no_common_codec, now.monotonic);
+    return result;
+}
+
+void Engine::check_invariants() const {
+    parts_->intake.check_invariants();
+    parts_->fetch.check_invariants();
+}
+
+// ---- who belongs --------------------------------------------------------------------------------
+
+std::optional<DecidingError> Engine::decide(const Order& order, Now now) {
+    parts_->is_due_now = true;
+    return parts_->keeping.decide(order, now);
+}
+
+void Engine::set_keeper(const crypto::Signer& keeper, Now now) {
+    parts_->is_due_now = true;
+    parts_->keeping.set_keeper(keeper, now);
+}
+
+bool Engine::follow_keeper(const crypto::NodeId& keeper, Now now) {
+    parts_->is_due_now = true;
+    return parts_->keeping.follow(keeper, now);
+}
+
+void Engine::set_pass(Bytes pass, Now now) {
+    parts_->is_due_now = true;
+    parts_->keeping.set_pass(std::move(pass), now);
+}
+
+KeepingSnapshot Engine::keeping() const { return parts_->keeping.snapshot(); }
+Bytes Engine::save_decisions() const { return parts_->keeping.save(); }
+bool Engine::take_decisions_changed() { return parts_->keeping.take_changed(); }
+
+// ---- members that are gone for good -------------------------------------------------------------
+
+bool Engine::forget(const crypto::NodeId& member, Now now) {
+    parts_->begin(now);
+    parts_->is_due_now = true;
+    return parts_->forget(member, 0);
+}
+
+// ---- values -------------------------------------------------------------------------------------
+
+std::optional<ValueError> Engine::set_value(const ValueOrder& order, Now now) {
+    if (parts_->leave_asked) return ValueError::leaving;
+    parts_->is_due_now = true;
+    return parts_->board.set(order, now);
+}
+
+std::optional<ValueError> Engine::unset_value(const std::string& key, Now now) {
+    if (parts_->leave_asked) return ValueError::leaving;
+    parts_->is_due_now = true;
+    return parts_->board.unset(key, now);
+}
+
+// Who was forgotten says nothing any more, and what a program held ends with its host.
+std::vector<const Value*> Engine::values(Now now) const {
+    std::vector<const Value*> result = parts_->board.list(now);
+    std::erase_if(result, [&](const Value* value) {
+        if (value->host == parts_->core.self_id) return false;
+        const Member* member = parts_->membership.find(value->host);
+        return member == nullptr || member->is_forgotten || (value->is_held && member->is_gone());
+    });
+    return result;
+}
+
+Bytes Engine::save_values() const { return parts_->board.save(); }
+bool Engine::take_values_changed() { return parts_->board.take_changed(); }
+
+// ---- over a restart -----------------------------------------------------------------------------
+
+Bytes Engine::save_members(Now) const {
+    SavedState state;
+    state.members = parts_->membership.remembered();
+    return encode_state(state);
+}
+
+Bytes Engine::save(Now) const {
+    constexpr std::size_t kRangesPerStream = 4096;
+    SavedState state;
+    state.members = parts_->membership.remembered();
+    state.has_streams = true;
+    state.repeats_until_ms = parts_->deliverer.repeats_until_ms();
+    const auto awaited = parts_->deliverer.history().awaited();
+    for (const auto& [key, stream] : parts_->streams.all()) {
+        StreamWindow settled = stream.settled;
+        if (const auto found = awaited.find(key); found != awaited.end())
+            for (const std::uint64_t seq : found->second) settled.settle(seq);
+        state.streams.push_back({key, settled.floor(), settled.settled_ranges(kRangesPerStream)});
+    }
+    return encode_state(state);
+}
+
+Bytes Engine::save_deliveries(ByteView saved, Now now) const {
+    PastDeliveries past = parts_->deliverer.history().save(now);
+    past.epoch = parts_->core.epoch;
+    return encode_deliveries(past, saved);
 }
 
 }  // namespace hearsay::gossip

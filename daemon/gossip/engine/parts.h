@@ -16,8 +16,8 @@
 namespace hearsay::gossip {
 
 // The parts of the engine in order of dependence, each knowing only those above it, and the
-// routes between them: engine.cc the way of a datagram and of time, links.cc what a link that comes
-// or goes means to the parts, commands.cc what the host asks for and is told.
+// routes between them: the way of a datagram and of time, and what a link that comes or goes means
+// to each. Engine is its face for the host.
 struct Engine::Parts {
     // Before it is seen again whether the neighbours have room.
     static constexpr Duration kPublishPause = std::chrono::milliseconds(10);

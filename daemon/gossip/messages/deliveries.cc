@@ -18,6 +18,19 @@ void note_missed(ReplayPlace& place, ReplayGap why, std::uint64_t messages) {
     place.missed += messages;
 }
 
+std::uint64_t unix_ms(Instant at, Now now) {
+    const std::int64_t ms = static_cast<std::int64_t>(now.wall.ms) +
+                            (at - now.monotonic) / std::chrono::milliseconds(1);
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0));
+}
+
+// Of a time that a file gives: at most an hour from now, whatever it says and the clock did.
+Instant instant_of(std::uint64_t wall_ms, Now now) {
+    constexpr std::int64_t kFar = wire::kLifetimeMsMax;
+    const auto ms = static_cast<std::int64_t>(wall_ms - now.wall.ms);
+    return now.monotonic + std::chrono::milliseconds(std::clamp<std::int64_t>(ms, -kFar, kFar));
+}
+
 }  // namespace
 
 void Deliveries::add(const StoredBatch& batch, std::size_t message_count, Stream& stream,
@@ -120,6 +133,100 @@ void Deliveries::check_invariants() const {
     arrived_.check_invariants();
     ordered_.check_invariants();
     order_.check_invariants();
+}
+
+// ---- over a restart -----------------------------------------------------------------------------
+// What was delivered, over a clean stop and the start behind it.
+
+PastDeliveries Deliveries::save(Now now) const {
+    PastDeliveries past;
+    if (restarted_at_) past.restarted_ms = unix_ms(*restarted_at_, now);
+    std::unordered_map<crypto::Uid, std::uint32_t, KeyedHash> places(arrived_.size(),
+                                                                     awaited_.hash_function());
+    for (const DeliveryLog::Entry& entry : arrived_.entries()) {
+        PastDeliveries::Batch batch{entry.uid,
+                                    entry.message_count,
+                                    unix_ms(entry.at, now),
+                                    unix_ms(entry.deadline, now),
+                                    {},
+                                    0,
+                                    entry.is_displaced};
+        const auto awaited = awaited_.find(entry.uid);
+        if (const StoredBatch* const stored = arrived_.batch_of(entry)) {
+            batch.stream = {stored->header.publisher, stored->header.epoch};
+            batch.seq = stored->header.seq;
+        } else if (awaited != awaited_.end()) {
+            batch.stream = awaited->second.stream;
+            batch.seq = awaited->second.seq;
+        }
+        places[entry.uid] = static_cast<std::uint32_t>(past.arrived.size());
+        past.arrived.push_back(batch);
+    }
+    for (const DeliveryLog::Entry& entry : ordered_.entries()) {
+        const auto place = places.find(entry.uid);
+        if (place == places.end()) continue;
+        past.ordered.push_back(place->second);
+        places.erase(place);
+    }
+    // Those that are held back: nobody has read them in order.
+    const auto held = static_cast<std::ptrdiff_t>(past.ordered.size());
+    for (const auto& [uid, place] : places) past.ordered.push_back(place);
+    std::sort(past.ordered.begin() + held, past.ordered.end(), [&](auto left, auto right) {
+        const PastDeliveries::Batch& a = past.arrived[left];
+        const PastDeliveries::Batch& b = past.arrived[right];
+        return std::tie(a.stream, a.seq, left) < std::tie(b.stream, b.seq, right);
+    });
+    return past;
+}
+
+void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now now) {
+    if (past.restarted_ms != 0)
+        restarted_at_ = std::min(instant_of(past.restarted_ms, now), now.monotonic);
+    std::vector<DeliveryLog::Entry> entries;
+    Instant last = Instant::min();
+    for (const PastDeliveries::Batch& batch : past.arrived) {
+        DeliveryLog::Entry& entry = entries.emplace_back();
+        entry.uid = batch.uid;
+        entry.slot = DeliveryLog::kNoSlot;
+        entry.message_count = batch.message_count;
+        last = std::max(last, std::min(instant_of(batch.delivered_ms, now), now.monotonic));
+        entry.at = last;
+        entry.deadline = instant_of(batch.ends_ms, now);
+        entry.is_displaced = batch.is_displaced;
+        entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
+        const std::uint64_t number = arrived_.restore(entry);
+        if (!entry.is_awaited) continue;
+        awaited_[batch.uid] = {batch.stream, batch.seq, number, 0};
+        awaited_until_ = std::max(awaited_until_, entry.deadline);
+    }
+    last = Instant::min();
+    for (const std::uint32_t place : past.ordered) {
+        DeliveryLog::Entry entry = entries[place];
+        last = std::max(last, entry.at);
+        entry.at = last;
+        const std::uint64_t number = ordered_.restore(entry);
+        if (entry.is_awaited) awaited_[entry.uid].ordered = number;
+    }
+    if (!awaited_.empty()) patient_until_ = now.monotonic + kPatience;
+}
+
+std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
+    std::map<StreamKey, std::vector<std::uint64_t>> numbers;
+    for (const auto& [uid, awaited] : awaited_) numbers[awaited.stream].push_back(awaited.seq);
+    for (auto& [stream, of_stream] : numbers) std::sort(of_stream.begin(), of_stream.end());
+    return numbers;
+}
+
+bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
+    if (awaited_.empty()) return false;
+    const auto awaited = awaited_.find(batch.uid);
+    if (awaited == awaited_.end()) return false;
+    arrived_.find_again(awaited->second.arrived, batch);
+    ordered_.find_again(awaited->second.ordered, batch);
+    awaited_.erase(awaited);
+    if (patient_until_) patient_until_ = now + kPatience;
+    if (awaited_.empty()) patient_until_.reset();
+    return true;
 }
 
 }  // namespace hearsay::gossip

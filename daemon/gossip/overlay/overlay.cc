@@ -1,5 +1,7 @@
 #include "daemon/gossip/overlay/overlay.h"
 
+#include "wire/plaintext.h"
+
 namespace hearsay::gossip {
 namespace {
 
@@ -345,6 +347,124 @@ std::vector<CandidateSnapshot> Overlay::snapshot(Instant now) const {
             result.push_back({at, std::string(name_of(candidate.source)), candidate.failures,
                               candidate.next_try - now});
     return result;
+}
+
+// ---- room for links -----------------------------------------------------------------------------
+// Which links go when there are more than the rules of overlay.h ask for.
+
+// Rule 3, when the table itself is full: whoever has had the time to learn of others goes.
+void Overlay::make_room(Now now) {
+    if (Link* const guest = oldest_guest(now.monotonic)) return close_full(*guest, now);
+    if (!links_.is_full()) return;
+    Link* spare = spare_accepted(now.monotonic);
+    if (spare == nullptr) spare = oldest_accepted();
+    if (spare != nullptr) close_full(*spare, now);
+}
+
+// The newest accepted link that has lived long enough to tell its end of other members: long
+// friendships are kept.
+Link* Overlay::spare_accepted(Instant now) {
+    Link* newest = nullptr;
+    links_.for_each([&](Link& link) {
+        if (link.is_chosen() || now - link.opened_at < kSurplusTime || is_needed_kin(link)) return;
+        if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
+    });
+    return newest;
+}
+
+// Of those that have only just come, when there are kGuestsMax: it is handed others to dial.
+Link* Overlay::oldest_guest(Instant now) {
+    std::size_t count = 0;
+    Link* oldest = nullptr;
+    links_.for_each([&](Link& link) {
+        if (link.is_chosen() || now - link.opened_at >= kSurplusTime) return;
+        ++count;
+        if (oldest == nullptr || link.opened_at < oldest->opened_at) oldest = &link;
+    });
+    return count < kGuestsMax ? nullptr : oldest;
+}
+
+std::size_t Overlay::count_settled_accepted(Instant now) const {
+    std::size_t count = 0;
+    links_.for_each([&](const Link& link) {
+        if (!link.is_chosen() && now - link.opened_at >= kSurplusTime) ++count;
+    });
+    return count;
+}
+
+Link* Overlay::oldest_accepted() {
+    Link* oldest = nullptr;
+    links_.for_each([&](Link& link) {
+        if (link.is_chosen()) return;
+        if (oldest == nullptr || link.opened_at < oldest->opened_at) oldest = &link;
+    });
+    return oldest;
+}
+
+// What grew beyond the rules, as when the tenth member came or many join at one seed. Who has just
+// come is not counted yet: who only explored closes the link in time, and no friend has to go.
+void Overlay::trim(Now now) {
+    while (count_settled_accepted(now.monotonic) > kAccepted && core_.outbox.has_room())
+        close_full(*spare_accepted(now.monotonic), now);
+    // Our own choice goes one at a time, so that the other end finds another before the next.
+    if (has_chosen_too_many()) close_newest_chosen(now);
+}
+
+void Overlay::close_newest_chosen(Now now) {
+    Link* newest = nullptr;
+    links_.for_each([&](Link& link) {
+        if (!link.is_chosen() || now.monotonic - link.opened_at < kSurplusTime) return;
+        if (is_asked_for(link.at()) || is_needed_kin(link)) return;
+        if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
+    });
+    if (newest != nullptr) close_full(*newest, now);
+}
+
+bool Overlay::is_asked_for(const Endpoint& at) const {
+    const auto found = candidates_.find(at);
+    return found != candidates_.end() && found->second.source == LearntFrom::operator_;
+}
+
+void Overlay::close_full(Link& link, Now now) {
+    std::vector<Endpoint> handed;
+    for (const Member* member : membership_.draw(kHandedMax, [&](const Member& each) {
+             return each.id != link.id() && each.state == MemberState::alive &&
+                    !each.presence().addresses.empty();
+         }))
+        handed.push_back(member->presence().addresses.front());
+    note_full(link.id(), now.monotonic);
+    links_.close(link, {wire::CloseReason::full, handed}, "room was made for others", now);
+}
+
+void Overlay::note_full(const crypto::NodeId& id, Instant now) {
+    if (full_.size() < kAvoidedMax) full_[id] = now + kFullTime;
+}
+
+// ---- kin ----------------------------------------------------------------------------------------
+// Rule 5.
+
+std::size_t Overlay::kin_count() const {
+    std::size_t count = 0;
+    links_.for_each([&](const Link& link) { count += link.reads_extras() ? 1U : 0U; });
+    return count;
+}
+
+bool Overlay::is_needed_kin(const Link& link) const {
+    return link.reads_extras() && kin_count() <= kKin;
+}
+
+// Only once rule 2 has what it wants: where all are kin it has found them already.
+void Overlay::choose_kin(Instant now) {
+    if (now < kin_at_ || wants_links(now) || kin_count() >= kKin) return;
+    kin_at_ = now + kKinInterval;
+    const auto is_kin = [&](const Member& member) {
+        return member.state == MemberState::alive && !member.is_linked &&
+               !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
+               member.spoken != nullptr &&
+               (member.spoken->header.flags & wire::kFlagReadsExtras) != 0;
+    };
+    for (const Member* member : membership_.draw(kKin - kin_count(), is_kin))
+        if (core_.outbox.has_room()) dial_member(*member, now);
 }
 
 }  // namespace hearsay::gossip

@@ -7,7 +7,7 @@
 namespace hearsay::relay {
 
 // The node under test: an engine with its codec, sessions and verify pool, driven as
-// daemon/node/turn.cc drives it, but for the sockets. What it passes on goes to `sink`, a
+// daemon/node/parts.cc drives it, but for the sockets. What it passes on goes to `sink`, a
 // neighbour that acknowledges everything.
 class Node {
 public:

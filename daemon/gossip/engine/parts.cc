@@ -1,0 +1,648 @@
+#include "daemon/gossip/engine/parts.h"
+
+#include "base/byte_io.h"
+#include "base/insist.h"
+#include "wire/signed_bytes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A host that calls this much later than it was asked to was itself asleep or starved.
+constexpr Duration kLateness = 250ms;
+// Leaving: how long the goodbye may spread before the links close.
+constexpr Duration kGoodbyeTime = 300ms;
+
+Core make_core(EngineSetup setup, Now now) {
+    crypto::Random random(setup.seed);
+    Core core{setup.config,
+              std::move(setup.network),
+              setup.signer,
+              setup.sealer,
+              setup.aes_sealer,
+              setup.codecs,
+              std::move(setup.self),
+              setup.signer->id(),
+              setup.epoch,
+              now.wall,
+              std::move(random),
+              {},
+              {},
+              {},
+              {},
+              setup.record_pool};
+    core.random.fill(core.hash_key);
+    return core;
+}
+
+// An outcast may have been let in by a decision that this host has missed. So long it has to show
+// it.
+constexpr Duration kTrialTime = 300ms;
+constexpr std::size_t kTrialsMax = 4;  // each takes the place of a link
+
+// All of the range but what is awaited, which is ascending.
+void settle_others(StreamWindow& window, wire::NumberRange range,
+                   std::span<const std::uint64_t> awaited) {
+    for (const std::uint64_t seq : awaited) {
+        if (seq < range.first) continue;
+        if (seq > range.last) break;
+        if (seq > range.first) window.settle({range.first, seq - 1});
+        if (seq == range.last) return;
+        range.first = seq + 1;
+    }
+    window.settle(range);
+}
+
+// Whether there was anybody who may still have what was delivered.
+bool has_others(const PastDeliveries& past, const SavedState& state, const crypto::NodeId& self) {
+    return !state.members.empty() ||
+           std::any_of(past.arrived.begin(), past.arrived.end(), [&](const auto& batch) {
+               return batch.seq != 0 && batch.stream.publisher != self;
+           });
+}
+
+}  // namespace
+
+Engine::Parts::Parts(EngineSetup setup, Now now)
+    : core(make_core(std::move(setup), now)),
+      store(core.config.limits.store, core.hash_key),
+      streams(core, core.config.limits.streams),
+      records(core.record_pool),
+      membership(core, records, now.monotonic),
+      links(core, store),
+      pings(core, links),
+      desk(core),
+      keeping(core, links, membership, desk),
+      board(core, links, desk, keeping),
+      tree(core, links),
+      backpressure(core, links, tree),
+      fetch(core, store, links),
+      deliverer(core, store, streams, membership, keeping),
+      spread(links, store, tree, fetch, deliverer.history()),
+      intake(core, message_parts(), spread, deliverer),
+      repair(core, message_parts(), intake, spread),
+      handshakes(core, desk),
+      overlay(core, links, membership, handshakes, now.monotonic),
+      beacons(core, now.monotonic),
+      sweep(core, membership, handshakes),
+      scan(core, links, handshakes, overlay, beacons, now.monotonic),
+      sources({}, core.hash_key),
+      last_epoch(core.epoch),
+      first_epoch(core.epoch),
+      last_call(now.monotonic) {}
+
+void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,
+                             Now now) {
+    switch (type) {
+        case wire::PacketType::hello:
+        case wire::PacketType::hello2:
+            return handshakes.handle_hello(from, datagram, now.monotonic);
+        case wire::PacketType::cookie:
+            return handshakes.handle_cookie(from, datagram, now.monotonic);
+        case wire::PacketType::auth_r:
+            return handshakes.handle_auth_r(from, datagram, now.monotonic);
+        case wire::PacketType::auth_i:
+            return handshakes.handle_auth_i(from, datagram, now.monotonic);
+        case wire::PacketType::beacon: return handle_beacon(from, datagram, now);
+        case wire::PacketType::sealed: return;
+    }
+}
+
+void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now now) {
+    const auto hint = beacons.handle(from, datagram, now);
+    if (!hint || links.find(hint->node) != nullptr) return;
+    const Member* member = membership.find(hint->node);
+    const bool is_alive = member != nullptr && member->state == MemberState::alive;
+    if (is_alive && !overlay.is_small()) return;  // chosen from the directory, or not
+    // All who hear a newcomer need not dial it at once: four of them are enough.
+    const std::size_t known = membership.alive_count();
+    if (known > 4 && core.random.below(known) >= 4) return;
+    overlay.add(hint->at, LearntFrom::beacon, std::nullopt, now.monotonic);
+}
+
+void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now now) {
+    const auto packet = wire::parse_sealed(datagram);
+    if (!packet) return core.count(Counter::refused_malformed_packet);
+    Link* link = links.find(packet->session);
+    if (link == nullptr) {
+        links.answer_closed(packet->session, now);
+        return core.count(Counter::refused_unknown_session);
+    }
+    Channel& channel = *link->channel(packet->session);
+    if (from != channel.facts().at) return core.count(Counter::refused_unknown_session);
+    if (packet->sealed.size() > wire::kPlaintextSizeMax + crypto::kTagSize)
+        return core.count(Counter::refused_malformed_packet);
+
+    alignas(8) std::array<std::uint8_t, wire::kPlaintextSizeMax + crypto::kTagSize> plain;
+    const auto opened = channel.open(*packet, plain);
+    if (!opened) {
+        core.count(opened.error() == crypto::OpenError::replayed ? Counter::refused_replayed
+                                                                 : Counter::refused_forged);
+        return;
+    }
+    link->note_received(datagram.size(), now.monotonic);
+    membership.note_heard(link->slot(), now.monotonic);
+    handle_plaintext(*link, channel, *packet, ByteView(plain).first(*opened), now);
+}
+
+void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now) {
+    switch (claim.purpose) {
+        case VerifyDesk::Purpose::batch:
+            return intake.handle_verdict(claim.key, is_valid, now);
+        case VerifyDesk::Purpose::handshake:
+            return handshakes.handle_verdict(claim.key, is_valid);
+        case VerifyDesk::Purpose::decision:
+            return keeping.handle_verdict(claim.key, is_valid, now);
+        case VerifyDesk::Purpose::value:
+            return board.handle_verdict(claim.key, is_valid, now);
+    }
+}
+
+void Engine::Parts::handle_timeout(Now now) {
+    is_due_now = false;
+    run_commands(now);
+    for (const VerifyDesk::Claim& claim : desk.expire(now.monotonic)) {
+        if (claim.purpose == VerifyDesk::Purpose::batch) intake.forget_check(claim.key);
+        if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
+        if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
+    }
+    links.handle_timeout(now);
+    pings.handle_timeout(now.monotonic);
+    membership.handle_timeout(now.monotonic);
+    intake.handle_timeout(now.monotonic);
+    keeping.handle_timeout(now);
+    board.handle_timeout(now);
+    repair.handle_timeout(now.monotonic);
+    fetch.handle_timeout(now.monotonic);
+    handshakes.handle_timeout(now.monotonic);
+    if (!leave_asked) {
+        overlay.handle_timeout(now);
+        beacons.handle_timeout(now);
+        scan.handle_timeout(now.monotonic);
+        sweep.handle_timeout(now.monotonic);
+    }
+    rekey(now);
+    watch_clock(now);
+    settle(now);
+    backpressure.update(now.monotonic);
+    links.flush(now);
+}
+
+void Engine::Parts::run_commands(Now now) {
+    if (tags) membership.own().set_tags(*std::exchange(tags, {}), now.monotonic);
+    if (name) membership.own().set_name(*std::exchange(name, {}), now.monotonic);
+    for (const crypto::NodeId& id : std::exchange(disconnects, {}))
+        if (Link* link = links.find(id)) {
+            overlay.avoid(id, true, now.monotonic);
+            links.close(*link, wire::CloseReason::asked, "an operator closed it", now);
+        }
+    if (std::exchange(secrets_changed, false)) {
+        links.for_each([&](Link& link) {
+            if (link.uses_removed_secret())
+                links.close(link, wire::CloseReason::secret_removed,
+                            "its network secret was removed", now);
+        });
+    }
+    run_publishes(now);
+    if (leave_asked && !close_at) {
+        membership.own().leave();
+        pings.give_up();
+        close_at = now.monotonic + kGoodbyeTime;
+    }
+    if (close_at && *close_at <= now.monotonic && !has_left) {
+        has_left = true;
+        links.for_each([&](Link& link) {
+            links.close(link, wire::CloseReason::leaving, "this node left", now);
+        });
+    }
+}
+
+// Carries from part to part what the last input caused, until nothing is left.
+void Engine::Parts::settle(Now now) {
+    for (Established& established : handshakes.take_established())
+        open_link(std::move(established), now);
+    for (const FailedDial& failed : handshakes.take_failed()) {
+        if (failed.why == FailedDial::Why::self)
+            membership.own().note_clone(failed.at, failed.epoch);
+        overlay.handle_failed_dial(failed, now.monotonic);
+    }
+    for (const Endpoint& at : handshakes.take_answers()) {
+        scan.handle_answer(at, now.monotonic);
+        sweep.handle_answer(at);
+    }
+    enforce_decisions(now);
+    handle_closed(now.monotonic);
+    for (std::size_t i = membership.take_suspicions(); i > 0; --i)
+        sweep.handle_suspicion(now.monotonic);
+    for (const crypto::NodeId& id : membership.take_news())
+        learn_addresses(id, now.monotonic);
+    if (core.epoch != last_epoch) intake.start_own_stream();
+    last_epoch = core.epoch;
+    for (const Publication& publication : membership.take_publications())
+        intake.publish_record(publication, now);
+}
+
+void Engine::Parts::begin(Now now) {
+    core.outbox.begin();
+    is_deadline_known = false;
+    // We were asleep or starved: what the neighbours sent meanwhile waits to be read, so their
+    // silence proves nothing (Lifeguard). Some heartbeat is due within its interval of any call.
+    const Instant due = last_call + core.config.link.heartbeat_interval * 11 / 10;
+    const Duration lateness = now.monotonic - std::min(expected.value_or(due), due);
+    if (lateness > kLateness) {
+        links.forgive(now.monotonic);
+        sweep.forget_asked();
+    }
+    if (lateness > core.config.link.dead_after / 2)
+        membership.note_slept(lateness, now.monotonic);
+    expected.reset();
+    last_call = std::max(last_call, now.monotonic);
+}
+
+std::optional<Instant> Engine::Parts::find_deadline() const {
+    std::optional<Instant> next = earliest(links.next_deadline(), membership.next_deadline());
+    next = earliest(next, intake.next_deadline());
+    next = earliest(next, pings.next_deadline());
+    next = earliest(next, keeping.next_deadline());
+    next = earliest(next, board.next_deadline());
+    for (const auto& [id, until] : trials) next = earliest(next, until);
+    next = earliest(next, repair.next_deadline());
+    next = earliest(next, fetch.next_deadline());
+    next = earliest(next, handshakes.next_deadline());
+    next = earliest(next, desk.next_deadline());
+    if (!leave_asked) {
+        next = earliest(next, overlay.next_deadline());
+        next = earliest(next, beacons.next_deadline());
+        next = earliest(next, scan.next_deadline());
+        next = earliest(next, sweep.next_deadline());
+    }
+    if (close_at && !has_left) next = earliest(next, close_at);
+    const auto publishing = publishes.next_deadline(core.config.flood.batch_delay);
+    next = earliest(next, publish_again_at ? publish_again_at : publishing);
+    return next;
+}
+
+// ---- what a neighbour says ----------------------------------------------------------------------
+
+void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
+                                     ByteView plaintext, Now now) {
+    wire::Codec* codec = core.codecs->find(packet.codec);
+    if (codec == nullptr) return core.count(Counter::refused_codec);
+    arena.reset();
+    intake.look_ahead(plaintext, *codec, arena);
+    arena.reset();
+    wire::PlaintextReader reader(plaintext, *codec, arena);
+    wire::Frame frame;
+    bool elicits_ack = false;
+    const crypto::NodeId peer = link.id();
+    while (true) {
+        const auto step = reader.next(frame);
+        if (step == wire::PlaintextReader::Step::end) break;
+        if (step == wire::PlaintextReader::Step::malformed) {
+            core.count(Counter::refused_malformed_frames);
+            break;
+        }
+        if (step == wire::PlaintextReader::Step::unreadable) {
+            core.count(Counter::refused_malformed_frames);
+            continue;
+        }
+        if (step == wire::PlaintextReader::Step::extra) {
+            handle_extra(link, reader.extra(), reader.extra_bytes(), now);
+            continue;
+        }
+        elicits_ack |= std::holds_alternative<wire::Chunk>(frame);
+        handle_frame(link, channel, frame, now);
+        // A Close, or what made us close, ends the link and all that is left of the datagram.
+        if (links.find(peer) != &link) return;
+    }
+    channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic);
+}
+
+void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now) {
+    const bool is_heard = link.service() != Link::Service::nothing ||
+                          std::holds_alternative<wire::Ack>(frame) ||
+                          std::holds_alternative<wire::Heartbeat>(frame) ||
+                          std::holds_alternative<wire::Close>(frame);
+    if (!is_heard) return;
+    if (const auto* chunk = std::get_if<wire::Chunk>(&frame))
+        intake.handle_chunk(link, *chunk, now);
+    else if (const auto* ack = std::get_if<wire::Ack>(&frame))
+        handle_ack(link, channel, *ack, now.monotonic);
+    else if (const auto* have = std::get_if<wire::Have>(&frame))
+        repair.handle_have(link, *have, now);
+    else if (const auto* want = std::get_if<wire::Want>(&frame))
+        repair.handle_want(link, *want, now.monotonic);
+    else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&frame))
+        handle_heartbeat(link, *heartbeat, now);
+    else if (const auto* close = std::get_if<wire::Close>(&frame))
+        handle_close(link, *close, now);
+    else if (const auto* prune = std::get_if<wire::Prune>(&frame))
+        spread.handle_prune(link, prune->publisher, now.monotonic);
+    else if (const auto* graft = std::get_if<wire::Graft>(&frame))
+        tree.handle_graft(link, graft->publisher);
+}
+
+void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now) {
+    link.handle_ack(channel, ack, now);
+    backpressure.handle_credits(link, ack.credits, now);
+}
+
+void Engine::Parts::handle_heartbeat(Link& link, const wire::Heartbeat& heartbeat, Now now) {
+    watch_for_rollback(heartbeat.known_epoch, now);
+    link.handle_heartbeat(heartbeat, now);
+    pings.handle_heartbeat(link, heartbeat, now.monotonic);
+    repair.handle_known_of_us(link, heartbeat.known_epoch, heartbeat.known_version, now.monotonic);
+}
+
+// ---- what the host asks for ---------------------------------------------------------------------
+
+// One batch in a call: to sign, seal and send it takes up to a millisecond where neighbours are
+// many, and what others have sent waits for that.
+void Engine::Parts::run_publishes(Now now) {
+    publish_again_at.reset();
+    if (publishes.is_empty()) return;
+    if (pace.next_at() > now.monotonic) {
+        publish_again_at = pace.next_at();
+        return;
+    }
+    if ((publishes.is_next_large() && !fetch.may_publish(now.monotonic)) ||
+        !backpressure.may_publish(now.monotonic)) {
+        // An ack usually comes first.
+        publish_again_at = now.monotonic + kPublishPause;
+        return;
+    }
+    const bool is_large = publishes.is_next_large();  // these leave room by themselves: Fetch
+    const auto batch = publishes.take(core.config.flood.batch_delay, now.monotonic);
+    if (!batch) return;
+    if (!is_large) pace.note_published(batch->bytes.size(), now.monotonic);
+    Event event;
+    event.kind = EventKind::accepted;
+    event.member = core.self_id;
+    event.id = intake.publish(batch->topic, batch->payloads(), batch->lifetime_ms, batch->created,
+                             now, batch->letter);
+    for (const PublishTicket ticket : batch->tickets) {
+        event.ticket = ticket;
+        core.outbox.tell(event);
+        ++event.id.index;
+    }
+}
+
+// ---- links as they come and go ------------------------------------------------------------------
+
+void Engine::Parts::handle_close(Link& link, const wire::Close& close, Now now) {
+    for (const Endpoint& at : close.candidates)
+        overlay.add(at, LearntFrom::close, std::nullopt, now.monotonic);
+    const bool keeps_away =
+        close.reason == wire::CloseReason::asked || close.reason == wire::CloseReason::misbehaved;
+    if (keeps_away) overlay.avoid(link.id(), false, now.monotonic);
+    if (close.reason == wire::CloseReason::full) overlay.note_full(link.id(), now.monotonic);
+    links.drop(link, std::string(explain(close.reason)));
+}
+
+void Engine::Parts::handle_closed(Instant now) {
+    for (ClosedLink& closed : links.take_closed()) {
+        keeping.handle_link_down(closed.slot);
+        if (trials.erase(closed.id) != 0) continue;  // nobody has heard of it
+        repair.handle_link_down(closed.slot);
+        tree.handle_link_down(closed.slot);
+        backpressure.handle_link_down(closed.slot);
+        fetch.handle_link_down(closed.slot);
+        membership.handle_link_down(closed.id, closed.slot, closed.is_silent, now);
+        if (!closed.is_silent) sweep.handle_close(now);
+        const Member* member = membership.find(closed.id);
+        const bool said_goodbye = member != nullptr && member->state == MemberState::left;
+        overlay.handle_link_down(closed.id, closed.at, said_goodbye, now);
+        Event event;
+        event.kind = EventKind::link_lost;
+        event.member = closed.id;
+        event.at = closed.at;
+        event.text = std::move(closed.why);
+        core.outbox.tell(std::move(event));
+    }
+}
+
+void Engine::Parts::open_link(Established established, Now now) {
+    const crypto::NodeId id = established.peer;
+    const Endpoint at = established.at;
+    if (leave_asked) return;
+    if (established.is_initiator) overlay.note_reached(id, at);
+    const bool is_out = keeping.is_out(id);
+    if (overlay.is_refused(id, now.monotonic) || (is_out && !may_try(id)))
+        return refuse_link(std::move(established), now);
+    if (links.find(id) == nullptr && !is_out) overlay.make_room(now);
+    bool is_new = false;
+    Link* link = links.establish(std::move(established), now.monotonic, is_new);
+    handle_closed(now.monotonic);  // a restarted neighbour's old link, before its slot is used
+    if (link == nullptr) return;
+    if (is_out) return is_new ? try_outcast(*link, now) : void();
+    overlay.handle_link_up(id, at);
+    if (is_new) introduce(*link, now);
+}
+
+void Engine::Parts::introduce(Link& link, Now now) {
+    const crypto::NodeId& id = link.id();
+    membership.handle_link_up(id, link.slot(), link.at(), now.monotonic);
+    if (const Record* record = records.find(id))
+        link.set_known_record(record->epoch(), record->version());
+    keeping.handle_link_up(link, now);  // first: it may not be told of messages
+    tree.handle_link_up(link, now.monotonic);
+    repair.handle_link_up(link, now.monotonic);
+    spread.handle_link_up(link);
+    sweep.handle_link_up(now.monotonic);
+    for (const auto& [gone, member] : membership.all())
+        if (member.is_forgotten) tell_forgotten(link, member);
+    Event event;
+    event.kind = EventKind::link_up;
+    event.member = id;
+    event.at = link.at();
+    core.outbox.tell(std::move(event));
+}
+
+// Tells it why, or it would believe in a link that is none.
+void Engine::Parts::refuse_link(Established established, Now now) {
+    handle_closed(now.monotonic);
+    bool is_new = false;
+    Link* link = links.establish(std::move(established), now.monotonic, is_new);
+    if (link != nullptr)
+        links.close(*link, wire::CloseReason::asked, "an operator wants no link to it", now);
+    links.take_closed();  // nobody has heard of it
+}
+
+void Engine::Parts::learn_addresses(const crypto::NodeId& id, Instant now) {
+    const Link* link = links.find(id);
+    if (link != nullptr) return membership.handle_link_up(id, link->slot(), link->at(), now);
+    overlay.add_member(id, now);
+}
+
+void Engine::Parts::rekey(Now now) {
+    links.for_each([&](Link& link) {
+        if (!link.wants_rekey(now.monotonic)) return;
+        handshakes.dial(link.at(), 4, now.monotonic);
+        link.postpone_rekey(now.monotonic + 5s);
+    });
+}
+
+void Engine::Parts::watch_clock(Now now) {
+    constexpr Duration kAgainAfter = 1min;
+    const auto offset = links.clock_offset_ms();
+    const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(
+                           core.config.flood.clock_skew_max).count();
+    if (!offset || std::abs(*offset) <= limit || now.monotonic < clock_told_at) return;
+    clock_told_at = now.monotonic + kAgainAfter;
+    Event event;
+    event.kind = EventKind::clock_skew;
+    event.member = core.self_id;
+    event.text = std::to_string(*offset) + " ms from the neighbours' median";
+    core.outbox.tell(std::move(event));
+}
+
+// ---- who belongs --------------------------------------------------------------------------------
+
+void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now) {
+    if (extra == wire::Extra::forget) return handle_forget(link, bytes);
+    if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
+    if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
+    if (bytes.size() != sizeof(std::uint64_t)) return core.count(Counter::refused_malformed_frames);
+    ByteReader reader(bytes);
+    const bool read_letters = link.reads(wire::Extra::letters);
+    link.set_extras_read(reader.u64());
+    if (read_letters || !link.reads(wire::Extra::letters)) return;
+    link.told = {};  // of those as well
+    board.handle_link_up(link, now);
+}
+
+bool Engine::Parts::may_try(const crypto::NodeId& outcast) const {
+    return trials.contains(outcast) || trials.size() < kTrialsMax;
+}
+
+// No other part hears of such a link.
+void Engine::Parts::try_outcast(Link& link, Now now) {
+    trials[link.id()] = now.monotonic + kTrialTime;
+    keeping.handle_link_up(link, now);
+}
+
+void Engine::Parts::judge_trials(Now now) {
+    std::vector<crypto::NodeId> judged;
+    for (const auto& [id, until] : trials)
+        if (!keeping.is_out(id) || until <= now.monotonic) judged.push_back(id);
+    for (const crypto::NodeId& id : judged) {
+        Link* link = links.find(id);
+        if (link == nullptr) continue;  // handle_closed() forgets the trial
+        if (!keeping.is_out(id)) {
+            trials.erase(id);
+            introduce(*link, now);
+        } else {
+            links.close(*link, wire::CloseReason::asked, "it was banned from the network", now);
+        }
+    }
+    if (!judged.empty()) handle_closed(now.monotonic);
+}
+
+// This host is out: nobody need be asked in turn. A minute later it looks whether that still holds.
+void Engine::Parts::pause_dialling(Now now) {
+    for (const auto& [id, member] : membership.all()) overlay.avoid(id, false, now.monotonic);
+}
+
+// Each has been told why, in the datagram before the Close.
+void Engine::Parts::enforce_decisions(Now now) {
+    std::vector<crypto::NodeId> outcasts = keeping.take_outcasts();
+    std::erase_if(outcasts, [&](const crypto::NodeId& id) { return trials.contains(id); });
+    if (!outcasts.empty()) links.flush(now);
+    for (const crypto::NodeId& id : outcasts)
+        if (Link* link = links.find(id))
+            links.close(*link, wire::CloseReason::asked, "it was banned from the network", now);
+    for (const auto& [host, is_in] : keeping.take_verdicts()) {
+        is_in ? overlay.welcome(host, now.monotonic) : overlay.shun(host);
+        if (host == core.self_id && !is_in) pause_dialling(now);
+    }
+    judge_trials(now);
+}
+
+// ---- members that are gone for good -------------------------------------------------------------
+// A member that is gone for good leaves the lists at once, on every host that reads extras; its
+// record stays, as released hosts keep it too. It needs no signature: whoever is alive cannot be
+// hidden by it, and who comes back is listed again.
+//     forget: member[32] | epoch u64
+
+void Engine::Parts::handle_forget(Link& from, ByteView bytes) {
+    ByteReader reader(bytes);
+    const auto id = reader.fixed<crypto::NodeId>();
+    const std::uint64_t epoch = reader.u64();
+    if (!reader.ok()) return core.count(Counter::refused_malformed_frames);
+    const Member* member = membership.find(id);
+    if (member != nullptr && member->epoch <= epoch && !member->is_forgotten)
+        forget(id, from.mask());
+}
+
+bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {
+    if (!membership.forget(id)) return false;
+    links.for_each([&](Link& link) {
+        if ((known_by & link.mask()) == 0) tell_forgotten(link, *membership.find(id));
+    });
+    return true;
+}
+
+void Engine::Parts::tell_forgotten(Link& link, const Member& member) {
+    if (!link.reads_extras()) return;
+    Bytes said;
+    ByteWriter(said).bytes(member.id.view());
+    ByteWriter(said).u64(member.epoch);
+    link.queue_extra(wire::Extra::forget, std::move(said));
+}
+
+// ---- over a restart -----------------------------------------------------------------------------
+
+void Engine::Parts::restore(ByteView saved, ByteView saved_deliveries, bool is_first_start,
+                            Now now) {
+    const auto state = decode_state(saved);
+    const auto past = state ? decode_deliveries(saved_deliveries, saved) : std::nullopt;
+    if (past)
+        deliverer.history().restore(*past, has_others(*past, *state, core.self_id), now);
+    else if (!is_first_start)
+        deliverer.history().note_restart(now.monotonic);
+    if (state && core.config.discovery.remember)
+        for (const Whereabouts& member : state->members)
+            for (const Endpoint& at : member.addresses)
+                overlay.add(at, LearntFrom::remembered, member.id, now.monotonic);
+    if (!state || !state->has_streams) {
+        saved_epoch.reset();
+        if (!is_first_start) expect_repeats(now);
+        return;
+    }
+    if (past) saved_epoch = past->epoch;
+    deliverer.expect_repeats(state->repeats_until_ms);
+    restore_streams(*state, now.monotonic);
+}
+
+void Engine::Parts::expect_repeats(Now now) {
+    // A publisher's clock may be ahead of ours by as much as is accepted.
+    const auto skew =
+        std::chrono::duration_cast<std::chrono::milliseconds>(core.config.flood.clock_skew_max);
+    deliverer.expect_repeats(now.wall.ms + static_cast<std::uint64_t>(skew.count()), now);
+    deliverer.history().note_restart(now.monotonic);
+}
+
+// A neighbour remembers a run of this node between the one that saved the state and this one: an
+// older copy of the state was restored, and does not know what that run has delivered.
+void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
+    if (!saved_epoch || known_epoch <= *saved_epoch || known_epoch >= first_epoch) return;
+    saved_epoch.reset();
+    expect_repeats(now);
+}
+
+void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
+    const auto awaited = deliverer.history().awaited();
+    for (const SavedState::SettledStream& settled : state.streams) {
+        Stream& stream = streams.get(settled.key, now);
+        const auto found = awaited.find(settled.key);
+        const std::span<const std::uint64_t> wanted =
+            found == awaited.end() ? std::span<const std::uint64_t>() : found->second;
+        if (settled.floor > 0) settle_others(stream.settled, {1, settled.floor}, wanted);
+        for (const wire::NumberRange& range : settled.ranges)
+            settle_others(stream.settled, range, wanted);
+        stream.passed = settled.ranges.empty() ? settled.floor : settled.ranges.back().last;
+    }
+}
+
+}  // namespace hearsay::gossip

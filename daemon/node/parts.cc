@@ -1,0 +1,494 @@
+#include "daemon/node/parts.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <variant>
+
+#include "base/insist.h"
+#include "config/keys.h"
+#include "config/load.h"
+#include "config/text/endpoint.h"
+#include "config/validate.h"
+#include "config/version.h"
+#include "crypto/keeping.h"
+#include "daemon/loop/memory_limit.h"
+#include "daemon/net/udp/socket_address.h"
+#include "daemon/node/codec_plugins.h"
+#include "daemon/node/facts.h"
+#include "daemon/node/findings.h"
+#include "daemon/node/labels.h"
+#include "daemon/node/node.h"
+#include "daemon/state/keeper_key.h"
+
+namespace hearsay::host {
+namespace {
+
+using namespace std::chrono_literals;
+
+crypto::ShortHashKey short_hash_key(crypto::Random& random) {
+    crypto::ShortHashKey key;
+    random.fill(key);
+    return key;
+}
+
+// Of one turn; beyond it the loop gets to the sockets and clients first and comes back at once.
+// With 16, and up to 32 batches in each, what others say takes 20 ms to pass a node that publishes
+// all it can (16 daemons on 2 cores).
+constexpr int kRoundsMax = 2;
+
+// The goodbye is a few datagrams, which must be acknowledged; who does not answer in this time
+// will find out by silence. Node::stop() promises a second in all.
+constexpr Duration kLeaveTime = 700ms;
+constexpr Duration kHouseInterval = 5s;
+constexpr Duration kMembersSavedEvery = 30s;
+
+bool is_same(const gossip::Interface& a, const gossip::Interface& b) {
+    return std::tie(a.index, a.name, a.address, a.prefix_size, a.is_multicast) ==
+           std::tie(b.index, b.name, b.address, b.prefix_size, b.is_multicast);
+}
+
+// Looking for shared names costs a snapshot, and members may come in hundreds at once.
+constexpr Duration kNamesPause = 500ms;
+
+bool changes_names(gossip::EventKind kind) {
+    using gossip::EventKind;
+    return kind == EventKind::member_joined || kind == EventKind::member_updated ||
+           kind == EventKind::member_failed || kind == EventKind::member_left;
+}
+
+}  // namespace
+
+Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, std::string file)
+    : node(owner),
+      loop(the_loop),
+      config(initial),
+      config_file(std::move(file)),
+      log(config.log.level),
+      state(config, log),
+      random(crypto::random_secret()),
+      signer(state.identity()),
+      codecs(make_codecs(config.wire, log)),
+      sockets(loop, config.listen, short_hash_key(random),
+              [this](const Endpoint& from, ByteView datagram) { handle_datagram(from, datagram); }),
+      interface_watch(loop,
+                      [this](const GoneInterfaces& gone) {
+                          sockets.forget_interfaces(gone);
+                          read_interfaces();
+                      }),
+      seeds(
+          loop, log, [this](const Endpoint& at) { add_candidate(at, gossip::LearntFrom::seed); },
+          [this](const std::vector<Endpoint>& at) { return is_linked_at(at); }),
+      joined_seeds(state.seeds()),
+      connects(loop),
+      name(node_name(config)),
+      tags(config.node.tags),
+      network(state.network()),
+      turn_end(loop, [this] { end_turn(); }),
+      engine_timer(loop, [this] { handle_due(); }),
+      house_timer(loop, [this] { keep_house(); }),
+      leave_timer(loop, [this] { finish_leaving(); }),
+      names_timer(loop, [this] { tell_shared_names(); }) {}
+
+// ---- one turn: inputs into the engine, its outputs into the world -------------------------------
+
+void Node::Parts::handle_datagram(const Endpoint& from, ByteView datagram) {
+    if (engine) act(engine->handle_datagram(from, datagram, Loop::both()));
+}
+
+void Node::Parts::handle_verdicts(std::span<const Verdict> verdicts) {
+    if (!engine) return;
+    const Now now = Loop::both();
+    for (const Verdict& verdict : verdicts)
+        act(engine->handle_verified(verdict.ticket, verdict.is_valid, now));
+}
+
+void Node::Parts::handle_due() {
+    const Instant now = Loop::now();
+    lag.record(now, std::max(now - armed_for, Duration{}));
+    touch();
+}
+
+// The outputs are views into the engine, which must not be changed before all are used: what a
+// callback wants of the node waits for a later turn.
+void Node::Parts::act(const gossip::Outputs& outputs) {
+    INSIST(!is_acting);
+    is_acting = true;
+    for (const auto& transmit : outputs.transmits) sockets.send(transmit);
+    for (auto& job : outputs.verifications) jobs.push_back(std::move(job));
+    if (node.on_delivery)
+        for (const auto& delivery : outputs.deliveries) node.on_delivery(delivery);
+    for (const auto& event : outputs.events) {
+        handle_event(event);
+        if (node.on_event) node.on_event(event);
+    }
+    is_acting = false;
+    may_have_room = true;
+    touch();
+}
+
+void Node::Parts::end_turn() {
+    if (!std::exchange(is_dirty, false)) return;
+    if (engine) run_engine();
+    sockets.flush();
+    if (engine) arm_timer();
+}
+
+void Node::Parts::run_engine() {
+    int rounds = 0;
+    while (rounds < kRoundsMax && run_round()) ++rounds;
+    if (rounds == kRoundsMax) next_due = Instant{};
+    is_dirty = false;
+    // Not before the engine has done something since: or asking would go round in circles.
+    if (was_busy && may_have_room) {
+        was_busy = false;
+        loop.post([this, is_alive = std::weak_ptr(alive)] {
+            if (!is_alive.expired() && node.on_room) node.on_room();
+        });
+    }
+    if (engine->take_decisions_changed() && network)
+        state.save_decisions(engine->save_decisions(),
+                             keeper ? Durability::synced : Durability::lazy);
+    if (engine->take_values_changed() && network) state.save_values(engine->save_values());
+    if (leaving != Leaving::no && engine->has_left()) leave_timer.start_at(Instant{});
+}
+
+// Whether there was anything to do.
+bool Node::Parts::run_round() {
+    const bool has_jobs = !jobs.empty();
+    if (has_jobs) handle_verdicts(pool->submit(jobs));
+    const Now now = Loop::both();
+    next_due = engine->next_deadline();
+    if (!next_due || *next_due > now.monotonic) return has_jobs;
+    act(engine->handle_timeout(now));
+    return true;
+}
+
+// A timer that is set for earlier stays: most deadlines move back before they come, and one turn
+// for nothing costs less than setting the timer in every turn.
+void Node::Parts::arm_timer() {
+    if (!next_due || (engine_timer.due() && *engine_timer.due() <= *next_due)) return;
+    armed_for = std::max(*next_due, Loop::now());
+    engine_timer.start_at(*next_due);
+}
+
+// ---- start, leaving and stop; what is saved -----------------------------------------------------
+
+// Precondition: network is set, and no engine is there.
+void Node::Parts::start_engine() {
+    StateFolder::Saved saved = state.take_saved();
+    gossip::EngineSetup setup;
+    setup.config = config.gossip();
+    setup.network = network->clone();
+    setup.signer = &signer;
+    setup.sealer = &sealer;
+    if (crypto::AesGcmSealer::is_available()) setup.aes_sealer = &aes_sealer;
+    setup.codecs = &codecs;
+    keeper.reset();
+    if (auto seed = state.keeper(network->id)) keeper = std::make_unique<Keeper>(std::move(*seed));
+    setup.keeping = {keeper ? &keeper->signer : nullptr,
+                     crypto::node_id_from_text(config.network.keeper), state.pass(),
+                     state.decisions()};
+    setup.values = state.values();
+    name = node_name(config);
+    setup.self = {name, tags, software_name(), sockets.port()};
+    setup.saved = std::move(saved.bytes);
+    setup.saved_deliveries = std::move(saved.deliveries);
+    setup.is_first_start = saved.is_first_start;
+    setup.epoch = state.next_epoch(Loop::wall());
+    setup.last_epoch = state.last_epoch();
+    setup.seed = random.secret();
+
+    pool = std::make_unique<VerifyPool>(
+        loop, verifier, config.limits.workers,
+        [this](std::span<const Verdict> verdicts) { handle_verdicts(verdicts); });
+    engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
+    alone_since = Loop::now();
+    log.info("", "in the network " + network->name + " as " + name + " (" +
+                     crypto::short_text(signer.id()) + ")");
+    read_interfaces();
+    set_seeds(true);
+    touch();
+}
+
+void Node::Parts::begin_leaving(bool is_for_good) {
+    const bool is_under_way = leaving != Leaving::no;
+    // A stop while leaving a network makes it for good, but keeps what that has decided to
+    // forget forgotten: then no network is set.
+    if (!is_under_way || is_for_good) leaving = is_for_good ? Leaving::for_good : Leaving::network;
+    if (is_under_way) return;
+    seeds.clear();
+    if (!engine) return leave_timer.start_at(Instant{});
+    engine->leave();
+    leave_timer.start_in(kLeaveTime);
+    touch();
+}
+
+void Node::Parts::finish_leaving() {
+    sockets.flush();
+    if (engine && network) {
+        const Now now = Loop::both();
+        const Bytes settled = engine->save(now);
+        if (state.save_settled(settled))
+            state.save_deliveries(engine->save_deliveries(settled, now));
+        state.save_members(engine->save_members(now));
+        state.save_decisions(engine->save_decisions(), Durability::synced);
+        state.save_values(engine->save_values());
+    }
+    engine_timer.stop();
+    jobs.clear();
+    pool.reset();
+    engine.reset();
+    names_timer.stop();
+    names_told.clear();
+    sockets.set_interfaces(interfaces, false);
+    if (std::exchange(leaving, Leaving::no) == Leaving::for_good) loop.stop();
+}
+
+void Node::Parts::save_members() {
+    are_members_dirty = false;
+    members_saved = Loop::now();
+    state.save_members(engine->save_members(Loop::both()));
+}
+
+void Node::Parts::keep_house() {
+    house_timer.start_in(kHouseInterval);
+    follow_name();
+    log.tell_lost();
+    const Instant now = Loop::now();
+    if (engine && engine->alive_count() > 1) alone_since = now;
+    if (engine && are_members_dirty && leaving == Leaving::no &&
+        now - members_saved >= kMembersSavedEvery)
+        save_members();
+
+    const std::uint64_t drops = sockets.counts().receive_dropped;
+    if (drops > drops_known) {
+        log.warning("drops", "the kernel dropped " + std::to_string(drops - drops_known) +
+                                 " datagrams: the host is overloaded or listen.receive_buffer "
+                                 "is too small");
+        drops_seen = now;
+    } else if (now - drops_seen > 1min) {
+        drops_before = drops;
+    }
+    drops_known = drops;
+}
+
+// ---- networks and tokens ------------------------------------------------------------------------
+
+// Stores the network, then starts to gossip in it.
+std::optional<NodeError> Node::Parts::enter(crypto::Network entered) {
+    if (leaving != Leaving::no) return NodeError::leaving;
+    if (network) return NodeError::already_in_network;
+    if (!state.save_network(entered)) return NodeError::cannot_write_state;
+    network = std::move(entered);
+    start_engine();
+    return std::nullopt;
+}
+
+// Signs this host's key with that of the invitation, which is then forgotten: who steals the disk
+// can invite nobody.
+bool Node::Parts::use_invitation(const crypto::Invitation& invitation,
+                                 const crypto::NetworkId& id) {
+    return state.save_pass(gossip::make_pass(crypto::Ed25519Signer(invitation.seed), id,
+                                             signer.id(), node_name(config), Loop::wall().ms));
+}
+
+// ---- who belongs --------------------------------------------------------------------------------
+
+// Why this host cannot decide who belongs.
+std::optional<NodeError> Node::Parts::refuse_deciding() const {
+    if (!engine || !network) return NodeError::no_network;
+    const gossip::KeepingSnapshot keeping = engine->keeping();
+    if (keeping.is_keeper) return std::nullopt;
+    return keeping.keeper ? NodeError::not_keeper : NodeError::no_keeper;
+}
+
+// First the key on disk: a network whose keeper was lost could never be mended.
+std::optional<NodeError> Node::Parts::keep_network(crypto::Secret seed) {
+    if (!state.save_keeper(network->id, seed)) return NodeError::cannot_write_state;
+    keeper = std::make_unique<Keeper>(std::move(seed));
+    if (engine) engine->set_keeper(keeper->signer, Loop::both());
+    touch();
+    return std::nullopt;
+}
+
+// ---- interfaces, seeds, connect -----------------------------------------------------------------
+
+void Node::Parts::read_interfaces() {
+    auto found = host::read_interfaces(config.discovery);
+    const bool has_changed =
+        !std::equal(found.begin(), found.end(), interfaces.begin(), interfaces.end(), is_same);
+    interfaces = std::move(found);
+    sockets.set_interfaces(interfaces, engine != nullptr);
+    const std::string& problem = sockets.beacon_problem();
+    if (std::exchange(beacon_problem_told, problem) != problem && !problem.empty())
+        log.warning("beacon", problem);
+    const auto missing = missing_interfaces(config.discovery);
+    if (std::exchange(missing_told, missing) != missing)
+        for (const std::string& one : missing)
+            log.warning("interfaces", "there is no interface " + one +
+                                          ", which discovery.interfaces wants for beacons");
+    if (engine) act(engine->handle_interfaces(served_interfaces(), Loop::both()));
+    if (has_changed) log.debug("interfaces", "the network interfaces have changed");
+}
+
+// Those this node can be reached at: what it is bound to, or all but loopback when that is
+// everything; loopback too where the operator has chosen it for beacons. A node bound to nothing
+// but loopback is in a network of one host: there it is reached at each address of 127.0.0.0/8,
+// though the interface has only the first.
+std::vector<gossip::Interface> Node::Parts::served_interfaces() const {
+    const std::vector<Endpoint> bound = sockets.bound();
+    const auto is_served = [&](const gossip::Interface& interface) {
+        return std::any_of(bound.begin(), bound.end(), [&](const Endpoint& at) {
+            if (!is_unspecified(at)) return interface.address.address == at.address;
+            return !interface.address.is_loopback() || interface.is_multicast;
+        });
+    };
+    std::vector<gossip::Interface> result;
+    std::copy_if(interfaces.begin(), interfaces.end(), std::back_inserter(result), is_served);
+    const bool is_one_host = std::all_of(bound.begin(), bound.end(),
+                                         [](const Endpoint& at) { return at.is_loopback(); });
+    if (is_one_host && result.empty())
+        for (const Endpoint& at : bound) {
+            gossip::Interface& interface = result.emplace_back();
+            interface.name = "lo";
+            interface.address = at.with_port(0);
+            interface.prefix_size = 8;
+        }
+    return result;
+}
+
+void Node::Parts::set_seeds(bool tell_all) {
+    if (!engine || leaving != Leaving::no) return;
+    std::vector<config::HostPort> hosts = config.discovery.seeds;
+    hosts.insert(hosts.end(), joined_seeds.begin(), joined_seeds.end());
+    seeds.set(hosts, tell_all);
+}
+
+void Node::Parts::add_candidate(const Endpoint& at, gossip::LearntFrom source) {
+    if (engine) act(engine->add_candidate(at, source, Loop::both()));
+}
+
+bool Node::Parts::is_linked_at(const std::vector<Endpoint>& addresses) const {
+    if (!engine || engine->link_count() == 0) return false;
+    const auto links = engine->snapshot(Loop::both()).links;
+    return std::any_of(links.begin(), links.end(), [&](const gossip::LinkSnapshot& link) {
+        return std::find(addresses.begin(), addresses.end(), link.at) != addresses.end();
+    });
+}
+
+bool Node::Parts::is_own(const Endpoint& at) const {
+    const std::vector<Endpoint> bound = sockets.bound();
+    return std::any_of(bound.begin(), bound.end(), [&](const Endpoint& own) {
+        if (own.port != at.port) return false;
+        if (!is_unspecified(own)) return own.address == at.address;
+        return std::any_of(interfaces.begin(), interfaces.end(), [&](const auto& interface) {
+            // A link-local one may be another host's on another interface.
+            return interface.address.address == at.address &&
+                   (at.scope == 0 || at.scope == interface.index);
+        });
+    });
+}
+
+// ---- tags, pings, names -------------------------------------------------------------------------
+
+bool Node::Parts::follow_name() {
+    std::string found = node_name(config);
+    if (found == name) return false;
+    log.info("name", "this host is called " + found + ", and was " + name);
+    name = std::move(found);
+    if (engine) {
+        engine->set_name(name);
+        touch();
+    }
+    return true;
+}
+
+void Node::Parts::note_names() {
+    if (!names_timer.due()) names_timer.start_in(kNamesPause);
+}
+
+// Each name once, until nobody shares it any more.
+void Node::Parts::tell_shared_names() {
+    if (!engine) return;
+    std::set<std::string> shared;
+    for (const SharedName& found : find_shared_names(engine->snapshot(Loop::both()))) {
+        shared.insert(found.name);
+        if (names_told.contains(found.name)) continue;
+        gossip::Event event;
+        event.kind = gossip::EventKind::duplicate_name;
+        event.member = found.members.back();
+        event.other = found.members.front();
+        event.name = found.name;
+        event.text = std::to_string(found.members.size()) + " members are called " + found.name;
+        handle_event(event);
+        if (node.on_event) node.on_event(event);
+    }
+    names_told = std::move(shared);
+}
+
+// ---- what the engine tells, as log lines --------------------------------------------------------
+
+void Node::Parts::handle_event(const gossip::Event& event) {
+    using gossip::EventKind;
+    const std::string_view cause = gossip::name_of(event.kind);
+    const auto why = [&] { return event.text.empty() ? "" : ": " + event.text; };
+    // A name is what its owner says it is: the key is what counts.
+    const auto member = [&] {
+        const std::string key = crypto::short_text(event.member);
+        return event.name.empty() ? key : event.name + " (" + key + ")";
+    };
+    if (changes_names(event.kind)) note_names();
+    switch (event.kind) {
+        case EventKind::accepted:
+        case EventKind::pinged:
+        case EventKind::value_changed:
+            return;
+        case EventKind::member_joined:
+            are_members_dirty = true;
+            return log.info_lazily(cause, [&] { return member() + " has joined"; });
+        case EventKind::member_updated:
+            are_members_dirty = true;
+            return log.debug(cause, crypto::short_text(event.member) + " has changed");
+        case EventKind::member_suspected:
+            return log.debug(cause, crypto::short_text(event.member) + " is suspected by " +
+                                        crypto::short_text(event.other) + why());
+        case EventKind::member_failed:
+            are_members_dirty = true;
+            return log.info_lazily(cause, [&] { return member() + " has failed" + why(); });
+        case EventKind::member_left:
+            are_members_dirty = true;
+            return log.info_lazily(cause, [&] { return member() + " has left"; });
+        case EventKind::link_up:
+            return log.info(cause, "linked with " + crypto::short_text(event.member) + " at " +
+                                       config::to_text(event.at));
+        case EventKind::link_lost:
+            return log.info(cause,
+                            "lost the link with " + crypto::short_text(event.member) + why());
+        case EventKind::duplicate_identity:
+            // Not every sign of it says where.
+            has_duplicate = true;
+            if (event.at.is_dialable()) duplicate_at = event.at;
+            duplicate_seen = Loop::now();
+            return log.error(
+                cause, sentence_of(duplicate_finding(duplicate_at, {}, config.node.state_dir)));
+        case EventKind::equivocation:
+            return log.warning(cause, member() + " signed two different batches with one number");
+        case EventKind::clock_skew:
+            return log.warning(cause, "this host's clock is far from its neighbours'" + why());
+        case EventKind::duplicate_name:
+            return log.warning(cause, event.text + ", among them " + member());
+        case EventKind::banned:
+            return log.info(cause, member() + " was put out of the network");
+        case EventKind::admitted:
+            return log.info(cause, member() + " was let into the network");
+        case EventKind::decided:
+            return log.info(cause, "the keeper has decided" + why());
+        case EventKind::slow_link:
+            return log.warning(cause, "slow link with " + crypto::short_text(event.member) + why());
+    }
+}
+
+}  // namespace hearsay::host
