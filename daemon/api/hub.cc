@@ -87,7 +87,7 @@ void ApiHub::answer_confirmations(bool is_saved) {
         if (is_saved)
             append_ok(line, asked.id);
         else
-            append_error(line, asked.id, error_of(NodeError::cannot_write_state));
+            append_error(line, asked.id, error_of(refusals::kCannotWriteState));
         asked.session->answer_later(line);
     }
 }
@@ -319,8 +319,7 @@ void ApiHub::send_answers() {
         const auto refusal = target_.publish("", answer.payload, options, ticket);
         if (!refusal && !answer.letter.is_again)
             answering_.note_said(answer.letter, answer.payload, answer.until);
-        if (!refusal || refusal->engine != gossip::PublishError::busy || left <= Duration::zero())
-            continue;
+        if (refusal != refusals::kBusy || left <= Duration::zero()) continue;
         answer_again_at_ = now().monotonic + kRoomPause;
         answering_.keep(std::move(answer));
     }

@@ -288,7 +288,7 @@ bool ApiSession::publish_payload() {
     ApiPublish& publish = *publish_;
     if (publish.refusal) return refuse_message(*publish.refusal), true;
     if (reader_.is_payload_too_large())
-        return refuse_message(error_of(gossip::PublishError::payload_too_large)), true;
+        return refuse_message(error_of(refusals::kPayloadTooLarge)), true;
 
     gossip::PublishTicket ticket = 0;
     if (publish.op == ApiOp::reply && answer_here(publish)) return true;
@@ -303,7 +303,7 @@ bool ApiSession::publish_payload() {
         hub_.await(ticket, *this, publish_, reader_.payload_index());
         return true;
     }
-    if (refusal->engine == gossip::PublishError::busy && publish.may_wait) {
+    if (refusal == refusals::kBusy && publish.may_wait) {
         if (!room_deadline_ || hub_.now().monotonic < *room_deadline_) return false;
         publish.may_wait = false;  // the rest of the request does not wait as long each
     }
@@ -559,7 +559,7 @@ bool ApiSession::hand(std::string_view line, ByteView payload) {
 void ApiSession::change_value(const ApiRequest& request) {
     scratch_.clear();
     const std::string& key = *request.key;
-    std::optional<NodeCommands::ValueRefusal> refusal;
+    std::optional<Refusal> refusal;
     std::optional<ApiError> error;
     if (request.op == ApiOp::unset) {
         refusal = hub_.target().unset_value(key);

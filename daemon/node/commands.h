@@ -18,36 +18,8 @@
 
 namespace hearsay::host {
 
-// Why a command was refused; explain() puts it into a sentence with what to do.
-enum class NodeError {
-    no_network,          // this node is in no network yet
-    already_in_network,  // in another one: leave it first
-    bad_token,
-    bad_name,
-    cannot_write_state,  // disk full, no permission: named in the log
-    not_linked,
-    too_many_secrets,
-    no_second_secret,  // nothing to promote
-    network_is_open,   // its secret follows from its name
-    bad_address,
-    no_scope,     // of a link-local address
-    own_address,  // nobody needs a link to itself
-    leaving,
-    tags_too_large,  // beyond what one presence carries
-    no_keeper,       // nobody keeps the network, or this host follows nobody yet
-    not_keeper,      // another host keeps it
-    has_keeper,      // it is kept: there is nothing to create or follow
-    other_keeper,    // a key that does not keep this network
-    bad_keeper_key,  // not what export_keeper() gives
-    own_ban,         // nobody could take that back
-    too_many_hosts,  // gossip::DecidingError has these five
-    too_many_roles,
-    bad_role,
-    bad_pattern,
-    too_many_rules,
-    still_there,  // only who is gone can be forgotten
-};
-std::string explain(NodeError error);
+using gossip::Refusal;
+namespace refusals = gossip::refusals;
 
 // What a reload did.
 struct ReloadResult {
@@ -69,17 +41,13 @@ public:
     // only from a later loop turn.
     std::function<void(const gossip::Delivery&)> on_delivery;
     std::function<void(const gossip::Event&)> on_event;
-    // Room may have come after PublishError::busy.
+    // Room may have come after refusals::kBusy.
     std::function<void()> on_room;
 
-    struct PublishRefusal {
-        std::optional<NodeError> node;
-        std::optional<gossip::PublishError> engine;
-    };
     // The accepted event with the ticket follows.
-    virtual std::optional<PublishRefusal> publish(std::string_view topic, ByteView payload,
-                                                  const gossip::PublishOptions& options,
-                                                  gossip::PublishTicket& ticket) = 0;
+    virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
+                                           const gossip::PublishOptions& options,
+                                           gossip::PublishTicket& ticket) = 0;
 
     virtual NodeStatus status() const = 0;
     // Without a network: only self, no links.
@@ -88,54 +56,50 @@ public:
     virtual const config::Config& config() const = 0;
 
     // nullopt: done.
-    virtual std::optional<NodeError> connect(const config::HostPort& at) = 0;
-    virtual std::optional<NodeError> disconnect(const crypto::NodeId& member) = 0;
-    virtual std::optional<NodeError> create_network(const std::string& name) = 0;
-    virtual std::optional<NodeError> open_network(const std::string& name) = 0;
+    virtual std::optional<Refusal> connect(const config::HostPort& at) = 0;
+    virtual std::optional<Refusal> disconnect(const crypto::NodeId& member) = 0;
+    virtual std::optional<Refusal> create_network(const std::string& name) = 0;
+    virtual std::optional<Refusal> open_network(const std::string& name) = 0;
     // `seeds` are dialled and remembered in the state folder.
-    virtual std::optional<NodeError> join_network(std::string_view token,
-                                                  const std::vector<config::HostPort>& seeds) = 0;
-    virtual std::optional<NodeError> leave_network() = 0;
+    virtual std::optional<Refusal> join_network(std::string_view token,
+                                                const std::vector<config::HostPort>& seeds) = 0;
+    virtual std::optional<Refusal> leave_network() = 0;
     // Adds a fresh secret as the second, promotes the second, drops all but the first.
     enum class Rotation { add, promote, finish };
-    virtual std::optional<NodeError> rotate_network(Rotation step) = 0;
+    virtual std::optional<Refusal> rotate_network(Rotation step) = 0;
     // The token, which carries the secrets: for administrators only.
-    virtual Result<std::string, NodeError> network_token() const = 0;
+    virtual Result<std::string, Refusal> network_token() const = 0;
 
     // Who keeps the network, who belongs to it and who may say what; empty without a network.
     virtual gossip::KeepingSnapshot keeping() const = 0;
     // In force on every host. Only where the network is kept.
-    virtual std::optional<NodeError> decide(const gossip::Order& order) = 0;
+    virtual std::optional<Refusal> decide(const gossip::Order& order) = 0;
     struct Invitation {
         std::vector<std::string> roles;
         std::optional<Duration> ends_after;
         bool is_passing = false;
     };
     // A token; those handed out so far let nobody in any more.
-    virtual Result<std::string, NodeError> invite(const Invitation& invitation) = 0;
+    virtual Result<std::string, Refusal> invite(const Invitation& invitation) = 0;
     // For a network that was made without a keeper: makes its key here; or follows that of another
     // host, as its fingerprint was told by a person.
-    virtual std::optional<NodeError> create_keeper() = 0;
-    virtual std::optional<NodeError> follow_keeper(const crypto::NodeId& keeper) = 0;
+    virtual std::optional<Refusal> create_keeper() = 0;
+    virtual std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) = 0;
     // The key as one line of text, so that another host can keep the network as well.
-    virtual Result<std::string, NodeError> export_keeper() const = 0;
-    virtual std::optional<NodeError> import_keeper(std::string_view key) = 0;
+    virtual Result<std::string, Refusal> export_keeper() const = 0;
+    virtual std::optional<Refusal> import_keeper(std::string_view key) = 0;
     // Takes a member that has left or failed out of the lists, on every host.
-    virtual std::optional<NodeError> forget(const crypto::NodeId& member) = 0;
+    virtual std::optional<Refusal> forget(const crypto::NodeId& member) = 0;
 
     // What this host says about a key, until it is unset, and what all say: see Engine.
-    struct ValueRefusal {
-        std::optional<NodeError> node;
-        std::optional<gossip::ValueError> engine;
-    };
-    virtual std::optional<ValueRefusal> set_value(const gossip::ValueOrder& order) = 0;
-    virtual std::optional<ValueRefusal> unset_value(const std::string& key) = 0;
+    virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
+    virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
     virtual std::vector<const gossip::Value*> values() const = 0;
 
     // Of this host. What set_tags() gives lasts until the daemon ends, or reloads a configuration
     // whose own tags have changed. Precondition: they keep the rules of [node] tags.
     virtual const std::vector<config::Tag>& tags() const = 0;
-    virtual std::optional<NodeError> set_tags(std::vector<config::Tag> tags) = 0;
+    virtual std::optional<Refusal> set_tags(std::vector<config::Tag> tags) = 0;
     // A pinged event with the ticket follows. nullopt: no link with it, or too many at once.
     virtual std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) = 0;
 

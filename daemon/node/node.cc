@@ -26,22 +26,6 @@
 namespace hearsay::host {
 namespace {
 
-NodeError error_of(gossip::DecidingError error) {
-    switch (error) {
-        case gossip::DecidingError::too_many_roles:
-            return NodeError::too_many_roles;
-        case gossip::DecidingError::no_role:
-            return NodeError::bad_role;
-        case gossip::DecidingError::no_pattern:
-            return NodeError::bad_pattern;
-        case gossip::DecidingError::too_many_hosts:
-            return NodeError::too_many_hosts;
-        case gossip::DecidingError::too_many_rules:
-            return NodeError::too_many_rules;
-    }
-    return NodeError::too_many_hosts;
-}
-
 gossip::MemberSnapshot self_snapshot(const config::Config& config,
                                      const std::vector<config::Tag>& tags,
                                      const crypto::NodeId& id) {
@@ -74,7 +58,7 @@ Node::Node(Loop& loop, const config::Config& config, std::string config_file)
     if (p.network) {
         p.start_engine();
     } else {
-        p.log.info("", explain(NodeError::no_network));
+        p.log.info("", refusals::kNoNetwork.sentence);
         p.read_interfaces();
     }
     p.keep_house();
@@ -82,43 +66,39 @@ Node::Node(Loop& loop, const config::Config& config, std::string config_file)
 
 Node::~Node() = default;
 
-std::optional<Node::PublishRefusal> Node::publish(std::string_view topic, ByteView payload,
-                                                  const gossip::PublishOptions& options,
-                                                  gossip::PublishTicket& ticket) {
+std::optional<Refusal> Node::publish(std::string_view topic, ByteView payload,
+                                     const gossip::PublishOptions& options,
+                                     gossip::PublishTicket& ticket) {
     Parts& p = *parts_;
     INSIST(!p.is_acting);
-    if (!p.engine || !p.network) return PublishRefusal{NodeError::no_network, std::nullopt};
+    if (!p.engine || !p.network) return refusals::kNoNetwork;
     const auto accepted = p.engine->publish(topic, payload, options, Loop::both());
     if (accepted) {
         p.touch();
         ticket = *accepted;
         return std::nullopt;
     }
-    if (accepted.error() == gossip::PublishError::busy) {
+    if (accepted.error() == refusals::kBusy) {
         p.was_busy = true;
         p.may_have_room = false;
     }
-    return PublishRefusal{std::nullopt, accepted.error()};
+    return accepted.error();
 }
 
-std::optional<Node::ValueRefusal> Node::set_value(const gossip::ValueOrder& order) {
+std::optional<Refusal> Node::set_value(const gossip::ValueOrder& order) {
     Parts& p = *parts_;
     INSIST(!p.is_acting);
-    if (!p.engine || !p.network) return ValueRefusal{NodeError::no_network, std::nullopt};
+    if (!p.engine || !p.network) return refusals::kNoNetwork;
     p.touch();
-    if (const auto error = p.engine->set_value(order, Loop::both()))
-        return ValueRefusal{std::nullopt, error};
-    return std::nullopt;
+    return p.engine->set_value(order, Loop::both());
 }
 
-std::optional<Node::ValueRefusal> Node::unset_value(const std::string& key) {
+std::optional<Refusal> Node::unset_value(const std::string& key) {
     Parts& p = *parts_;
     INSIST(!p.is_acting);
-    if (!p.engine || !p.network) return ValueRefusal{NodeError::no_network, std::nullopt};
+    if (!p.engine || !p.network) return refusals::kNoNetwork;
     p.touch();
-    if (const auto error = p.engine->unset_value(key, Loop::both()))
-        return ValueRefusal{std::nullopt, error};
-    return std::nullopt;
+    return p.engine->unset_value(key, Loop::both());
 }
 
 std::vector<const gossip::Value*> Node::values() const {
@@ -165,104 +145,36 @@ void Node::stop() { parts_->begin_leaving(true); }
 
 // ---- networks and tokens ------------------------------------------------------------------------
 
-std::string explain(NodeError error) {
-    switch (error) {
-        case NodeError::no_network:
-            return "this host is in no network yet: run `sudo hearsay network create NAME` or "
-                   "`sudo hearsay network join`";
-        case NodeError::already_in_network:
-            return "this host is in another network: leave that first with `sudo hearsay network "
-                   "leave`";
-        case NodeError::bad_token:
-            return "that is no network token, or part of it is missing or changed: copy the whole "
-                   "line that `sudo hearsay network token` prints";
-        case NodeError::bad_name:
-            return "a network's name has 1 to 32 of the characters a-z, 0-9 and -";
-        case NodeError::cannot_write_state:
-            return "the daemon cannot write its state files, nothing was changed: see its log";
-        case NodeError::not_linked:
-            return "no neighbour has that identity";
-        case NodeError::too_many_secrets:
-            return "a network has at most 3 secrets: finish the rotation under way first";
-        case NodeError::no_second_secret:
-            return "the network has only one secret: add one with `sudo hearsay network rotate "
-                   "add`";
-        case NodeError::network_is_open:
-            return "the secret of an open network follows from its name: it cannot be changed";
-        case NodeError::bad_address:
-            return "that is no address or name of a host";
-        case NodeError::no_scope:
-            return "a link-local address needs its interface: fe80::1%eth0";
-        case NodeError::own_address:
-            return "that is this host itself";
-        case NodeError::leaving:
-            return "the daemon is leaving the network";
-        case NodeError::tags_too_large:
-            return "all tags of a host together take at most 600 bytes, two for each among them: "
-                   "give shorter values";
-        case NodeError::no_keeper:
-            return "nobody keeps this network yet: run `sudo hearsay network keeper create` on one "
-                   "host, and on the others what that prints";
-        case NodeError::not_keeper:
-            return "this host does not keep the network: run it on one that does";
-        case NodeError::has_keeper:
-            return "somebody keeps this network already: see `sudo hearsay network keeper`";
-        case NodeError::other_keeper:
-            return "that is not the key that keeps this network: see `sudo hearsay network keeper`";
-        case NodeError::bad_keeper_key:
-            return "that is no keeper key, or part of it is missing or changed: copy the whole "
-                   "line that `sudo hearsay network keeper export` prints";
-        case NodeError::own_ban:
-            return "this host keeps the network: once it is out, only another host that keeps it "
-                   "can let it in again. If that is meant: `sudo hearsay network ban HOST --yes`";
-        case NodeError::too_many_hosts:
-            return "a network has at most 4096 hosts that were let in by name: ban some first";
-        case NodeError::too_many_roles:
-            return "a host, a topic or an invitation has at most 8 roles";
-        case NodeError::bad_role:
-            return "a role has 1 to 32 of the characters a-z, 0-9 and -";
-        case NodeError::bad_pattern:
-            return "a topic has 1 to 255 bytes of UTF-8 without control characters";
-        case NodeError::too_many_rules:
-            return "a network has at most 256 rules for topics: lift one first with "
-                   "`sudo hearsay network allow TOPIC --everyone`";
-        case NodeError::still_there:
-            return "only a host that has left or failed can be forgotten: put one that lives out "
-                   "with `sudo hearsay network ban`";
-    }
-    return "";
-}
-
-std::optional<NodeError> Node::create_network(const std::string& name) {
-    if (!crypto::is_valid_network_name(name)) return NodeError::bad_name;
-    if (parts_->network) return NodeError::already_in_network;
+std::optional<Refusal> Node::create_network(const std::string& name) {
+    if (!crypto::is_valid_network_name(name)) return refusals::kBadName;
+    if (parts_->network) return refusals::kAlreadyInNetwork;
     crypto::Network network = crypto::Network::create(name, parts_->random);
     const crypto::Secret keeper = parts_->random.secret();
     network.id = crypto::kept_network_id(crypto::Ed25519Signer(keeper).id());
     // First the key: a network whose keeper was lost could never be mended.
-    if (!parts_->state.save_keeper(network.id, keeper)) return NodeError::cannot_write_state;
+    if (!parts_->state.save_keeper(network.id, keeper)) return refusals::kCannotWriteState;
     return parts_->enter(std::move(network));
 }
 
-std::optional<NodeError> Node::open_network(const std::string& name) {
-    if (!crypto::is_valid_network_name(name)) return NodeError::bad_name;
+std::optional<Refusal> Node::open_network(const std::string& name) {
+    if (!crypto::is_valid_network_name(name)) return refusals::kBadName;
     return parts_->enter(crypto::Network::open(name));
 }
 
-std::optional<NodeError> Node::join_network(std::string_view token,
-                                            const std::vector<config::HostPort>& seeds) {
+std::optional<Refusal> Node::join_network(std::string_view token,
+                                          const std::vector<config::HostPort>& seeds) {
     auto decoded = crypto::decode_any_token(token);
-    if (!decoded) return NodeError::bad_token;
+    if (!decoded) return refusals::kBadToken;
     Parts& p = *parts_;
     crypto::Token& joined = *decoded;
     crypto::Network& network = joined.network;
     const bool is_known = p.network && p.network->id == network.id;
-    if (p.network && !is_known) return NodeError::already_in_network;
+    if (p.network && !is_known) return refusals::kAlreadyInNetwork;
     if (joined.invitation && !p.use_invitation(*joined.invitation, network.id))
-        return NodeError::cannot_write_state;
+        return refusals::kCannotWriteState;
     // The token of the network it is in: how a rotated secret is brought to the other hosts.
     if (is_known && p.leaving == Parts::Leaving::no) {
-        if (!p.state.save_network(network)) return NodeError::cannot_write_state;
+        if (!p.state.save_network(network)) return refusals::kCannotWriteState;
         p.network = std::move(network);
         p.engine->set_network(*p.network);
     } else if (const auto refused = p.enter(std::move(network))) {
@@ -281,11 +193,11 @@ std::optional<NodeError> Node::join_network(std::string_view token,
     return std::nullopt;
 }
 
-std::optional<NodeError> Node::leave_network() {
+std::optional<Refusal> Node::leave_network() {
     Parts& p = *parts_;
-    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
-    if (!p.network) return NodeError::no_network;
-    if (!p.state.forget_network()) return NodeError::cannot_write_state;
+    if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
+    if (!p.network) return refusals::kNoNetwork;
+    if (!p.state.forget_network()) return refusals::kCannotWriteState;
     p.log.info("", "leaving the network " + p.network->name);
     p.network.reset();
     p.joined_seeds.clear();
@@ -293,26 +205,26 @@ std::optional<NodeError> Node::leave_network() {
     return std::nullopt;
 }
 
-std::optional<NodeError> Node::rotate_network(Rotation step) {
+std::optional<Refusal> Node::rotate_network(Rotation step) {
     Parts& p = *parts_;
-    if (!p.network) return NodeError::no_network;
-    if (p.network->is_open) return NodeError::network_is_open;
+    if (!p.network) return refusals::kNoNetwork;
+    if (p.network->is_open) return refusals::kNetworkIsOpen;
     crypto::Network rotated = p.network->clone();
     auto& secrets = rotated.secrets;
     switch (step) {
         case Rotation::add:
-            if (secrets.size() >= crypto::kNetworkSecretsMax) return NodeError::too_many_secrets;
+            if (secrets.size() >= crypto::kNetworkSecretsMax) return refusals::kTooManySecrets;
             secrets.insert(secrets.begin() + 1, p.random.secret());
             break;
         case Rotation::promote:
-            if (secrets.size() < 2) return NodeError::no_second_secret;
+            if (secrets.size() < 2) return refusals::kNoSecondSecret;
             std::swap(secrets[0], secrets[1]);
             break;
         case Rotation::finish:
             secrets.resize(1);
             break;
     }
-    if (!p.state.save_network(rotated)) return NodeError::cannot_write_state;
+    if (!p.state.save_network(rotated)) return refusals::kCannotWriteState;
     p.network = std::move(rotated);
     p.engine->set_network(*p.network);
     p.touch();
@@ -326,17 +238,17 @@ gossip::KeepingSnapshot Node::keeping() const {
                                              : gossip::KeepingSnapshot{};
 }
 
-std::optional<NodeError> Node::decide(const gossip::Order& order) {
+std::optional<Refusal> Node::decide(const gossip::Order& order) {
     Parts& p = *parts_;
     if (const auto refused = p.refuse_deciding()) return refused;
     const auto* ban = std::get_if<gossip::BanHost>(&order);
-    if (ban != nullptr && ban->host == p.signer.id() && !ban->is_sure) return NodeError::own_ban;
-    if (const auto error = p.engine->decide(order, Loop::both())) return error_of(*error);
+    if (ban != nullptr && ban->host == p.signer.id() && !ban->is_sure) return refusals::kOwnBan;
+    if (const auto error = p.engine->decide(order, Loop::both())) return *error;
     p.touch();
     return std::nullopt;
 }
 
-Result<std::string, NodeError> Node::invite(const Invitation& invitation) {
+Result<std::string, Refusal> Node::invite(const Invitation& invitation) {
     Parts& p = *parts_;
     if (const auto refused = p.refuse_deciding()) return *refused;
     const Now now = Loop::both();
@@ -346,15 +258,15 @@ Result<std::string, NodeError> Node::invite(const Invitation& invitation) {
     if (invitation.ends_after)
         invite.until_ms = now.wall.ms + static_cast<std::uint64_t>(*invitation.ends_after /
                                                                    std::chrono::milliseconds(1));
-    if (const auto error = p.engine->decide(invite, now)) return error_of(*error);
+    if (const auto error = p.engine->decide(invite, now)) return *error;
     p.touch();
     return crypto::encode_invitation(*p.network, {std::move(seed), p.keeper->signer.id()});
 }
 
 // On a host that keeps the network this is the open invitation, if there is one: what lets in.
-Result<std::string, NodeError> Node::network_token() const {
+Result<std::string, Refusal> Node::network_token() const {
     const Parts& p = *parts_;
-    if (!p.network) return NodeError::no_network;
+    if (!p.network) return refusals::kNoNetwork;
     if (p.keeper && p.engine)
         for (const auto& open : p.engine->keeping().invitations) {
             crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, open.since_ms);
@@ -365,55 +277,55 @@ Result<std::string, NodeError> Node::network_token() const {
     return crypto::encode_token(*p.network);
 }
 
-std::optional<NodeError> Node::create_keeper() {
+std::optional<Refusal> Node::create_keeper() {
     Parts& p = *parts_;
-    if (!p.network || !p.engine) return NodeError::no_network;
-    if (p.engine->keeping().keeper) return NodeError::has_keeper;
+    if (!p.network || !p.engine) return refusals::kNoNetwork;
+    if (p.engine->keeping().keeper) return refusals::kHasKeeper;
     return p.keep_network(p.random.secret());
 }
 
-std::optional<NodeError> Node::follow_keeper(const crypto::NodeId& keeper) {
+std::optional<Refusal> Node::follow_keeper(const crypto::NodeId& keeper) {
     Parts& p = *parts_;
-    if (!p.network || !p.engine) return NodeError::no_network;
-    if (!p.engine->follow_keeper(keeper, Loop::both())) return NodeError::other_keeper;
+    if (!p.network || !p.engine) return refusals::kNoNetwork;
+    if (!p.engine->follow_keeper(keeper, Loop::both())) return refusals::kOtherKeeper;
     p.touch();
     return std::nullopt;
 }
 
-Result<std::string, NodeError> Node::export_keeper() const {
+Result<std::string, Refusal> Node::export_keeper() const {
     if (const auto refused = parts_->refuse_deciding()) return *refused;
     return encode_keeper_key(parts_->keeper->seed);
 }
 
-std::optional<NodeError> Node::import_keeper(std::string_view key) {
+std::optional<Refusal> Node::import_keeper(std::string_view key) {
     Parts& p = *parts_;
-    if (!p.network || !p.engine) return NodeError::no_network;
+    if (!p.network || !p.engine) return refusals::kNoNetwork;
     auto seed = decode_keeper_key(key);
-    if (!seed) return NodeError::bad_keeper_key;
+    if (!seed) return refusals::kBadKeeperKey;
     const crypto::NodeId id = crypto::Ed25519Signer(*seed).id();
     if (p.keeper && p.keeper->signer.id() == id) return std::nullopt;
-    if (p.keeper || !p.engine->follow_keeper(id, Loop::both())) return NodeError::other_keeper;
+    if (p.keeper || !p.engine->follow_keeper(id, Loop::both())) return refusals::kOtherKeeper;
     return p.keep_network(std::move(*seed));
 }
 
-std::optional<NodeError> Node::forget(const crypto::NodeId& member) {
+std::optional<Refusal> Node::forget(const crypto::NodeId& member) {
     Parts& p = *parts_;
-    if (!p.network || !p.engine) return NodeError::no_network;
-    if (!p.engine->forget(member, Loop::both())) return NodeError::still_there;
+    if (!p.network || !p.engine) return refusals::kNoNetwork;
+    if (!p.engine->forget(member, Loop::both())) return refusals::kStillThere;
     p.touch();
     return std::nullopt;
 }
 
 // ---- interfaces, seeds, connect -----------------------------------------------------------------
 
-std::optional<NodeError> Node::connect(const config::HostPort& at) {
+std::optional<Refusal> Node::connect(const config::HostPort& at) {
     Parts& p = *parts_;
-    if (!p.engine || !p.network) return NodeError::no_network;
-    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
+    if (!p.engine || !p.network) return refusals::kNoNetwork;
+    if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
     if (const auto endpoint = parse_numeric(at)) {
-        if (!endpoint->is_dialable()) return NodeError::bad_address;
-        if (endpoint->is_link_local() && endpoint->scope == 0) return NodeError::no_scope;
-        if (p.is_own(*endpoint)) return NodeError::own_address;
+        if (!endpoint->is_dialable()) return refusals::kBadAddress;
+        if (endpoint->is_link_local() && endpoint->scope == 0) return refusals::kNoScope;
+        if (p.is_own(*endpoint)) return refusals::kOwnAddress;
         p.add_candidate(*endpoint, gossip::LearntFrom::operator_);
         return std::nullopt;
     }
@@ -422,24 +334,24 @@ std::optional<NodeError> Node::connect(const config::HostPort& at) {
         for (const Endpoint& endpoint : found)
             p.add_candidate(endpoint, gossip::LearntFrom::operator_);
     });
-    return is_accepted ? std::nullopt : std::optional(NodeError::bad_address);
+    return is_accepted ? std::nullopt : std::optional(refusals::kBadAddress);
 }
 
-std::optional<NodeError> Node::disconnect(const crypto::NodeId& member) {
+std::optional<Refusal> Node::disconnect(const crypto::NodeId& member) {
     Parts& p = *parts_;
-    if (!p.engine) return NodeError::no_network;
+    if (!p.engine) return refusals::kNoNetwork;
     p.touch();
-    return p.engine->disconnect(member) ? std::nullopt : std::optional(NodeError::not_linked);
+    return p.engine->disconnect(member) ? std::nullopt : std::optional(refusals::kNotLinked);
 }
 
 // ---- tags, pings, names -------------------------------------------------------------------------
 
 const std::vector<config::Tag>& Node::tags() const { return parts_->tags; }
 
-std::optional<NodeError> Node::set_tags(std::vector<config::Tag> tags) {
+std::optional<Refusal> Node::set_tags(std::vector<config::Tag> tags) {
     Parts& p = *parts_;
-    if (p.leaving != Parts::Leaving::no) return NodeError::leaving;
-    if (config::size_of(tags) > config::kTagsSizeMax) return NodeError::tags_too_large;
+    if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
+    if (config::size_of(tags) > config::kTagsSizeMax) return refusals::kTagsTooLarge;
     p.tags = std::move(tags);
     if (!p.engine) return std::nullopt;
     p.engine->set_tags(p.tags);

@@ -21,9 +21,9 @@ public:
     Node(Loop& loop, const config::Config& config, std::string config_file);
     ~Node() override;
 
-    std::optional<PublishRefusal> publish(std::string_view topic, ByteView payload,
-                                          const gossip::PublishOptions& options,
-                                          gossip::PublishTicket& ticket) override;
+    std::optional<Refusal> publish(std::string_view topic, ByteView payload,
+                                   const gossip::PublishOptions& options,
+                                   gossip::PublishTicket& ticket) override;
 
     NodeStatus status() const override;
     // In a few words, for the service manager: members and links.
@@ -33,31 +33,31 @@ public:
     const config::Config& config() const override;
     Log& log();
 
-    std::optional<NodeError> connect(const config::HostPort& at) override;
-    std::optional<NodeError> disconnect(const crypto::NodeId& member) override;
-    std::optional<NodeError> create_network(const std::string& name) override;
-    std::optional<NodeError> open_network(const std::string& name) override;
-    std::optional<NodeError> join_network(std::string_view token,
-                                          const std::vector<config::HostPort>& seeds) override;
-    std::optional<NodeError> leave_network() override;
-    std::optional<NodeError> rotate_network(Rotation step) override;
-    Result<std::string, NodeError> network_token() const override;
+    std::optional<Refusal> connect(const config::HostPort& at) override;
+    std::optional<Refusal> disconnect(const crypto::NodeId& member) override;
+    std::optional<Refusal> create_network(const std::string& name) override;
+    std::optional<Refusal> open_network(const std::string& name) override;
+    std::optional<Refusal> join_network(std::string_view token,
+                                        const std::vector<config::HostPort>& seeds) override;
+    std::optional<Refusal> leave_network() override;
+    std::optional<Refusal> rotate_network(Rotation step) override;
+    Result<std::string, Refusal> network_token() const override;
 
     gossip::KeepingSnapshot keeping() const override;
-    std::optional<NodeError> decide(const gossip::Order& order) override;
-    Result<std::string, NodeError> invite(const Invitation& invitation) override;
-    std::optional<NodeError> create_keeper() override;
-    std::optional<NodeError> follow_keeper(const crypto::NodeId& keeper) override;
-    Result<std::string, NodeError> export_keeper() const override;
-    std::optional<NodeError> import_keeper(std::string_view key) override;
-    std::optional<NodeError> forget(const crypto::NodeId& member) override;
+    std::optional<Refusal> decide(const gossip::Order& order) override;
+    Result<std::string, Refusal> invite(const Invitation& invitation) override;
+    std::optional<Refusal> create_keeper() override;
+    std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) override;
+    Result<std::string, Refusal> export_keeper() const override;
+    std::optional<Refusal> import_keeper(std::string_view key) override;
+    std::optional<Refusal> forget(const crypto::NodeId& member) override;
 
-    std::optional<ValueRefusal> set_value(const gossip::ValueOrder& order) override;
-    std::optional<ValueRefusal> unset_value(const std::string& key) override;
+    std::optional<Refusal> set_value(const gossip::ValueOrder& order) override;
+    std::optional<Refusal> unset_value(const std::string& key) override;
     std::vector<const gossip::Value*> values() const override;
 
     const std::vector<config::Tag>& tags() const override;
-    std::optional<NodeError> set_tags(std::vector<config::Tag> tags) override;
+    std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override;
     std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) override;
 
     gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const override;

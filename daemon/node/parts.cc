@@ -278,10 +278,10 @@ void Node::Parts::keep_house() {
 // ---- networks and tokens ------------------------------------------------------------------------
 
 // Stores the network, then starts to gossip in it.
-std::optional<NodeError> Node::Parts::enter(crypto::Network entered) {
-    if (leaving != Leaving::no) return NodeError::leaving;
-    if (network) return NodeError::already_in_network;
-    if (!state.save_network(entered)) return NodeError::cannot_write_state;
+std::optional<Refusal> Node::Parts::enter(crypto::Network entered) {
+    if (leaving != Leaving::no) return refusals::kLeavingNetwork;
+    if (network) return refusals::kAlreadyInNetwork;
+    if (!state.save_network(entered)) return refusals::kCannotWriteState;
     network = std::move(entered);
     start_engine();
     return std::nullopt;
@@ -298,16 +298,16 @@ bool Node::Parts::use_invitation(const crypto::Invitation& invitation,
 // ---- who belongs --------------------------------------------------------------------------------
 
 // Why this host cannot decide who belongs.
-std::optional<NodeError> Node::Parts::refuse_deciding() const {
-    if (!engine || !network) return NodeError::no_network;
+std::optional<Refusal> Node::Parts::refuse_deciding() const {
+    if (!engine || !network) return refusals::kNoNetwork;
     const gossip::KeepingSnapshot keeping = engine->keeping();
     if (keeping.is_keeper) return std::nullopt;
-    return keeping.keeper ? NodeError::not_keeper : NodeError::no_keeper;
+    return keeping.keeper ? refusals::kNotKeeper : refusals::kNoKeeper;
 }
 
 // First the key on disk: a network whose keeper was lost could never be mended.
-std::optional<NodeError> Node::Parts::keep_network(crypto::Secret seed) {
-    if (!state.save_keeper(network->id, seed)) return NodeError::cannot_write_state;
+std::optional<Refusal> Node::Parts::keep_network(crypto::Secret seed) {
+    if (!state.save_keeper(network->id, seed)) return refusals::kCannotWriteState;
     keeper = std::make_unique<Keeper>(std::move(seed));
     if (engine) engine->set_keeper(keeper->signer, Loop::both());
     touch();

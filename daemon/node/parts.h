@@ -48,12 +48,12 @@ struct Node::Parts {
     void keep_house();
 
     // Networks and tokens.
-    std::optional<NodeError> enter(crypto::Network entered);
+    std::optional<Refusal> enter(crypto::Network entered);
     bool use_invitation(const crypto::Invitation& invitation, const crypto::NetworkId& id);
 
     // Who belongs.
-    std::optional<NodeError> refuse_deciding() const;
-    std::optional<NodeError> keep_network(crypto::Secret seed);
+    std::optional<Refusal> refuse_deciding() const;
+    std::optional<Refusal> keep_network(crypto::Secret seed);
 
     // Interfaces and seeds.
     void read_interfaces();

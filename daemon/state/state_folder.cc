@@ -76,12 +76,12 @@ constexpr Loss kLosses[] = {
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };
 
-struct Refusal {
+struct StartProblem {
     int exit_code;
     std::string remedy;
 };
 // Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
-Refusal refusal_of(int error) {
+StartProblem start_problem_of(int error) {
     switch (error) {
         case EACCES:
         case EPERM:
@@ -100,7 +100,7 @@ Refusal refusal_of(int error) {
 }
 
 [[noreturn]] void refuse(const std::string& what, int error) {
-    const Refusal refusal = refusal_of(error);
+    const StartProblem refusal = start_problem_of(error);
     throw StartupError(refusal.exit_code,
                        what + ": " + std::strerror(error) + "; " + refusal.remedy);
 }

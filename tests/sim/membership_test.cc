@@ -169,7 +169,7 @@ TEST_CASE("a node whose clock is far off refuses to publish", "[sim]") {
     network.run_for(3s);
     const auto refused = network.try_publish(1, "test", bytes_of("from the future"), {});
     REQUIRE_FALSE(refused);
-    CHECK(refused.error() == gossip::PublishError::clock_skewed);
+    CHECK(refused.error() == gossip::refusals::kClockSkewed);
     const Published other = network.publish(2, "in the present");
     CHECK(network.run_until([&] { return network.nodes_reached(other) >= 3; }, 5s));
 

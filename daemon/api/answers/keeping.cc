@@ -151,11 +151,11 @@ private:
         reply.end();
     }
     void refuse(const ApiError& error) { append_error(out_, request_.id, error); }
-    void done(std::optional<NodeError> error) {
+    void done(std::optional<Refusal> error) {
         error ? refuse(*error) : append_ok(out_, request_.id);
     }
-    void refuse(NodeError error);
-    void token(const Result<std::string, NodeError>& token) {
+    void refuse(Refusal error);
+    void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
         ok([&](JsonWriter& json) { json.key("token").text(*token); });
     }
@@ -169,10 +169,10 @@ private:
 };
 
 // With the names of those that do keep the network.
-void Answer::refuse(NodeError error) {
+void Answer::refuse(Refusal error) {
     ApiError refusal = error_of(error);
     std::string names;
-    if (error == NodeError::not_keeper)
+    if (error == refusals::kNotKeeper)
         for (const auto& host : target_.keeping().hosts)
             if (host.is_keeper) names += (names.empty() ? "" : ", ") + host.name;
     if (!names.empty()) refusal.message += ": " + names;
@@ -182,7 +182,7 @@ void Answer::refuse(NodeError error) {
 // Hosts that have been gone for long are known from the decisions alone.
 std::optional<crypto::NodeId> Answer::host_named(std::optional<gossip::Standing> settled) {
     if (!target_.status().network) {
-        refuse(NodeError::no_network);
+        refuse(refusals::kNoNetwork);
         return std::nullopt;
     }
     const std::string& text = *request_.member;
@@ -229,14 +229,14 @@ void Answer::keeper() {
     if (needs_key && !request_.keeper)
         return refuse({"bad_request", "\"step\": \"" + step + "\" needs \"keeper\""});
     if (step == "export") return token(target_.export_keeper());
-    std::optional<NodeError> error;
+    std::optional<Refusal> error;
     if (step == "create") {
         error = target_.create_keeper();
     } else if (step == "import") {
         error = target_.import_keeper(*request_.keeper);
     } else if (step == "follow") {
         const auto keeper = keeper_named();
-        error = keeper ? target_.follow_keeper(*keeper) : NodeError::other_keeper;
+        error = keeper ? target_.follow_keeper(*keeper) : refusals::kOtherKeeper;
     } else if (step != "show") {
         return refuse({"bad_request",
                        "\"step\" is \"show\", \"create\", \"follow\", \"export\" or \"import\""});

@@ -25,7 +25,7 @@ struct Answering {
         reply.end();
     }
     void refuse(const ApiError& error) const { append_error(out, request.id, error); }
-    void done(std::optional<NodeError> error) const {
+    void done(std::optional<Refusal> error) const {
         if (error) {
             refuse(error_of(*error));
         } else {
@@ -89,7 +89,7 @@ void answer_topics(const Answering& to) {
 }
 
 // With the token, where the sender is to hand it on.
-void answer_with_token(const Answering& to, std::optional<NodeError> error) {
+void answer_with_token(const Answering& to, std::optional<Refusal> error) {
     if (error) return to.refuse(error_of(*error));
     const auto token = to.context.target.network_token();
     if (!token) return to.refuse(error_of(token.error()));

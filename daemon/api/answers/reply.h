@@ -15,10 +15,7 @@ struct ApiError {
     std::string_view code;  // a literal
     std::string message;
 };
-ApiError error_of(NodeError error);
-ApiError error_of(gossip::PublishError error);
-ApiError error_of(const NodeCommands::PublishRefusal& refusal);
-ApiError error_of(const NodeCommands::ValueRefusal& refusal);
+ApiError error_of(Refusal refusal);
 
 // To those that are there; nullopt: done.
 std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<std::string>& more);

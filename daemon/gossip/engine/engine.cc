@@ -162,24 +162,24 @@ Outputs Engine::handle_interfaces(std::span<const Interface> interfaces, Now now
     return finish(now);
 }
 
-Result<PublishTicket, PublishError> Engine::publish(std::string_view topic, ByteView payload,
-                                                    const PublishOptions& options, Now now) {
+Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView payload,
+                                               const PublishOptions& options, Now now) {
     Parts& parts = *parts_;
     const config::Flood& flood = parts.core.config.flood;
     const std::int64_t lifetime = milliseconds(options.lifetime.value_or(flood.lifetime));
-    if (payload.size() > wire::kPayloadSizeMax) return PublishError::payload_too_large;
+    if (payload.size() > wire::kPayloadSizeMax) return refusals::kPayloadTooLarge;
     const bool needs_topic = !options.letter || options.letter->kind < Letter::Kind::answer;
-    if (needs_topic && !wire::is_valid_topic(topic)) return PublishError::bad_topic;
+    if (needs_topic && !wire::is_valid_topic(topic)) return refusals::kBadTopic;
     if (lifetime < wire::kLifetimeMsMin || lifetime > wire::kLifetimeMsMax)
-        return PublishError::bad_lifetime;
-    if (parts.leave_asked) return PublishError::leaving;
+        return refusals::kBadLifetime;
+    if (parts.leave_asked) return refusals::kLeaving;
     const auto offset = parts.links.clock_offset_ms();
     if (offset && std::abs(*offset) > milliseconds(flood.clock_skew_max)) {
         parts.core.count(Counter::clock_refused_publish);
-        return PublishError::clock_skewed;
+        return refusals::kClockSkewed;
     }
     if (const auto refused = parts.keeping.refuse_own(topic)) return *refused;
-    if (!parts.publishes.has_room(payload.size())) return PublishError::busy;
+    if (!parts.publishes.has_room(payload.size())) return refusals::kBusy;
     parts.publishes.push(topic, payload, static_cast<std::uint32_t>(lifetime), ++parts.last_ticket,
                          now, options.letter ? encode_letter(*options.letter) : Bytes());
     parts.is_due_now = true;
@@ -332,7 +332,7 @@ void Engine::check_invariants() const {
 
 // ---- who belongs --------------------------------------------------------------------------------
 
-std::optional<DecidingError> Engine::decide(const Order& order, Now now) {
+std::optional<Refusal> Engine::decide(const Order& order, Now now) {
     parts_->is_due_now = true;
     return parts_->keeping.decide(order, now);
 }
@@ -366,14 +366,14 @@ bool Engine::forget(const crypto::NodeId& member, Now now) {
 
 // ---- values -------------------------------------------------------------------------------------
 
-std::optional<ValueError> Engine::set_value(const ValueOrder& order, Now now) {
-    if (parts_->leave_asked) return ValueError::leaving;
+std::optional<Refusal> Engine::set_value(const ValueOrder& order, Now now) {
+    if (parts_->leave_asked) return refusals::kLeaving;
     parts_->is_due_now = true;
     return parts_->board.set(order, now);
 }
 
-std::optional<ValueError> Engine::unset_value(const std::string& key, Now now) {
-    if (parts_->leave_asked) return ValueError::leaving;
+std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
+    if (parts_->leave_asked) return refusals::kLeaving;
     parts_->is_due_now = true;
     return parts_->board.unset(key, now);
 }

@@ -69,8 +69,8 @@ public:
 
     // The queued ones act at the next timeout, which is due at once. The payload is copied.
     // An accepted event with the ticket follows, within the same or a later call's Outputs.
-    Result<PublishTicket, PublishError> publish(std::string_view topic, ByteView payload,
-                                                const PublishOptions& options, Now now);
+    Result<PublishTicket, Refusal> publish(std::string_view topic, ByteView payload,
+                                           const PublishOptions& options, Now now);
     void configure(const config::Gossip& config);
     void set_tags(std::vector<config::Tag> tags);
     void set_name(std::string name);
@@ -82,7 +82,7 @@ public:
     // after Pings::kPatience. nullopt: no such member is linked, or too many pings are under way.
     std::optional<PublishTicket> ping(const crypto::NodeId& member, Now now);
     // What a person decides, in force on every host. Precondition: this host has the keeper key.
-    std::optional<DecidingError> decide(const Order& order, Now now);
+    std::optional<Refusal> decide(const Order& order, Now now);
     // This host keeps the network from now on. The signer outlives the engine.
     void set_keeper(const crypto::Signer& keeper, Now now);
     // False: another key keeps this network.
@@ -93,8 +93,8 @@ public:
     // True once after what it returns has changed.
     bool take_decisions_changed();
     // What this host says about a key, until it is unset.
-    std::optional<ValueError> set_value(const ValueOrder& order, Now now);
-    std::optional<ValueError> unset_value(const std::string& key, Now now);
+    std::optional<Refusal> set_value(const ValueOrder& order, Now now);
+    std::optional<Refusal> unset_value(const std::string& key, Now now);
     // What members say, by host, then key. Good until the next input.
     std::vector<const Value*> values(Now now) const;
     Bytes save_values() const;

@@ -55,28 +55,28 @@ Bytes Board::save() const {
     return saved;
 }
 
-std::optional<ValueError> Board::set(const ValueOrder& order, Now now) {
-    if (!wire::is_valid_topic(order.key)) return ValueError::bad_key;
-    if (!wire::is_utf8(order.text)) return ValueError::bad_text;
-    if (order.key.size() + order.text.size() > Value::kSizeMax) return ValueError::too_large;
+std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
+    if (!wire::is_valid_topic(order.key)) return refusals::kBadKey;
+    if (!wire::is_utf8(order.text)) return refusals::kBadValue;
+    if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
     if (const auto refused = keeping_.refuse_own(order.key))
-        return *refused == PublishError::not_in ? ValueError::not_in : ValueError::no_role;
+        return *refused == refusals::kNotIn ? refusals::kNotIn : refusals::kNoRoleForKey;
     const SignedValue* known = table_.find(core_.self_id, order.key);
     if (known == nullptr || !known->says.is_set) {
         const auto own = table_.of(core_.self_id);
         const auto set =
             std::ranges::count_if(own, [](const SignedValue* value) { return value->says.is_set; });
-        if (static_cast<std::size_t>(set) >= kOwnMax) return ValueError::too_many;
-        if (known == nullptr && own.size() >= kRecordsMax) return ValueError::too_many;
+        if (static_cast<std::size_t>(set) >= kOwnMax) return refusals::kTooManyValues;
+        if (known == nullptr && own.size() >= kRecordsMax) return refusals::kTooManyValues;
     }
     say({core_.self_id, order.key, order.text, 0, now.wall.ms, order.until_ms, true, order.is_held},
         now);
     return std::nullopt;
 }
 
-std::optional<ValueError> Board::unset(const std::string& key, Now now) {
+std::optional<Refusal> Board::unset(const std::string& key, Now now) {
     const SignedValue* known = table_.find(core_.self_id, key);
-    if (known == nullptr || !known->says.is_set) return ValueError::not_set;
+    if (known == nullptr || !known->says.is_set) return refusals::kNotSet;
     say({core_.self_id, key, "", 0, now.wall.ms, 0, false, false}, now);
     return std::nullopt;
 }

@@ -41,8 +41,8 @@ public:
 
     // What save() returned: its own values are said anew.
     void begin(ByteView saved, Now now);
-    std::optional<ValueError> set(const ValueOrder& order, Now now);
-    std::optional<ValueError> unset(const std::string& key, Now now);
+    std::optional<Refusal> set(const ValueOrder& order, Now now);
+    std::optional<Refusal> unset(const std::string& key, Now now);
     // Set and not over, by hosts that belong to the network: by host, then key.
     std::vector<const Value*> list(Now now) const;
 

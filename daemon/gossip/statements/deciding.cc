@@ -8,11 +8,11 @@
 namespace hearsay::gossip {
 namespace {
 
-std::optional<DecidingError> put_in_order(std::vector<std::string>& roles) {
+std::optional<Refusal> put_in_order(std::vector<std::string>& roles) {
     std::sort(roles.begin(), roles.end());
     roles.erase(std::unique(roles.begin(), roles.end()), roles.end());
-    if (!std::all_of(roles.begin(), roles.end(), is_valid_role)) return DecidingError::no_role;
-    if (roles.size() > kRolesMax) return DecidingError::too_many_roles;
+    if (!std::all_of(roles.begin(), roles.end(), is_valid_role)) return refusals::kBadRole;
+    if (roles.size() > kRolesMax) return refusals::kTooManyRoles;
     return std::nullopt;
 }
 
@@ -108,7 +108,7 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     if (!decisions_.is_closed()) return std::vector<Decision>{};
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
     if (known != nullptr && !known->says.is_out) return std::vector<Decision>{};
-    if (count_in() >= Decisions::kHostsInMax) return DecidingError::too_many_hosts;
+    if (count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
     Decision in = about(About::host, subject_of(host.id));
     in.name = host.name;
     return std::vector<Decision>{std::move(in)};
@@ -144,14 +144,14 @@ Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& rol
 Deciding::Result Deciding::set_topics(const LimitTopics& rule) const {
     std::vector<std::string> roles = rule.roles;
     if (const auto problem = put_in_order(roles)) return *problem;
-    if (!wire::is_valid_topic(rule.pattern)) return DecidingError::no_pattern;
+    if (!wire::is_valid_topic(rule.pattern)) return refusals::kBadTopic;
     const SignedDecision* known = decisions_.find(About::topics, rule.pattern);
     const bool is_lifted = known == nullptr || known->says.is_out;
     if (is_lifted ? roles.empty() : known->says.roles == roles) return std::vector<Decision>{};
     std::size_t count = 0;
     decisions_.for_each(About::topics,
                         [&](const SignedDecision& each) { count += each.says.is_out ? 0U : 1U; });
-    if (is_lifted && count >= Decisions::kTopicsMax) return DecidingError::too_many_rules;
+    if (is_lifted && count >= Decisions::kTopicsMax) return refusals::kTooManyRules;
     Decision decision = about(About::topics, rule.pattern);
     decision.is_out = roles.empty();
     decision.roles = std::move(roles);

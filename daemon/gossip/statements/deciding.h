@@ -19,7 +19,7 @@ struct SeenHost {
 // they would be put out by somebody else's ban.
 class Deciding {
 public:
-    using Result = hearsay::Result<std::vector<Decision>, DecidingError>;
+    using Result = hearsay::Result<std::vector<Decision>, Refusal>;
 
     // `seen`: whoever belongs by now and may not be listed yet. `now_ms`: Unix time.
     Deciding(const Decisions& decisions, std::vector<SeenHost> seen, std::uint64_t now_ms)

@@ -108,12 +108,12 @@ std::optional<Counter> Keeping::refusal(const crypto::NodeId& publisher, std::st
     return std::nullopt;
 }
 
-std::optional<PublishError> Keeping::refuse_own(std::string_view topic) {
+std::optional<Refusal> Keeping::refuse_own(std::string_view topic) {
     if (decisions_.limits_nobody()) return std::nullopt;
-    if (own_standing() != Standing::in) return PublishError::not_in;
+    if (own_standing() != Standing::in) return refusals::kNotIn;
     if (rules_.allows(decisions_.roles_of(core_.self_id), topic)) return std::nullopt;
     refused_topic_ = std::string(topic);
-    return PublishError::no_role;
+    return refusals::kNoRole;
 }
 
 void Keeping::serve(Link& link) const {
@@ -433,7 +433,7 @@ std::vector<SeenHost> Keeping::belonging() const {
     return hosts;
 }
 
-std::optional<DecidingError> Keeping::decide(const Order& order, Now now) {
+std::optional<Refusal> Keeping::decide(const Order& order, Now now) {
     INSIST(signer_ != nullptr);
     look_who_has_come(now);
     const Deciding deciding(decisions_, belonging(), now.wall.ms);

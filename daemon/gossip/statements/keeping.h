@@ -46,7 +46,7 @@ public:
 
     // Whether this host can decide. Precondition of decide().
     bool is_keeper() const { return signer_ != nullptr; }
-    std::optional<DecidingError> decide(const Order& order, Now now);
+    std::optional<Refusal> decide(const Order& order, Now now);
     void set_keeper(const crypto::Signer& keeper, Now now);
     // False: another key keeps this network.
     bool follow(const crypto::NodeId& keeper, Now now);
@@ -66,7 +66,7 @@ public:
     bool is_hidden(const Member& member) const;
     // Why this message is refused; none: it is taken.
     std::optional<Counter> refusal(const crypto::NodeId& publisher, std::string_view topic);
-    std::optional<PublishError> refuse_own(std::string_view topic);
+    std::optional<Refusal> refuse_own(std::string_view topic);
 
     // The keeper and all decisions: what a restart needs.
     Bytes save() const;

@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "config/values/config.h"
 #include "daemon/gossip/told/letter.h"
+#include "daemon/gossip/told/refusal.h"
 
 // What the engine is told: by its host, and through it by operators and applications.
 namespace hearsay::gossip {
@@ -34,18 +35,6 @@ struct Self {
     std::string software;    // "hearsay 0.1.0"
     std::uint16_t port = 0;  // the UDP port it is bound to
 };
-
-enum class PublishError : std::uint8_t {
-    payload_too_large,  // over wire::kPayloadSizeMax
-    bad_topic,          // empty, over 255 bytes, not UTF-8 or with control characters
-    bad_lifetime,       // outside 1 s to 1 h
-    busy,               // no room; try again after the next deadline
-    clock_skewed,       // our clock is further from the neighbours' than they accept
-    leaving,
-    not_in,   // this host does not belong to the network: it was put out, or not let in yet
-    no_role,  // a rule of the network keeps this topic for others
-};
-std::string_view name_of(PublishError error);
 
 struct PublishOptions {
     std::optional<Duration> lifetime;  // default: [flood] lifetime

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "crypto/signing.h"
+#include "daemon/gossip/told/refusal.h"
 
 // Who keeps the network, who belongs to it and who may say what: as it is told, and as a person
 // decides it where the network is kept.
@@ -102,13 +103,5 @@ struct Invite {
     bool is_passing = false;     // who joins with it is forgotten once it has gone
 };
 using Order = std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite>;
-
-enum class DecidingError : std::uint8_t {
-    too_many_roles,  // kRolesMax
-    no_role,         // a name that is_valid_role() refuses
-    no_pattern,      // not what wire::is_valid_topic() asks for
-    too_many_hosts,  // Decisions::kHostsInMax
-    too_many_rules,  // Decisions::kTopicsMax
-};
 
 }  // namespace hearsay::gossip

@@ -76,26 +76,4 @@ std::string_view name_of(MemberState state) {
     return {};
 }
 
-std::string_view name_of(PublishError error) {
-    switch (error) {
-        case PublishError::payload_too_large:
-            return "payload_too_large";
-        case PublishError::bad_topic:
-            return "bad_topic";
-        case PublishError::bad_lifetime:
-            return "bad_lifetime";
-        case PublishError::busy:
-            return "busy";
-        case PublishError::clock_skewed:
-            return "clock_skewed";
-        case PublishError::leaving:
-            return "leaving";
-        case PublishError::not_in:
-            return "not_in";
-        case PublishError::no_role:
-            return "no_role";
-    }
-    return {};
-}
-
 }  // namespace hearsay::gossip

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "crypto/ids.h"
+#include "daemon/gossip/told/refusal.h"
 
 namespace hearsay::gossip {
 
@@ -30,17 +31,6 @@ struct ValueOrder {
     std::string text;
     std::uint64_t until_ms = 0;
     bool is_held = false;
-};
-
-enum class ValueError : std::uint8_t {
-    bad_key,    // not a topic
-    bad_text,   // not UTF-8
-    too_large,  // over Value::kSizeMax
-    too_many,   // of this host, or set and unset too often
-    not_set,    // by this host
-    not_in,     // this host does not belong to the network
-    no_role,    // a rule of the network keeps this key for others
-    leaving,
 };
 
 }  // namespace hearsay::gossip

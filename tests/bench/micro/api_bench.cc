@@ -16,8 +16,8 @@ constexpr std::size_t kSize = 100;
 // Takes everything, remembers nothing.
 class Willing final : public FakeTargetBase {
 public:
-    std::optional<PublishRefusal> publish(std::string_view, ByteView, const gossip::PublishOptions&,
-                                          gossip::PublishTicket& ticket) override {
+    std::optional<Refusal> publish(std::string_view, ByteView, const gossip::PublishOptions&,
+                                   gossip::PublishTicket& ticket) override {
         ticket = ++last;
         return std::nullopt;
     }

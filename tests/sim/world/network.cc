@@ -92,9 +92,9 @@ bool Network::run_until(const std::function<bool()>& is_done, Duration limit) {
     return true;
 }
 
-Result<Published, gossip::PublishError> Network::try_publish(
-    std::size_t index, std::string_view topic, ByteView payload,
-    const gossip::PublishOptions& options) {
+Result<Published, gossip::Refusal> Network::try_publish(std::size_t index, std::string_view topic,
+                                                        ByteView payload,
+                                                        const gossip::PublishOptions& options) {
     Node& node = *nodes_[index];
     INSIST(node.is_running());
     const auto ticket = node.engine->publish(topic, payload, options, now_of(node));
@@ -111,8 +111,7 @@ Result<Published, gossip::PublishError> Network::try_publish(
 Published Network::publish(std::size_t index, std::string_view topic, ByteView payload,
                            const gossip::PublishOptions& options) {
     const auto message = try_publish(index, topic, payload, options);
-    if (!message)
-        breach(*nodes_[index], "publish refused: " + std::string(name_of(message.error())));
+    if (!message) breach(*nodes_[index], "publish refused: " + std::string(message.error().code));
     return *message;
 }
 

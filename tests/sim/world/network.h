@@ -58,9 +58,9 @@ public:
     Published publish(std::size_t node, std::string_view payload) {
         return publish(node, "test", bytes_of(payload));
     }
-    Result<Published, gossip::PublishError> try_publish(std::size_t node, std::string_view topic,
-                                                        ByteView payload,
-                                                        const gossip::PublishOptions& options);
+    Result<Published, gossip::Refusal> try_publish(std::size_t node, std::string_view topic,
+                                                   ByteView payload,
+                                                   const gossip::PublishOptions& options);
     const Ledger& ledger() const { return ledger_; }
     // Nobody need hear of it.
     void disown(Published message) { ledger_.disown(message); }

@@ -47,9 +47,9 @@ std::vector<std::string> Lan::payloads(unsigned number) const {
     return result;
 }
 
-Result<PublishTicket, PublishError> Lan::try_publish(unsigned number, std::string_view payload,
-                                                     std::string_view topic,
-                                                     const PublishOptions& options) {
+Result<PublishTicket, Refusal> Lan::try_publish(unsigned number, std::string_view payload,
+                                                std::string_view topic,
+                                                const PublishOptions& options) {
     return engine(number).publish(topic, bytes_of(payload), options, now());
 }
 

@@ -31,9 +31,9 @@ public:
     Engine& engine(unsigned number) { return *hosts_.at(number).engine; }
     Put& put(unsigned number) { return hosts_.at(number).put; }
     std::vector<std::string> payloads(unsigned number) const;
-    Result<PublishTicket, PublishError> try_publish(unsigned number, std::string_view payload,
-                                                    std::string_view topic = "news",
-                                                    const PublishOptions& options = {});
+    Result<PublishTicket, Refusal> try_publish(unsigned number, std::string_view payload,
+                                               std::string_view topic = "news",
+                                               const PublishOptions& options = {});
     // Precondition: it is not refused.
     PublishTicket publish(unsigned number, std::string_view payload,
                           const PublishOptions& options = {});

@@ -13,7 +13,7 @@ namespace hearsay::host {
 class FakeTargetBase : public NodeCommands {
 public:
     std::vector<std::string> calls;
-    std::optional<NodeError> error;  // of everything
+    std::optional<Refusal> error;  // of everything
     config::Config configuration;
     NodeStatus node_status;
     gossip::Snapshot node_snapshot;
@@ -31,69 +31,68 @@ public:
         return facts;
     }
     const config::Config& config() const override { return configuration; }
-    std::optional<NodeError> connect(const config::HostPort& at) override {
+    std::optional<Refusal> connect(const config::HostPort& at) override {
         return call("connect " + at.host + " " + std::to_string(at.port));
     }
-    std::optional<NodeError> disconnect(const crypto::NodeId& member) override {
+    std::optional<Refusal> disconnect(const crypto::NodeId& member) override {
         return call("disconnect " + crypto::to_text(member));
     }
-    std::optional<NodeError> create_network(const std::string& name) override {
+    std::optional<Refusal> create_network(const std::string& name) override {
         return call("create " + name);
     }
-    std::optional<NodeError> open_network(const std::string& name) override {
+    std::optional<Refusal> open_network(const std::string& name) override {
         return call("open " + name);
     }
-    std::optional<NodeError> join_network(std::string_view token,
-                                          const std::vector<config::HostPort>& seeds) override {
+    std::optional<Refusal> join_network(std::string_view token,
+                                        const std::vector<config::HostPort>& seeds) override {
         return call("join " + std::string(token) + " " + std::to_string(seeds.size()));
     }
-    std::optional<NodeError> leave_network() override { return call("leave network"); }
-    std::optional<NodeError> rotate_network(Rotation step) override {
+    std::optional<Refusal> leave_network() override { return call("leave network"); }
+    std::optional<Refusal> rotate_network(Rotation step) override {
         return call("rotate " + std::to_string(static_cast<int>(step)));
     }
     gossip::KeepingSnapshot node_keeping;
     gossip::KeepingSnapshot keeping() const override { return node_keeping; }
     std::vector<gossip::Order> orders;
-    std::optional<NodeError> decide(const gossip::Order& order) override {
+    std::optional<Refusal> decide(const gossip::Order& order) override {
         orders.push_back(order);
         return error;
     }
     std::vector<Invitation> invitations;
-    Result<std::string, NodeError> invite(const Invitation& invitation) override {
+    Result<std::string, Refusal> invite(const Invitation& invitation) override {
         invitations.push_back(invitation);
         if (error) return *error;
         return std::string("hearsay1-invitation");
     }
-    std::optional<NodeError> create_keeper() override { return call("create keeper"); }
-    std::optional<NodeError> follow_keeper(const crypto::NodeId& keeper) override {
+    std::optional<Refusal> create_keeper() override { return call("create keeper"); }
+    std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) override {
         return call("follow " + crypto::to_text(keeper));
     }
-    Result<std::string, NodeError> export_keeper() const override {
+    Result<std::string, Refusal> export_keeper() const override {
         if (error) return *error;
         return std::string("hearsay-keeper1-key");
     }
-    std::optional<NodeError> import_keeper(std::string_view key) override {
+    std::optional<Refusal> import_keeper(std::string_view key) override {
         return call("import " + std::string(key));
     }
-    std::optional<NodeError> forget(const crypto::NodeId& member) override {
+    std::optional<Refusal> forget(const crypto::NodeId& member) override {
         return call("forget " + crypto::to_text(member));
     }
-    Result<std::string, NodeError> network_token() const override {
+    Result<std::string, Refusal> network_token() const override {
         if (error) return *error;
         return std::string("hearsay1-token");
     }
     std::map<std::string, gossip::Value> own_values;
-    std::optional<ValueRefusal> set_value(const gossip::ValueOrder& order) override {
-        if (order.text == "refuse")
-            return ValueRefusal{std::nullopt, gossip::ValueError::too_large};
+    std::optional<Refusal> set_value(const gossip::ValueOrder& order) override {
+        if (order.text == "refuse") return refusals::kValueTooLarge;
         gossip::Value& value = own_values[order.key];
         value = {status().id,       order.key,      order.text, value.version + 1,
                  value.version + 1, order.until_ms, true,       order.is_held};
         return std::nullopt;
     }
-    std::optional<ValueRefusal> unset_value(const std::string& key) override {
+    std::optional<Refusal> unset_value(const std::string& key) override {
         if (own_values.erase(key) > 0) return std::nullopt;
-        return ValueRefusal{std::nullopt, gossip::ValueError::not_set};
+        return refusals::kNotSet;
     }
     std::vector<const gossip::Value*> values() const override {
         std::vector<const gossip::Value*> result;
@@ -101,7 +100,7 @@ public:
         return result;
     }
     const std::vector<config::Tag>& tags() const override { return node_tags; }
-    std::optional<NodeError> set_tags(std::vector<config::Tag> tags) override {
+    std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override {
         if (!error) node_tags = std::move(tags);
         return error;
     }
@@ -141,7 +140,7 @@ public:
 private:
     mutable std::vector<gossip::Delivery> replayed_;
 
-    std::optional<NodeError> call(std::string what) {
+    std::optional<Refusal> call(std::string what) {
         calls.push_back(std::move(what));
         return error;
     }
@@ -157,14 +156,14 @@ public:
         std::optional<gossip::Letter> letter = std::nullopt;
     };
     std::vector<Published> published;
-    std::optional<gossip::PublishError> refusal;  // of every publish
+    std::optional<Refusal> refusal;               // of every publish
     std::size_t room = 1'000'000;                 // messages until busy
 
-    std::optional<PublishRefusal> publish(std::string_view topic, ByteView payload,
-                                          const gossip::PublishOptions& options,
-                                          gossip::PublishTicket& ticket) override {
-        if (refusal) return PublishRefusal{std::nullopt, refusal};
-        if (room == 0) return PublishRefusal{std::nullopt, gossip::PublishError::busy};
+    std::optional<Refusal> publish(std::string_view topic, ByteView payload,
+                                   const gossip::PublishOptions& options,
+                                   gossip::PublishTicket& ticket) override {
+        if (refusal) return refusal;
+        if (room == 0) return refusals::kBusy;
         --room;
         ticket = published.size() + 1;
         published.push_back({std::string(topic), std::string(text_of(payload)), options.lifetime,

@@ -51,7 +51,7 @@ TEST_CASE("the lifetime of a publish reaches the engine") {
 
 TEST_CASE("a refused publish names the reason and the limit") {
     Fixture f;
-    f.target.refusal = gossip::PublishError::bad_topic;
+    f.target.refusal = refusals::kBadTopic;
     const Json reply = f.ask(R"({"op":"publish","id":1,"topic":"","size":0})");
     CHECK(reply["error"]["code"] == "bad_topic");
     CHECK_THAT(reply["error"]["message"].get<std::string>(), Catch::Contains("255 bytes"));
@@ -298,7 +298,7 @@ TEST_CASE("networks are made, joined and rotated through the API") {
     CHECK(f.ask(R"({"op":"network.rotate","step":"promote"})")["ok"] == true);
     CHECK(f.ask(R"({"op":"network.rotate","step":"twist"})")["error"]["code"] == "bad_request");
     CHECK(f.target.calls == std::vector<std::string>{"create office", "join tok 2", "rotate 1"});
-    f.target.error = NodeError::already_in_network;
+    f.target.error = refusals::kAlreadyInNetwork;
     CHECK(f.ask(R"({"op":"network.open","name":"x"})")["error"]["code"] == "already_in_network");
 }
 

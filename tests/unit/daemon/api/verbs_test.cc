@@ -151,7 +151,7 @@ TEST_CASE("a refused change of tags changes nothing") {
     f.target.node_tags = {{"role", "web"}};
     CHECK(f.ask(R"({"op":"tags.set","tags":["a=b","!=x"]})")["error"]["code"] == "bad_tag");
     CHECK(f.ask(R"({"op":"tags.remove","tags":["a"]})")["error"]["code"] == "no_such_tag");
-    f.target.error = NodeError::tags_too_large;
+    f.target.error = refusals::kTagsTooLarge;
     CHECK(f.ask(R"({"op":"tags.set","tags":["a=b"]})")["error"]["code"] == "bad_tag");
     CHECK(f.target.node_tags == std::vector<config::Tag>{{"role", "web"}});
     CHECK(f.ask(R"({"op":"tags.set"})")["error"]["message"] == "tags.set needs \"tags\"");

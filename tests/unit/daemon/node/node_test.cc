@@ -77,22 +77,22 @@ TEST_CASE("without a network every command that needs one says so", "[host][node
     gossip::PublishTicket ticket = 0;
     const auto refusal = f.node->publish("t", bytes_of("x"), {}, ticket);
     REQUIRE(refusal);
-    REQUIRE(refusal->node == NodeError::no_network);
-    REQUIRE(f.node->connect({"127.0.0.1", 1}) == NodeError::no_network);
-    REQUIRE(f.node->disconnect({}) == NodeError::no_network);
-    REQUIRE(f.node->leave_network() == NodeError::no_network);
-    REQUIRE(f.node->rotate_network(Node::Rotation::add) == NodeError::no_network);
-    REQUIRE(f.node->network_token().error() == NodeError::no_network);
+    REQUIRE(refusal == refusals::kNoNetwork);
+    REQUIRE(f.node->connect({"127.0.0.1", 1}) == refusals::kNoNetwork);
+    REQUIRE(f.node->disconnect({}) == refusals::kNoNetwork);
+    REQUIRE(f.node->leave_network() == refusals::kNoNetwork);
+    REQUIRE(f.node->rotate_network(Node::Rotation::add) == refusals::kNoNetwork);
+    REQUIRE(f.node->network_token().error() == refusals::kNoNetwork);
 }
 
 TEST_CASE("addresses that lead nowhere are refused when they are given", "[host][node]") {
     Fixture f;
     REQUIRE_FALSE(f.node->create_network("office"));
     const std::uint16_t port = f.node->status().bound.at(0).port;
-    REQUIRE(f.node->connect({"127.0.0.1", port}) == NodeError::own_address);
+    REQUIRE(f.node->connect({"127.0.0.1", port}) == refusals::kOwnAddress);
     REQUIRE_FALSE(f.node->connect({"127.0.0.2", port}));
-    REQUIRE(f.node->connect({"fe80::1", 4327}) == NodeError::no_scope);
-    REQUIRE(f.node->connect({"224.0.0.1", 4327}) == NodeError::bad_address);
+    REQUIRE(f.node->connect({"fe80::1", 4327}) == refusals::kNoScope);
+    REQUIRE(f.node->connect({"224.0.0.1", 4327}) == refusals::kBadAddress);
 }
 
 TEST_CASE("a network that was created is there after a restart", "[host][node]") {
@@ -109,19 +109,19 @@ TEST_CASE("a network that was created is there after a restart", "[host][node]")
 
 TEST_CASE("names of networks are checked", "[host][node]") {
     Fixture f;
-    REQUIRE(f.node->create_network("Not A Name") == NodeError::bad_name);
-    REQUIRE(f.node->open_network("") == NodeError::bad_name);
+    REQUIRE(f.node->create_network("Not A Name") == refusals::kBadName);
+    REQUIRE(f.node->open_network("") == refusals::kBadName);
     REQUIRE_FALSE(f.node->status().network);
 }
 
 TEST_CASE("a node joins by token, once", "[host][node]") {
     Fixture f;
-    REQUIRE(f.node->join_network("hearsay1-nonsense", {}) == NodeError::bad_token);
+    REQUIRE(f.node->join_network("hearsay1-nonsense", {}) == refusals::kBadToken);
     REQUIRE_FALSE(f.node->join_network(open_token("fair"), {}));
     REQUIRE(f.node->status().network == "fair");
     REQUIRE(f.node->status().network_is_open);
-    REQUIRE(f.node->join_network(open_token("other"), {}) == NodeError::already_in_network);
-    REQUIRE(f.node->create_network("other") == NodeError::already_in_network);
+    REQUIRE(f.node->join_network(open_token("other"), {}) == refusals::kAlreadyInNetwork);
+    REQUIRE(f.node->create_network("other") == refusals::kAlreadyInNetwork);
     REQUIRE(f.node->status().network == "fair");
 }
 
@@ -129,11 +129,11 @@ TEST_CASE("a network's secrets rotate step by step", "[host][node]") {
     Fixture f;
     REQUIRE_FALSE(f.node->create_network("office"));
     const std::string first = *f.node->network_token();
-    REQUIRE(f.node->rotate_network(Node::Rotation::promote) == NodeError::no_second_secret);
+    REQUIRE(f.node->rotate_network(Node::Rotation::promote) == refusals::kNoSecondSecret);
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::add));
     REQUIRE(f.node->status().network_secrets == 2);
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::add));
-    REQUIRE(f.node->rotate_network(Node::Rotation::add) == NodeError::too_many_secrets);
+    REQUIRE(f.node->rotate_network(Node::Rotation::add) == refusals::kTooManySecrets);
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::promote));
     REQUIRE_FALSE(f.node->rotate_network(Node::Rotation::finish));
     REQUIRE(f.node->status().network_secrets == 1);
@@ -152,7 +152,7 @@ TEST_CASE("a rotated token is taken by a node of the same network", "[host][node
 TEST_CASE("an open network's secret cannot be rotated", "[host][node]") {
     Fixture f;
     REQUIRE_FALSE(f.node->open_network("fair"));
-    REQUIRE(f.node->rotate_network(Node::Rotation::add) == NodeError::network_is_open);
+    REQUIRE(f.node->rotate_network(Node::Rotation::add) == refusals::kNetworkIsOpen);
 }
 
 TEST_CASE("while a network is being left it takes nothing more", "[host][node]") {
@@ -160,8 +160,8 @@ TEST_CASE("while a network is being left it takes nothing more", "[host][node]")
     REQUIRE_FALSE(f.node->create_network("office"));
     REQUIRE_FALSE(f.node->leave_network());
     gossip::PublishTicket ticket = 0;
-    REQUIRE(f.node->publish("t", bytes_of("x"), {}, ticket)->node == NodeError::no_network);
-    REQUIRE(f.node->connect({"127.0.0.1", 1}) == NodeError::no_network);
+    REQUIRE(f.node->publish("t", bytes_of("x"), {}, ticket) == refusals::kNoNetwork);
+    REQUIRE(f.node->connect({"127.0.0.1", 1}) == refusals::kNoNetwork);
 }
 
 TEST_CASE("a network that was left is gone, and another can be entered", "[host][node]") {
@@ -169,8 +169,8 @@ TEST_CASE("a network that was left is gone, and another can be entered", "[host]
     REQUIRE_FALSE(f.node->open_network("fair"));
     REQUIRE_FALSE(f.node->leave_network());
     REQUIRE_FALSE(f.node->status().network);
-    REQUIRE(f.node->open_network("other") == NodeError::leaving);
-    while (f.node->open_network("other") == NodeError::leaving) f.loop.run_once();
+    REQUIRE(f.node->open_network("other") == refusals::kLeavingNetwork);
+    while (f.node->open_network("other") == refusals::kLeavingNetwork) f.loop.run_once();
     REQUIRE(f.node->status().network == "other");
     REQUIRE_FALSE(std::filesystem::exists(f.folder / "state/settled"));
 }
@@ -196,7 +196,7 @@ TEST_CASE("a stop without a network ends the loop at once", "[host][node]") {
 TEST_CASE("when its state cannot be written a network is not entered", "[host][node]") {
     Fixture f;
     std::filesystem::create_directories(f.folder / "state/network.new/occupied");
-    REQUIRE(f.node->create_network("office") == NodeError::cannot_write_state);
+    REQUIRE(f.node->create_network("office") == refusals::kCannotWriteState);
     REQUIRE_FALSE(f.node->status().network);
 }
 
@@ -238,15 +238,6 @@ TEST_CASE("a file that has gone changes nothing", "[host][node]") {
     REQUIRE(f.node->config().node.name == "alpha");
 }
 
-TEST_CASE("every refusal has its own sentence", "[host][node]") {
-    std::vector<std::string> sentences;
-    for (int i = 0; i <= static_cast<int>(NodeError::leaving); ++i)
-        sentences.push_back(explain(static_cast<NodeError>(i)));
-    std::sort(sentences.begin(), sentences.end());
-    REQUIRE(std::adjacent_find(sentences.begin(), sentences.end()) == sentences.end());
-    REQUIRE_FALSE(sentences.front().empty());
-}
-
 TEST_CASE("tags set at run time stay until the file has others, and are there at the end",
           "[host][node]") {
     Fixture f;
@@ -282,7 +273,7 @@ TEST_CASE("tags beyond what a presence carries are refused whole", "[host][node]
     Fixture f;
     std::vector<config::Tag> tags;
     for (int i = 0; i < 5; ++i) tags.push_back({"k" + std::to_string(i), std::string(128, 'v')});
-    REQUIRE(f.node->set_tags(tags) == NodeError::tags_too_large);
+    REQUIRE(f.node->set_tags(tags) == refusals::kTagsTooLarge);
     REQUIRE(f.node->tags().empty());
     tags.pop_back();
     REQUIRE_FALSE(f.node->set_tags(tags));

@@ -62,14 +62,14 @@ TEST_CASE("a publish that cannot be is refused with its reason", "[engine]") {
         return result.error();
     };
     const std::string large(wire::kPayloadSizeMax + 1, 'x');
-    CHECK(error(large, "t") == PublishError::payload_too_large);
-    CHECK(error("p", "") == PublishError::bad_topic);
-    CHECK(error("p", std::string(256, 't')) == PublishError::bad_topic);
-    CHECK(error("p", "\xff") == PublishError::bad_topic);
-    CHECK(error("p", "a\nb") == PublishError::bad_topic);
-    CHECK(error("p", "t", 999ms) == PublishError::bad_lifetime);
-    CHECK(error("p", "t", 1h + 1ms) == PublishError::bad_lifetime);
-    CHECK(error("p", "t", -1s) == PublishError::bad_lifetime);
+    CHECK(error(large, "t") == refusals::kPayloadTooLarge);
+    CHECK(error("p", "") == refusals::kBadTopic);
+    CHECK(error("p", std::string(256, 't')) == refusals::kBadTopic);
+    CHECK(error("p", "\xff") == refusals::kBadTopic);
+    CHECK(error("p", "a\nb") == refusals::kBadTopic);
+    CHECK(error("p", "t", 999ms) == refusals::kBadLifetime);
+    CHECK(error("p", "t", 1h + 1ms) == refusals::kBadLifetime);
+    CHECK(error("p", "t", -1s) == refusals::kBadLifetime);
     CHECK(lan.engine(1).counters()[Counter::messages_published] == 0);
     CHECK(lan.try_publish(1, large.substr(1), "t"));
     CHECK(lan.try_publish(1, "", std::string(255, 't'), {1s}));
@@ -78,20 +78,13 @@ TEST_CASE("a publish that cannot be is refused with its reason", "[engine]") {
     CHECK(lan.payloads(1).size() == 3);
 }
 
-TEST_CASE("every error of publishing has words", "[engine]") {
-    std::set<std::string_view> words;
-    for (std::uint8_t i = 0; i <= static_cast<std::uint8_t>(PublishError::leaving); ++i)
-        words.insert(name_of(static_cast<PublishError>(i)));
-    CHECK(words.size() == 6);
-}
-
 TEST_CASE("publishes wait in bounded number and bytes, and room comes again", "[engine]") {
     Lan lan;
     lan.add(1);
     std::size_t count = 0;
     while (lan.try_publish(1, "p")) REQUIRE(++count < 100'000);
     CHECK(count == PublishQueue::kMessagesMax);
-    CHECK(lan.try_publish(1, "p").error() == PublishError::busy);
+    CHECK(lan.try_publish(1, "p").error() == refusals::kBusy);
     lan.run_for(4ms);
     CHECK(lan.payloads(1).size() == count);
     CHECK(lan.try_publish(1, "p"));

@@ -37,7 +37,7 @@ TEST_CASE("a node that leaves says so, ends its links and publishes nothing more
     engine.leave();
     CHECK(*engine.next_deadline() <= lan.now().monotonic);
     CHECK_FALSE(engine.has_left());
-    CHECK(lan.try_publish(2, "p").error() == PublishError::leaving);
+    CHECK(lan.try_publish(2, "p").error() == refusals::kLeaving);
     lan.run_for(250ms);
     CHECK_FALSE(engine.has_left());
     lan.run_for(100ms);
@@ -311,7 +311,7 @@ TEST_CASE("a node whose clock is far from the others' says so and refuses to pub
         lan.act(1, engine.handle_datagram(place(2), datagram, wrong));
     lan.act(1, engine.handle_timeout(wrong));
     CHECK(lan.put(1).count(EventKind::clock_skew) == 1);
-    CHECK(engine.publish("t", bytes_of("p"), {}, wrong).error() == PublishError::clock_skewed);
+    CHECK(engine.publish("t", bytes_of("p"), {}, wrong).error() == refusals::kClockSkewed);
     lan.act(1, engine.handle_timeout(wrong));
     CHECK(lan.put(1).count(EventKind::clock_skew) == 1);  // once a minute
 }

@@ -45,8 +45,8 @@ TEST_CASE("a value is everywhere at once, and gone when it is unset", "[board]")
     CHECK(lan.all_see("", 4, 100ms));
     for (unsigned host = 1; host <= 4; ++host)  // also to who watches on the host that says it
         CHECK(lan.put(host).count(EventKind::value_changed) == 3);
-    CHECK(lan.engine(1).unset_value("db/primary", lan.now()) == ValueError::not_set);
-    CHECK(lan.engine(2).unset_value("db/primary", lan.now()) == ValueError::not_set);
+    CHECK(lan.engine(1).unset_value("db/primary", lan.now()) == refusals::kNotSet);
+    CHECK(lan.engine(2).unset_value("db/primary", lan.now()) == refusals::kNotSet);
 }
 
 TEST_CASE("who comes later finds what is set, and not what was unset", "[board]") {
@@ -127,13 +127,13 @@ TEST_CASE("bounds on keys are kept, and told", "[board]") {
     const auto set = [&](std::string key, std::string text) {
         return lan.engine(1).set_value({std::move(key), std::move(text), 0, false}, lan.now());
     };
-    CHECK(set("", "x") == ValueError::bad_key);
-    CHECK(set("a\n", "x") == ValueError::bad_key);
-    CHECK(set("a", "\xff") == ValueError::bad_text);
-    CHECK(set("a", std::string(900, 'x')) == ValueError::too_large);
+    CHECK(set("", "x") == refusals::kBadKey);
+    CHECK(set("a\n", "x") == refusals::kBadKey);
+    CHECK(set("a", "\xff") == refusals::kBadValue);
+    CHECK(set("a", std::string(900, 'x')) == refusals::kValueTooLarge);
     CHECK_FALSE(set("-a", std::string(898, 'x')));
     for (std::size_t i = 1; i < Board::kOwnMax; ++i) REQUIRE_FALSE(set(std::to_string(i), "x"));
-    CHECK(set("one more", "x") == ValueError::too_many);
+    CHECK(set("one more", "x") == refusals::kTooManyValues);
     CHECK_FALSE(set("1", "changed"));
     CHECK(lan.run_until([&] { return lan.engine(2).values(lan.now()).size() == Board::kOwnMax; },
                         10s));

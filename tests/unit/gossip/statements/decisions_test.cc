@@ -298,9 +298,9 @@ TEST_CASE("roles are given and taken one by one, and what is so already costs no
     CHECK(keeper.sign(set("web", false)) == 0);
     CHECK(keeper.decisions.roles_of(host_of(1)) == std::vector<std::string>{"ops"});
     CHECK_FALSE(keeper.decisions.is_closed());
-    CHECK(set("Not a role", true).error() == DecidingError::no_role);
+    CHECK(set("Not a role", true).error() == refusals::kBadRole);
     for (char c = 'a'; c < 'a' + 7; ++c) CHECK(keeper.sign(set(std::string(1, c), true)) == 1);
-    CHECK(set("one-more", true).error() == DecidingError::too_many_roles);
+    CHECK(set("one-more", true).error() == refusals::kTooManyRoles);
 }
 
 TEST_CASE("a topic asks for a role of each pattern that matches", "[decisions]") {
@@ -330,11 +330,11 @@ TEST_CASE("rules for topics are set, changed, lifted and bounded", "[decisions]"
     CHECK(keeper.decisions.find(About::topics, "deploy*")->says.roles.front() == "ops");
     CHECK(keeper.sign(set("deploy*", {})) == 1);
     CHECK(keeper.decisions.find(About::topics, "deploy*")->says.is_out);
-    CHECK(set("", {"ops"}).error() == DecidingError::no_pattern);
-    CHECK(set(std::string(256, 'x'), {"ops"}).error() == DecidingError::no_pattern);
+    CHECK(set("", {"ops"}).error() == refusals::kBadTopic);
+    CHECK(set(std::string(256, 'x'), {"ops"}).error() == refusals::kBadTopic);
     for (std::size_t i = 0; i < Decisions::kTopicsMax; ++i)
         REQUIRE(keeper.sign(set("t" + std::to_string(i), {"ops"})) == 1);
-    CHECK(set("one more", {"ops"}).error() == DecidingError::too_many_rules);
+    CHECK(set("one more", {"ops"}).error() == refusals::kTooManyRules);
 }
 
 }  // namespace

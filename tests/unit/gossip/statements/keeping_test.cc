@@ -86,7 +86,7 @@ TEST_CASE("a ban is in force on every host within a second", "[keeping]") {
         CHECK(member.id != node_of(5));
 
     lan.publish(1, "to those who belong");
-    CHECK(lan.try_publish(5, "from outside").error() == PublishError::not_in);
+    CHECK(lan.try_publish(5, "from outside").error() == refusals::kNotIn);
     const std::uint64_t links = lan.events(2, EventKind::link_up);
     lan.run_for(70s);  // it has tried again since
     CHECK(lan.events(2, EventKind::link_up) == links);
@@ -110,7 +110,7 @@ TEST_CASE("who knows the secret of a closed network waits to be let in", "[keepi
     CHECK(lan.engine(6).keeping().own == Standing::waiting);
     CHECK(lan.host_at(6, 3)->roles.empty());
     lan.publish(2, "not for it");
-    CHECK(lan.try_publish(6, "may I?").error() == PublishError::not_in);
+    CHECK(lan.try_publish(6, "may I?").error() == refusals::kNotIn);
     lan.run_for(3s);
     CHECK_FALSE(lan.hears(6, "not for it"));
 
@@ -130,7 +130,7 @@ TEST_CASE("a new host knows that it waits though the keeper is the only other on
     lan.remove(2);
     lan.add_kept(6);
     CHECK(lan.run_until([&] { return lan.engine(6).keeping().own == Standing::waiting; }, 3s));
-    CHECK(lan.try_publish(6, "may I?").error() == PublishError::not_in);
+    CHECK(lan.try_publish(6, "may I?").error() == refusals::kNotIn);
 }
 
 TEST_CASE("a host that was off for some changes learns of them when it is back", "[keeping]") {
@@ -246,7 +246,7 @@ TEST_CASE("only who has the role is heard on a topic that asks for one", "[keepi
     lan.make_kept(4);
     lan.decide(LimitTopics{"deploy*", {"ops"}});
     lan.run_for(1s);
-    CHECK(lan.try_publish(2, "no", "deploy-web").error() == PublishError::no_role);
+    CHECK(lan.try_publish(2, "no", "deploy-web").error() == refusals::kNoRole);
     CHECK(lan.engine(2).keeping().refused_topic == "deploy-web");
     CHECK(lan.try_publish(2, "load is fine", "load"));
     lan.decide(SetRole{node_of(2), "ops"});

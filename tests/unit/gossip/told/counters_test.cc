@@ -53,11 +53,6 @@ TEST_CASE("every member state is named as its enumerator", "[names]") {
     check_names<MemberState>(std::make_index_sequence<kCount>{});
 }
 
-TEST_CASE("every publish error is named as its enumerator", "[names]") {
-    constexpr auto kCount = static_cast<std::size_t>(PublishError::leaving) + 1;
-    check_names<PublishError>(std::make_index_sequence<kCount>{});
-}
-
 TEST_CASE("counters begin at zero and count apart", "[counters]") {
     Counters counters;
     for (std::size_t i = 0; i < kCounterCount; ++i) CHECK(counters[static_cast<Counter>(i)] == 0);

@@ -1,0 +1,115 @@
+#pragma once
+
+#include <string_view>
+
+namespace hearsay::gossip {
+
+// Why a command is not carried out. It goes unchanged from the part that refuses to who asked.
+struct Refusal {
+    std::string_view code;      // for programs: docs/API.md lists them
+    std::string_view sentence;  // for people: the cause, and what to do
+    bool operator==(const Refusal&) const = default;
+};
+
+namespace refusals {
+
+// ---- messages
+inline constexpr Refusal kPayloadTooLarge{"payload_too_large",
+                                          "the payload is larger than 1048576 bytes (1 MiB)"};
+inline constexpr Refusal kBadTopic{
+    "bad_topic", "a topic has 1 to 255 bytes of UTF-8 without control characters"};
+inline constexpr Refusal kBadLifetime{"bad_lifetime", "a lifetime is from 1 second to 1 hour"};
+inline constexpr Refusal kBusy{"busy",
+                               "no room for more messages now: the network takes them slower than "
+                               "they are published; try again"};
+inline constexpr Refusal kClockSkewed{"clock_skewed",
+                                      "this host's clock is too far from its neighbours': they "
+                                      "would refuse the message; see `hearsay status`"};
+inline constexpr Refusal kLeaving{"leaving", "the daemon is stopping"};
+inline constexpr Refusal kNotIn{"not_in",
+                                "this host does not belong to the network, so nobody would take "
+                                "the message: see `hearsay status`"};
+inline constexpr Refusal kNoRole{
+    "no_role", "a rule of the network keeps this topic for others: see `hearsay network rules`"};
+
+// ---- values
+inline constexpr Refusal kBadKey{"bad_topic",
+                                 "a key has 1 to 255 bytes of UTF-8 without control characters"};
+inline constexpr Refusal kBadValue{"bad_value", "a value is UTF-8 text; write bytes as base64"};
+inline constexpr Refusal kValueTooLarge{"bad_value",
+                                        "key and value have more than 900 bytes together: publish "
+                                        "what is large, or set where it can be found"};
+inline constexpr Refusal kTooManyValues{
+    "too_many_values", "this host has set 256 keys already, or set and unset 1,024 within an hour"};
+inline constexpr Refusal kNotSet{
+    "no_such_value", "this host has not set that key; whoever has can unset it: see `hearsay get`"};
+inline constexpr Refusal kNoRoleForKey{
+    "no_role", "a rule of the network keeps this key for others: see `hearsay network rules`"};
+
+// ---- networks, addresses, tags
+inline constexpr Refusal kNoNetwork{"no_network",
+                                    "this host is in no network yet: run `sudo hearsay network "
+                                    "create NAME` or `sudo hearsay network join`"};
+inline constexpr Refusal kAlreadyInNetwork{
+    "already_in_network",
+    "this host is in another network: leave that first with `sudo hearsay network leave`"};
+inline constexpr Refusal kBadToken{"bad_token",
+                                   "that is no network token, or part of it is missing or changed: "
+                                   "copy the whole line that `sudo hearsay network token` prints"};
+inline constexpr Refusal kBadName{"bad_name",
+                                  "a network's name has 1 to 32 of the characters a-z, 0-9 and -"};
+inline constexpr Refusal kCannotWriteState{
+    "cannot_write_state",
+    "the daemon cannot write its state files, nothing was changed: see its log"};
+inline constexpr Refusal kNotLinked{"not_linked", "no neighbour has that identity"};
+inline constexpr Refusal kTooManySecrets{
+    "too_many_secrets", "a network has at most 3 secrets: finish the rotation under way first"};
+inline constexpr Refusal kNoSecondSecret{
+    "no_second_secret",
+    "the network has only one secret: add one with `sudo hearsay network rotate add`"};
+inline constexpr Refusal kNetworkIsOpen{
+    "network_is_open", "the secret of an open network follows from its name: it cannot be changed"};
+inline constexpr Refusal kBadAddress{"bad_address", "that is no address or name of a host"};
+inline constexpr Refusal kNoScope{"bad_address",
+                                  "a link-local address needs its interface: fe80::1%eth0"};
+inline constexpr Refusal kOwnAddress{"bad_address", "that is this host itself"};
+inline constexpr Refusal kLeavingNetwork{"leaving", "the daemon is leaving the network"};
+inline constexpr Refusal kTagsTooLarge{"bad_tag",
+                                       "all tags of a host together take at most 600 bytes, two "
+                                       "for each among them: give shorter values"};
+
+// ---- who belongs
+inline constexpr Refusal kNoKeeper{
+    "no_keeper",
+    "nobody keeps this network yet: run `sudo hearsay network keeper create` on one host, and on "
+    "the others what that prints"};
+inline constexpr Refusal kNotKeeper{"not_keeper",
+                                    "this host does not keep the network: run it on one that does"};
+inline constexpr Refusal kHasKeeper{
+    "has_keeper", "somebody keeps this network already: see `sudo hearsay network keeper`"};
+inline constexpr Refusal kOtherKeeper{
+    "other_keeper",
+    "that is not the key that keeps this network: see `sudo hearsay network keeper`"};
+inline constexpr Refusal kBadKeeperKey{
+    "bad_keeper_key",
+    "that is no keeper key, or part of it is missing or changed: copy the whole line that `sudo "
+    "hearsay network keeper export` prints"};
+inline constexpr Refusal kOwnBan{
+    "own_ban",
+    "this host keeps the network: once it is out, only another host that keeps it can let it in "
+    "again. If that is meant: `sudo hearsay network ban HOST --yes`"};
+inline constexpr Refusal kTooManyHosts{
+    "too_many_hosts", "a network has at most 4096 hosts that were let in by name: ban some first"};
+inline constexpr Refusal kTooManyRoles{"bad_role",
+                                       "a host, a topic or an invitation has at most 8 roles"};
+inline constexpr Refusal kBadRole{"bad_role",
+                                  "a role has 1 to 32 of the characters a-z, 0-9 and -"};
+inline constexpr Refusal kTooManyRules{"too_many_rules",
+                                       "a network has at most 256 rules for topics: lift one first "
+                                       "with `sudo hearsay network allow TOPIC --everyone`"};
+inline constexpr Refusal kStillThere{"still_there",
+                                     "only a host that has left or failed can be forgotten: put "
+                                     "one that lives out with `sudo hearsay network ban`"};
+
+}  // namespace refusals
+}  // namespace hearsay::gossip
