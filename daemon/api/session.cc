@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
 #include "wire/limits.h"
 
@@ -33,6 +34,59 @@ constexpr Duration kTimeoutMax = 1h;
 
 }  // namespace
 
+ApiOperations ApiSession::operations() {
+    using enum ApiRight;
+    using enum ApiOperation::Payloads;
+    static constexpr ApiOperation kOperations[] = {
+        {"publish", publish, {"topic"}, &ApiSession::publish_messages, many},
+        {"ask", publish, {"topic"}, &ApiSession::ask, one},
+        {"reply", publish, {"question"}, &ApiSession::reply_to_question, one},
+        {"answer", publish, {"topics"}, &ApiSession::answer_questions},
+        {"subscribe", read, {"topics"}, &ApiSession::subscribe},
+        {"unsubscribe", read, {}, &ApiSession::unsubscribe},
+        {"confirm", read, {"message"}, &ApiSession::confirm},
+        {"events", read, {}, &ApiSession::switch_events},
+        {"set", publish, {"value", "key"}, &ApiSession::set_value},
+        {"unset", publish, {"key"}, &ApiSession::unset_value},
+        {"get", read, {}, &ApiSession::get_values},
+
+        {"ping", read, {}, answer_ping},
+        {"version", read, {}, answer_version},
+        {"status", read, {}, answer_status},
+        {"members", read, {}, answer_members},
+        {"links", read, {}, answer_links},
+        {"key", read, {}, answer_key},
+        {"topics", read, {}, answer_topics},
+        {"config.show", read, {}, answer_config},
+        {"doctor", read, {}, answer_doctor},
+        {"tags", read, {}, answer_tags},
+        {"tags.set", administer, {"tags"}, answer_set_tags},
+        {"tags.remove", administer, {"tags"}, answer_remove_tags},
+        {"member.ping", read, {"member"}, &ApiSession::ping_member},
+        {"member.forget", administer, {"member"}, answer_forget},
+        {"connect", administer, {"address"}, answer_connect},
+        {"disconnect", administer, {"member"}, answer_disconnect},
+        {"reload", administer, {}, answer_reload},
+        {"leave", administer, {}, &ApiSession::leave},
+
+        {"network.show", read, {}, answer_network},
+        {"network.rules", read, {}, answer_rules},
+        {"network.create", administer, {"name"}, answer_create},
+        {"network.open", administer, {"name"}, answer_open},
+        {"network.join", administer, {"token"}, answer_join},
+        {"network.token", administer, {}, answer_token},
+        {"network.leave", administer, {}, answer_leave},
+        {"network.rotate", administer, {"step"}, answer_rotate},
+        {"network.ban", administer, {"member"}, answer_ban},
+        {"network.accept", administer, {"member"}, answer_accept},
+        {"network.role", administer, {"member", "name"}, answer_role},
+        {"network.allow", administer, {"topic", "roles"}, answer_allow},
+        {"network.invite", administer, {}, answer_invite},
+        {"network.keeper", administer, {}, answer_keeper},
+    };
+    return kOperations;
+}
+
 ApiSession::ApiSession(ApiHub& hub, Peer peer)
     : hub_(hub), peer_(std::move(peer)), outbox_(hub.config().subscriber_queue) {
     hub_.add(*this);
@@ -41,7 +95,7 @@ ApiSession::ApiSession(ApiHub& hub, Peer peer)
 ApiSession::~ApiSession() {
     stop_following();
     // It was about to answer, and whoever asked waits.
-    if (publish_ && publish_->op == ApiOp::reply && publish_->letter && publish_->unread > 0)
+    if (publish_ && publish_->kind == Kind::answer && publish_->letter && publish_->unread > 0)
         hub_.answering().refuse(*publish_->letter, "the program that answers has ended",
                                 hub_.now().monotonic);
     hub_.remove(*this);
@@ -123,39 +177,42 @@ void ApiSession::forbid(const ApiRequest& request, ApiRight right) {
     const bool is_publish = right == ApiRight::publish;
     scratch_.clear();
     append_error(scratch_, request.id,
-                 {"forbidden", std::string("you may not ") + std::string(name_of(request.op)) +
-                                   ": `" + (is_publish ? "publishers" : "administrators") +
+                 {"forbidden", std::string("you may not ") + std::string(request.op->name) + ": `" +
+                                   (is_publish ? "publishers" : "administrators") +
                                    "` in [api] of the configuration says who may, beside root"});
     put(scratch_);
 }
 
 void ApiSession::handle_request() {
     const ApiRequest& request = reader_.request();
-    if (request.op == ApiOp::publish || request.op == ApiOp::ask || request.op == ApiOp::reply)
-        return begin_publish(request);
-    is_out_of_turn_ = --turns_left_ <= 0;
-    const ApiRight right = right_for(request.op);
-    if (!hub_.allows(peer_, right)) return forbid(request, right);
-    if (request.op == ApiOp::subscribe) return subscribe(request);
-    if (request.op == ApiOp::unsubscribe) return unsubscribe(request);
-    if (request.op == ApiOp::member_ping) return ping_member(request);
-    if (request.op == ApiOp::confirm) return confirm(request);
-    if (request.op == ApiOp::answer) return answer_questions(request);
-    if (request.op == ApiOp::set || request.op == ApiOp::unset) return change_value(request);
-    if (request.op == ApiOp::get) return get_values(request);
-    scratch_.clear();
-    if (request.op == ApiOp::events) {
-        has_events_ = request.on;
-        append_ok(scratch_, request.id);
-    } else if (request.op == ApiOp::leave) {
-        append_ok(scratch_, request.id);
-        put(scratch_);
-        if (on_leave) on_leave();
-        return;
-    } else {
-        answer_api_request(hub_.context(), request, scratch_);
+    const ApiOperation& op = *request.op;
+    // One with payloads is refused for each of them, as they come: begin_publish().
+    if (op.payloads == ApiOperation::Payloads::none) {
+        is_out_of_turn_ = --turns_left_ <= 0;
+        if (!hub_.allows(peer_, op.right)) return forbid(request, op.right);
     }
+    if (const auto* serve = std::get_if<ApiOperation::ByConnection>(&op.serve))
+        return (this->**serve)(request);
+    scratch_.clear();
+    std::get<ApiOperation::ByNode>(op.serve)({hub_.context(), request, scratch_});
     put(scratch_);
+}
+
+void ApiSession::put_result(const ApiRequest& request, std::optional<Refusal> refusal) {
+    scratch_.clear();
+    refusal ? append_error(scratch_, request.id, error_of(*refusal))
+            : append_ok(scratch_, request.id);
+    put(scratch_);
+}
+
+void ApiSession::switch_events(const ApiRequest& request) {
+    has_events_ = request.on;
+    put_result(request);
+}
+
+void ApiSession::leave(const ApiRequest& request) {
+    put_result(request);
+    if (on_leave) on_leave();
 }
 
 void ApiSession::subscribe(const ApiRequest& request) {
@@ -263,18 +320,19 @@ void ApiSession::tell(std::string_view line) {
 // ---- publishing ---------------------------------------------------------------------------------
 // Publishing over one connection: from the request to its one reply.
 
-void ApiSession::begin_publish(const ApiRequest& request) {
+void ApiSession::begin_publish(const ApiRequest& request, Kind kind) {
     publish_ = std::make_shared<ApiPublish>();
     publish_->id = request.id;
     publish_->is_many = request.has_sizes;
     publish_->may_wait = request.wait;
     publish_->lifetime = request.lifetime;
     publish_->topic = request.topic.value_or("");
-    publish_->op = request.op;
+    publish_->kind = kind;
     publish_->ids.resize(request.sizes.size());
     publish_->unread = request.sizes.size();
-    const bool is_reading = request.op == ApiOp::ask && request.topic == ApiHub::kLinksTopic;
-    if (is_reading || hub_.allows(peer_, ApiRight::publish)) {
+    const bool is_reading =
+        publish_->kind == Kind::question && request.topic == ApiHub::kLinksTopic;
+    if (is_reading || hub_.allows(peer_, request.op->right)) {
         if (auto error = begin_letter(request)) publish_->refusal = std::move(*error);
         return;
     }
@@ -291,11 +349,11 @@ bool ApiSession::publish_payload() {
         return refuse_message(error_of(refusals::kPayloadTooLarge)), true;
 
     gossip::PublishTicket ticket = 0;
-    if (publish.op == ApiOp::reply && answer_here(publish)) return true;
+    if (publish.kind == Kind::answer && answer_here(publish)) return true;
     const gossip::PublishOptions options{publish.lifetime, publish.letter};
     const auto refusal = hub_.target().publish(publish.topic, reader_.payload(), options, ticket);
     if (!refusal) {
-        if (publish.op == ApiOp::reply)
+        if (publish.kind == Kind::answer)
             hub_.answering().note_said(*publish.letter, reader_.payload(), publish.until);
         --publish.unread;
         ++publish.unaccepted;
@@ -313,7 +371,7 @@ bool ApiSession::publish_payload() {
 
 void ApiSession::refuse_message(ApiError error) {
     // Whoever asked hears why there is no answer.
-    if (publish_->op == ApiOp::reply && publish_->letter)
+    if (publish_->kind == Kind::answer && publish_->letter)
         hub_.answering().refuse(*publish_->letter, error.message, hub_.now().monotonic);
     if (publish_->refused == 0) publish_->error = std::move(error);
     ++publish_->refused;
@@ -336,15 +394,15 @@ void ApiSession::answer_if_complete(const ApiPublish& publish) {
     if (publish.is_many) {
         write_many(reply, publish);
     } else if (publish.refused == 0) {
-        const std::string_view key = publish.op == ApiOp::ask ? "question" : "message";
+        const std::string_view key = publish.kind == Kind::question ? "question" : "message";
         if (publish.ids[0]) reply.json().key(key).text(message_id_text(*publish.ids[0]));
     }
-    if (publish.op != ApiOp::reply && publish.letter && publish.refused == 0)
+    if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
         write_meant(reply.json(), publish.meant);
     if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
     reply.end();
     put(line);
-    if (publish.op != ApiOp::ask || publish.refused > 0) return;
+    if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = hub_.now().monotonic;
     hub_.asked().begin(*publish.ids[0], *this, publish.meant, now, now + *publish.timeout);
 }
@@ -493,7 +551,7 @@ void ApiSession::put_followed(const gossip::Delivery& delivery) {
 // Over one connection: messages to some hosts, questions, answers and values.
 
 std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
-    if (request.op == ApiOp::reply) {
+    if (publish_->kind == Kind::answer) {
         const auto id = message_id_from(*request.question);
         const auto answer = id ? hub_.answering().take(*id, *this) : std::nullopt;
         if (!answer)
@@ -504,12 +562,12 @@ std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
         publish_->lifetime = letter_lifetime(answer->until - hub_.now().monotonic);
         return std::nullopt;
     }
-    if (request.op == ApiOp::publish && !request.to) return std::nullopt;
+    if (publish_->kind == Kind::message && !request.to) return std::nullopt;
     gossip::Letter letter;
     letter.to = request.to.value_or(std::vector<std::string>());
     if (auto error = resolve_words(hub_.target(), letter.to)) return error;
     publish_->meant = find_meant(hub_.target(), letter.to);
-    if (request.op == ApiOp::ask) {
+    if (publish_->kind == Kind::question) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);
         if (timeout < kTimeoutMin || timeout > kTimeoutMax)
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
@@ -556,30 +614,21 @@ bool ApiSession::hand(std::string_view line, ByteView payload) {
 
 // ---- values
 
-void ApiSession::change_value(const ApiRequest& request) {
-    scratch_.clear();
-    const std::string& key = *request.key;
-    std::optional<Refusal> refusal;
-    std::optional<ApiError> error;
-    if (request.op == ApiOp::unset) {
-        refusal = hub_.target().unset_value(key);
-    } else if (request.lifetime && *request.lifetime < 1s) {
-        error = ApiError{"bad_lifetime", "a value lives for a second or longer"};
-    } else {
-        gossip::ValueOrder order{key, *request.value, 0, request.while_connected};
-        if (request.lifetime)
-            order.until_ms =
-                hub_.now().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
-        refusal = hub_.target().set_value(order);
+void ApiSession::set_value(const ApiRequest& request) {
+    gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
+    if (request.lifetime) {
+        if (*request.lifetime < 1s) return put_result(request, refusals::kBadValueLifetime);
+        order.until_ms = hub_.now().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
     }
-    if (refusal) error = error_of(*refusal);
-    if (error) {
-        append_error(scratch_, request.id, *error);
-    } else {
-        hub_.note_holder(key, request.while_connected ? this : nullptr);
-        append_ok(scratch_, request.id);
-    }
-    put(scratch_);
+    const auto refusal = hub_.target().set_value(order);
+    if (!refusal) hub_.note_holder(*request.key, request.while_connected ? this : nullptr);
+    put_result(request, refusal);
+}
+
+void ApiSession::unset_value(const ApiRequest& request) {
+    const auto refusal = hub_.target().unset_value(*request.key);
+    if (!refusal) hub_.note_holder(*request.key, nullptr);
+    put_result(request, refusal);
 }
 
 void ApiSession::get_values(const ApiRequest& request) {

@@ -24,7 +24,7 @@ struct ApiPublish {
     bool may_wait = true;
     std::optional<Duration> lifetime;
     std::string topic;
-    ApiOp op = ApiOp::publish;             // or ask, reply
+    gossip::Letter::Kind kind = gossip::Letter::Kind::message;
     std::optional<gossip::Letter> letter;  // to some hosts, a question or an answer
     std::optional<Duration> timeout;       // of a question
     Instant until{};                       // of an answer
@@ -51,6 +51,9 @@ public:
     static constexpr std::size_t kUnreadMax = std::size_t{1} << 20;
     // Requests other than publishes served in one turn: they cost time in the size of the tables.
     static constexpr int kRequestsPerTurn = 16;
+
+    // Everything that can be asked.
+    static ApiOperations operations();
 
     ApiSession(ApiHub& hub, Peer peer);
     ~ApiSession() override;
@@ -103,6 +106,8 @@ public:
     std::uint64_t missed() const { return missed_; }
 
 private:
+    using Kind = gossip::Letter::Kind;
+
     void add_to_batch(const gossip::Delivery& delivery);
     void put_in_batch(const gossip::Delivery& delivery, const ApiMessage& message);
     // False: the request is wrong and has been answered.
@@ -118,13 +123,19 @@ private:
     void advance();
     void handle_request();
     void handle_problem();
-    void begin_publish(const ApiRequest& request);
+    void publish_messages(const ApiRequest& request) { begin_publish(request, Kind::message); }
+    void ask(const ApiRequest& request) { begin_publish(request, Kind::question); }
+    void reply_to_question(const ApiRequest& request) { begin_publish(request, Kind::answer); }
+    void begin_publish(const ApiRequest& request, Kind kind);
     // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const ApiRequest& request);
     // Whether this host has asked itself: then nobody else need hear the answer.
     bool answer_here(ApiPublish& publish);
     void answer_questions(const ApiRequest& request);
-    void change_value(const ApiRequest& request);
+    void switch_events(const ApiRequest& request);
+    void leave(const ApiRequest& request);
+    void set_value(const ApiRequest& request);
+    void unset_value(const ApiRequest& request);
     void get_values(const ApiRequest& request);
     // False: no room, to be tried again.
     bool publish_payload();
@@ -134,11 +145,12 @@ private:
     void unsubscribe(const ApiRequest& request);
     void ping_member(const ApiRequest& request);
     void forbid(const ApiRequest& request, ApiRight right);
+    void put_result(const ApiRequest& request, std::optional<Refusal> refusal = {});
     void put(const std::string& reply);
 
     ApiHub& hub_;
     Peer peer_;
-    ApiReader reader_;
+    ApiReader reader_{operations()};
     ApiOutbox outbox_;
     TopicPatterns topics_;
     WatchedValues watched_;

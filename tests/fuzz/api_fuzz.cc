@@ -4,19 +4,20 @@
 #include <cstdint>
 
 #include "base/insist.h"
-#include "daemon/api/lines/reader.h"
+#include "daemon/api/session.h"
 #include "wire/limits.h"
 
 using namespace hearsay;
 using host::ApiReader;
+using host::ApiSession;
 
 namespace {
 
 void compare_parsers(std::string_view line) {
     host::ApiRequest fast;
-    if (!host::parse_publish_fast(line, fast)) return;
+    if (!host::parse_publish_fast(line, ApiSession::operations(), fast)) return;
     host::ApiRequest slow;
-    INSIST(!host::parse_api_request_slow(line, slow));
+    INSIST(!host::parse_api_request_slow(line, ApiSession::operations(), slow));
     INSIST(fast == slow);
 }
 
@@ -41,7 +42,7 @@ void drain(ApiReader& reader, Digest& digest) {
         digest.add(static_cast<std::uint64_t>(step));
         if (step == ApiReader::Step::request) {
             digest.add(reader.request().id);
-            digest.add(static_cast<std::uint64_t>(reader.request().op));
+            digest.add(reader.request().op->name);
         } else if (step == ApiReader::Step::problem) {
             digest.add(reader.problem().code);
         } else {
@@ -52,7 +53,7 @@ void drain(ApiReader& reader, Digest& digest) {
 }
 
 Digest read_in_pieces(std::string_view input, std::size_t piece) {
-    ApiReader reader;
+    ApiReader reader(ApiSession::operations());
     Digest digest;
     while (!input.empty()) {
         const std::string_view part = input.substr(0, piece);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/insist.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 
@@ -109,11 +108,11 @@ void write_rules(JsonWriter& json, const KeepingSnapshot& keeping) {
     json.end_array();
 }
 
-// One request being answered.
-class Answer {
+// A call that names hosts as the keeper knows them.
+class Answer : private ApiCall {
 public:
-    Answer(const ApiContext& context, const ApiRequest& request, std::string& out)
-        : target_(context.target), request_(request), out_(out) {}
+    explicit Answer(const ApiCall& call)
+        : ApiCall(call), target_(call.context.target), request_(call.request) {}
 
     void rules() {
         ok([&](JsonWriter& json) { write_rules(json, target_.keeping()); });
@@ -144,15 +143,9 @@ public:
     }
 
 private:
-    template <typename Fill>
-    void ok(Fill fill) {
-        ApiReply reply(out_, request_.id, true);
-        fill(reply.json());
-        reply.end();
-    }
-    void refuse(const ApiError& error) { append_error(out_, request_.id, error); }
+    using ApiCall::refuse;
     void done(std::optional<Refusal> error) {
-        error ? refuse(*error) : append_ok(out_, request_.id);
+        error ? refuse(*error) : append_ok(out, request_.id);
     }
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
@@ -165,7 +158,6 @@ private:
 
     NodeCommands& target_;
     const ApiRequest& request_;
-    std::string& out_;
 };
 
 // With the names of those that do keep the network.
@@ -247,18 +239,13 @@ void Answer::keeper() {
 
 }  // namespace
 
-void answer_keeping_request(const ApiContext& context, const ApiRequest& request,
-                            std::string& out) {
-    Answer answer(context, request, out);
-    if (request.op == ApiOp::network_rules) return answer.rules();
-    if (request.op == ApiOp::network_ban) return answer.ban();
-    if (request.op == ApiOp::network_accept) return answer.accept();
-    if (request.op == ApiOp::network_role) return answer.role();
-    if (request.op == ApiOp::network_allow) return answer.allow();
-    if (request.op == ApiOp::network_invite) return answer.invite();
-    if (request.op == ApiOp::network_keeper) return answer.keeper();
-    if (request.op == ApiOp::member_forget) return answer.forget();
-    INSIST(false);
-}
+void answer_rules(const ApiCall& to) { Answer(to).rules(); }
+void answer_ban(const ApiCall& to) { Answer(to).ban(); }
+void answer_accept(const ApiCall& to) { Answer(to).accept(); }
+void answer_role(const ApiCall& to) { Answer(to).role(); }
+void answer_allow(const ApiCall& to) { Answer(to).allow(); }
+void answer_invite(const ApiCall& to) { Answer(to).invite(); }
+void answer_keeper(const ApiCall& to) { Answer(to).keeper(); }
+void answer_forget(const ApiCall& to) { Answer(to).forget(); }
 
 }  // namespace hearsay::host

@@ -4,8 +4,14 @@
 
 namespace hearsay::host {
 
-// Who belongs to the network and who may say what: network.rules, .ban, .accept, .role, .allow,
-// .invite and .keeper, and member.forget.
-void answer_keeping_request(const ApiContext& context, const ApiRequest& request, std::string& out);
+// Who belongs to the network and who may say what.
+void answer_rules(const ApiCall& to);
+void answer_ban(const ApiCall& to);
+void answer_accept(const ApiCall& to);
+void answer_role(const ApiCall& to);
+void answer_allow(const ApiCall& to);
+void answer_invite(const ApiCall& to);
+void answer_keeper(const ApiCall& to);
+void answer_forget(const ApiCall& to);
 
 }  // namespace hearsay::host

@@ -1,10 +1,8 @@
 #include "daemon/api/answers/operations.h"
 
-#include "base/insist.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"
-#include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
@@ -12,35 +10,58 @@
 namespace hearsay::host {
 namespace {
 
-// One request being answered.
-struct Answering {
-    const ApiContext& context;
-    const ApiRequest& request;
-    std::string& out;
-
-    template <typename Fill>
-    void ok(Fill fill) const {
-        ApiReply reply(out, request.id, true);
-        fill(reply.json());
-        reply.end();
-    }
-    void refuse(const ApiError& error) const { append_error(out, request.id, error); }
-    void done(std::optional<Refusal> error) const {
-        if (error) {
-            refuse(error_of(*error));
-        } else {
-            append_ok(out, request.id);
-        }
-    }
-};
-
-std::vector<Finding> findings_of(const Answering& to, const NodeFacts& facts) {
+std::vector<Finding> findings_of(const ApiCall& to, const NodeFacts& facts) {
     std::vector<Finding> findings = find_problems(facts, to.context.target.config());
     if (to.context.use.crowd) findings.push_back(*to.context.use.crowd);
     return findings;
 }
 
-void answer_status(const Answering& to) {
+// With the token, where the sender is to hand it on.
+void answer_with_token(const ApiCall& to, std::optional<Refusal> error) {
+    if (error) return to.refuse(error_of(*error));
+    const auto token = to.context.target.network_token();
+    if (!token) return to.refuse(error_of(token.error()));
+    const std::uint32_t secrets = to.context.target.status().network_secrets;
+    to.ok([&](JsonWriter& json) {
+        json.key("token").text(*token);
+        json.key("secrets").number(secrets);
+    });
+}
+
+void change_tags(const ApiCall& to, decltype(set_tags) change) {
+    Tags tags = to.context.target.tags();
+    const auto error = change(tags, *to.request.tags);
+    if (error) return to.refuse(*error);
+    if (const auto refusal = to.context.target.set_tags(std::move(tags)))
+        return to.refuse(error_of(*refusal));
+    answer_tags(to);
+}
+
+void write_list(JsonWriter& json, std::string_view key, const std::vector<std::string>& list) {
+    json.key(key).begin_array();
+    for (const std::string& entry : list) json.text(entry);
+    json.end_array();
+}
+
+}  // namespace
+
+void answer_ping(const ApiCall& to) { append_ok(to.out, to.request.id); }
+
+void answer_members(const ApiCall& to) {
+    to.ok([&](JsonWriter& json) { write_members(json, to.context.target.snapshot()); });
+}
+
+void answer_links(const ApiCall& to) {
+    to.ok([&](JsonWriter& json) { write_links(json, to.context.target.snapshot()); });
+}
+
+void answer_config(const ApiCall& to) {
+    to.ok([&](JsonWriter& json) {
+        json.key("text").text(config::show_to_any(to.context.target.config()));
+    });
+}
+
+void answer_status(const ApiCall& to) {
     const NodeFacts facts = to.context.target.facts();
     to.ok([&](JsonWriter& json) {
         write_status(
@@ -53,7 +74,7 @@ void answer_status(const Answering& to) {
     });
 }
 
-void answer_doctor(const Answering& to) {
+void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = to.context.target.facts();
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
@@ -61,21 +82,21 @@ void answer_doctor(const Answering& to) {
     });
 }
 
-void answer_version(const Answering& to) {
+void answer_version(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         json.key("api").number(kApiVersion);
         json.key("version").text(to.context.target.status().version);
     });
 }
 
-void answer_key(const Answering& to) {
+void answer_key(const ApiCall& to) {
     const crypto::NodeId id = to.context.target.status().id;
     to.ok([&](JsonWriter& json) {
         json.key("node").text(crypto::to_text(id)).key("short").text(crypto::short_text(id));
     });
 }
 
-void answer_topics(const Answering& to) {
+void answer_topics(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         json.key("topics").begin_array();
         for (const auto& topic : to.context.topics.sorted()) {
@@ -88,19 +109,7 @@ void answer_topics(const Answering& to) {
     });
 }
 
-// With the token, where the sender is to hand it on.
-void answer_with_token(const Answering& to, std::optional<Refusal> error) {
-    if (error) return to.refuse(error_of(*error));
-    const auto token = to.context.target.network_token();
-    if (!token) return to.refuse(error_of(token.error()));
-    const std::uint32_t secrets = to.context.target.status().network_secrets;
-    to.ok([&](JsonWriter& json) {
-        json.key("token").text(*token);
-        json.key("secrets").number(secrets);
-    });
-}
-
-void connect(const Answering& to) {
+void answer_connect(const ApiCall& to) {
     const auto at = config::parse_host_port(*to.request.address);
     if (!at)
         return to.refuse({"bad_address", "the address " + std::string(config::to_text(at.error())) +
@@ -108,14 +117,14 @@ void connect(const Answering& to) {
     to.done(to.context.target.connect(*at));
 }
 
-void disconnect(const Answering& to) {
+void answer_disconnect(const ApiCall& to) {
     crypto::NodeId id;
     if (const auto error = find_member(to.context.target.snapshot(), *to.request.member, id))
         return to.refuse(*error);
     to.done(to.context.target.disconnect(id));
 }
 
-void answer_tags(const Answering& to) {
+void answer_tags(const ApiCall& to) {
     const NodeCommands& target = to.context.target;
     to.ok([&](JsonWriter& json) {
         write_tags(json.key("tags"), target.tags());
@@ -123,17 +132,29 @@ void answer_tags(const Answering& to) {
     });
 }
 
-void change_tags(const Answering& to) {
-    Tags tags = to.context.target.tags();
-    const bool is_set = to.request.op == ApiOp::tags_set;
-    const auto error = (is_set ? set_tags : remove_tags)(tags, *to.request.tags);
-    if (error) return to.refuse(*error);
-    if (const auto refusal = to.context.target.set_tags(std::move(tags)))
-        return to.refuse(error_of(*refusal));
-    answer_tags(to);
+void answer_set_tags(const ApiCall& to) { change_tags(to, set_tags); }
+
+void answer_remove_tags(const ApiCall& to) { change_tags(to, remove_tags); }
+
+void answer_network(const ApiCall& to) {
+    const NodeStatus status = to.context.target.status();
+    to.ok([&](JsonWriter& json) {
+        write_network(json, status);
+        json.key("leaving").flag(status.is_leaving);
+    });
 }
 
-void join(const Answering& to) {
+void answer_create(const ApiCall& to) {
+    answer_with_token(to, to.context.target.create_network(*to.request.name));
+}
+
+void answer_open(const ApiCall& to) { to.done(to.context.target.open_network(*to.request.name)); }
+
+void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
+
+void answer_leave(const ApiCall& to) { to.done(to.context.target.leave_network()); }
+
+void answer_join(const ApiCall& to) {
     std::vector<config::HostPort> seeds;
     for (const std::string& text : to.request.seeds.value_or(std::vector<std::string>())) {
         const auto seed = config::parse_host_port(text);
@@ -148,7 +169,7 @@ void join(const Answering& to) {
     to.ok([&](JsonWriter& json) { write_network(json, to.context.target.status()); });
 }
 
-void rotate(const Answering& to) {
+void answer_rotate(const ApiCall& to) {
     const std::string& step = *to.request.step;
     if (step == "add")
         return answer_with_token(to, to.context.target.rotate_network(NodeCommands::Rotation::add));
@@ -161,13 +182,7 @@ void rotate(const Answering& to) {
     to.refuse({"bad_request", "\"step\" is \"add\", \"promote\" or \"finish\""});
 }
 
-void write_list(JsonWriter& json, std::string_view key, const std::vector<std::string>& list) {
-    json.key(key).begin_array();
-    for (const std::string& entry : list) json.text(entry);
-    json.end_array();
-}
-
-void reload(const Answering& to) {
+void answer_reload(const ApiCall& to) {
     const ReloadResult result = to.context.target.reload();
     ApiReply reply(to.out, to.request.id, result.is_ok);
     if (!result.is_ok) {
@@ -180,143 +195,6 @@ void reload(const Answering& to) {
     write_list(reply.json(), "changed", result.changed);
     write_list(reply.json(), "needs_restart", result.needs_restart);
     reply.end();
-}
-
-}  // namespace
-
-ApiRight right_for(ApiOp op) {
-    switch (op) {
-        case ApiOp::ping:
-        case ApiOp::version:
-        case ApiOp::status:
-        case ApiOp::members:
-        case ApiOp::links:
-        case ApiOp::key:
-        case ApiOp::topics:
-        case ApiOp::config_show:
-        case ApiOp::network_show:
-        case ApiOp::network_rules:
-        case ApiOp::doctor:
-        case ApiOp::subscribe:
-        case ApiOp::unsubscribe:
-        case ApiOp::events:
-        case ApiOp::tags:
-        case ApiOp::member_ping:
-        case ApiOp::confirm:
-        case ApiOp::get:
-            return ApiRight::read;
-        case ApiOp::publish:
-        case ApiOp::ask:
-        case ApiOp::answer:
-        case ApiOp::reply:
-        case ApiOp::set:
-        case ApiOp::unset:
-            return ApiRight::publish;
-        case ApiOp::connect:
-        case ApiOp::disconnect:
-        case ApiOp::reload:
-        case ApiOp::leave:
-        case ApiOp::network_create:
-        case ApiOp::network_open:
-        case ApiOp::network_join:
-        case ApiOp::network_token:
-        case ApiOp::network_leave:
-        case ApiOp::network_rotate:
-        case ApiOp::network_ban:
-        case ApiOp::network_accept:
-        case ApiOp::network_role:
-        case ApiOp::network_allow:
-        case ApiOp::network_invite:
-        case ApiOp::network_keeper:
-        case ApiOp::member_forget:
-        case ApiOp::tags_set:
-        case ApiOp::tags_remove:
-            return ApiRight::administer;
-        case ApiOp::count_:
-            break;
-    }
-    INSIST(false);
-}
-
-void answer_api_request(const ApiContext& context, const ApiRequest& request, std::string& out) {
-    const Answering to{context, request, out};
-    NodeCommands& target = context.target;
-    switch (request.op) {
-        case ApiOp::ping:
-            return append_ok(out, request.id);
-        case ApiOp::version:
-            return answer_version(to);
-        case ApiOp::status:
-            return answer_status(to);
-        case ApiOp::members:
-            return to.ok([&](JsonWriter& json) { write_members(json, target.snapshot()); });
-        case ApiOp::links:
-            return to.ok([&](JsonWriter& json) { write_links(json, target.snapshot()); });
-        case ApiOp::key:
-            return answer_key(to);
-        case ApiOp::topics:
-            return answer_topics(to);
-        case ApiOp::config_show:
-            return to.ok([&](JsonWriter& json) {
-                json.key("text").text(config::show_to_any(target.config()));
-            });
-        case ApiOp::network_show:
-            return to.ok([&](JsonWriter& json) {
-                const NodeStatus status = target.status();
-                write_network(json, status);
-                json.key("leaving").flag(status.is_leaving);
-            });
-        case ApiOp::doctor:
-            return answer_doctor(to);
-        case ApiOp::connect:
-            return connect(to);
-        case ApiOp::disconnect:
-            return disconnect(to);
-        case ApiOp::reload:
-            return reload(to);
-        case ApiOp::network_create:
-            return answer_with_token(to, target.create_network(*request.name));
-        case ApiOp::network_open:
-            return to.done(target.open_network(*request.name));
-        case ApiOp::network_join:
-            return join(to);
-        case ApiOp::network_token:
-            return answer_with_token(to, std::nullopt);
-        case ApiOp::network_leave:
-            return to.done(target.leave_network());
-        case ApiOp::network_rotate:
-            return rotate(to);
-        case ApiOp::network_ban:
-        case ApiOp::network_accept:
-        case ApiOp::network_rules:
-        case ApiOp::network_role:
-        case ApiOp::network_allow:
-        case ApiOp::network_invite:
-        case ApiOp::network_keeper:
-        case ApiOp::member_forget:
-            return answer_keeping_request(context, request, out);
-        case ApiOp::tags:
-            return answer_tags(to);
-        case ApiOp::tags_set:
-        case ApiOp::tags_remove:
-            return change_tags(to);
-        case ApiOp::publish:
-        case ApiOp::subscribe:
-        case ApiOp::unsubscribe:
-        case ApiOp::events:
-        case ApiOp::leave:
-        case ApiOp::member_ping:
-        case ApiOp::confirm:
-        case ApiOp::ask:
-        case ApiOp::answer:
-        case ApiOp::reply:
-        case ApiOp::set:
-        case ApiOp::unset:
-        case ApiOp::get:
-        case ApiOp::count_:
-            break;
-    }
-    INSIST(false);
 }
 
 }  // namespace hearsay::host

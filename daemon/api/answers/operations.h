@@ -3,16 +3,13 @@
 #include <functional>
 #include <string>
 
+#include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/request.h"
 #include "daemon/api/lines/topics.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {
-
-enum class ApiRight { read, publish, administer };
-// What an operation takes.
-ApiRight right_for(ApiOp op);
 
 // What an answer is made from.
 struct ApiContext {
@@ -23,8 +20,47 @@ struct ApiContext {
     Instant now;
 };
 
-// Does every operation that needs nothing of the connection but its rights, which the caller has
-// checked, and appends the reply. Not publish, subscribe, unsubscribe, events, leave, member.ping.
-void answer_api_request(const ApiContext& context, const ApiRequest& request, std::string& out);
+// One request being answered: its rights and needed keys have been checked, its reply goes to
+// `out`.
+struct ApiCall {
+    const ApiContext& context;
+    const ApiRequest& request;
+    std::string& out;
+
+    template <typename Fill>
+    void ok(Fill fill) const {
+        ApiReply reply(out, request.id, true);
+        fill(reply.json());
+        reply.end();
+    }
+    void refuse(const ApiError& error) const { append_error(out, request.id, error); }
+    void done(std::optional<Refusal> refusal) const {
+        refusal ? refuse(error_of(*refusal)) : append_ok(out, request.id);
+    }
+};
+
+// The operations that need nothing of the connection.
+void answer_ping(const ApiCall& to);
+void answer_members(const ApiCall& to);
+void answer_links(const ApiCall& to);
+void answer_config(const ApiCall& to);
+void answer_status(const ApiCall& to);
+void answer_doctor(const ApiCall& to);
+void answer_version(const ApiCall& to);
+void answer_key(const ApiCall& to);
+void answer_topics(const ApiCall& to);
+void answer_connect(const ApiCall& to);
+void answer_disconnect(const ApiCall& to);
+void answer_tags(const ApiCall& to);
+void answer_set_tags(const ApiCall& to);
+void answer_remove_tags(const ApiCall& to);
+void answer_network(const ApiCall& to);
+void answer_create(const ApiCall& to);
+void answer_open(const ApiCall& to);
+void answer_token(const ApiCall& to);
+void answer_leave(const ApiCall& to);
+void answer_join(const ApiCall& to);
+void answer_rotate(const ApiCall& to);
+void answer_reload(const ApiCall& to);
 
 }  // namespace hearsay::host

@@ -152,7 +152,7 @@ bool ApiReader::finds_miscount(std::string_view line) {
     if (!size_before_ || begins_object(line)) return false;
     std::size_t at = line.find('{');
     for (int i = 0; i < kTries && at != line.npos; ++i, at = line.find('{', at + 1)) {
-        const auto problem = parse_api_request(line.substr(at), request_);
+        const auto problem = parse_api_request(line.substr(at), operations_, request_);
         if (problem && problem->code == "bad_json") continue;
         problem_ = {request_.id, "bad_request",
                     "the payload before this request was announced with " +
@@ -170,7 +170,7 @@ ApiReader::Step ApiReader::take_line(std::string_view line) {
     if (finds_miscount(line)) {
         problem = problem_;
     } else {
-        problem = parse_api_request(line, request_);
+        problem = parse_api_request(line, operations_, request_);
     }
     size_before_.reset();
     if (problem && problem->is_fatal) {

@@ -26,6 +26,8 @@ public:
         problem,  // when fatal, nothing is read any more
     };
 
+    explicit ApiReader(ApiOperations operations) : operations_(operations) {}
+
     void feed(ByteView bytes);
     // Nothing more will be fed: what has begun is a whole request by now, or a problem.
     void end() { has_ended_ = true; }
@@ -57,6 +59,7 @@ private:
     void finish_step();
     void drop(std::size_t size);
 
+    ApiOperations operations_;
     Bytes buffer_;
     std::size_t begin_ = 0;
     std::size_t scanned_ = 0;     // bytes after begin_ that find_end() has seen

@@ -8,51 +8,6 @@
 namespace hearsay::host {
 namespace {
 
-constexpr std::array<std::string_view, static_cast<std::size_t>(ApiOp::count_)> kOpNames{
-    "ping",
-    "version",
-    "status",
-    "members",
-    "links",
-    "key",
-    "topics",
-    "config.show",
-    "network.show",
-    "doctor",
-    "publish",
-    "subscribe",
-    "unsubscribe",
-    "events",
-    "connect",
-    "disconnect",
-    "reload",
-    "leave",
-    "network.create",
-    "network.open",
-    "network.join",
-    "network.token",
-    "network.leave",
-    "network.rotate",
-    "network.ban",
-    "network.accept",
-    "network.rules",
-    "network.role",
-    "network.allow",
-    "network.invite",
-    "network.keeper",
-    "tags",
-    "tags.set",
-    "tags.remove",
-    "member.ping",
-    "member.forget",
-    "confirm",
-    "ask",
-    "answer",
-    "reply",
-    "set",
-    "unset",
-    "get"};
-
 // A scanner over one flat object. Everything it does not expect makes it give up.
 class FlatScanner {
 public:
@@ -199,98 +154,29 @@ void clear(ApiRequest& request) {
     request.sizes = std::move(sizes);
 }
 
-std::optional<std::string_view> missing_key(const ApiRequest& request) {
-    switch (request.op) {
-        case ApiOp::publish:
-            return request.topic ? std::nullopt : std::optional("topic");
-        case ApiOp::ask:
-            return request.topic ? std::nullopt : std::optional("topic");
-        case ApiOp::reply:
-            return request.question ? std::nullopt : std::optional("question");
-        case ApiOp::set:
-            if (!request.value) return "value";
-            return request.key ? std::nullopt : std::optional("key");
-        case ApiOp::unset:
-            return request.key ? std::nullopt : std::optional("key");
-        case ApiOp::answer:
-        case ApiOp::subscribe:
-            return request.topics ? std::nullopt : std::optional("topics");
-        case ApiOp::confirm:
-            return request.message ? std::nullopt : std::optional("message");
-        case ApiOp::connect:
-            return request.address ? std::nullopt : std::optional("address");
-        case ApiOp::disconnect:
-        case ApiOp::member_ping:
-        case ApiOp::network_ban:
-        case ApiOp::network_accept:
-        case ApiOp::member_forget:
-            return request.member ? std::nullopt : std::optional("member");
-        case ApiOp::network_create:
-        case ApiOp::network_open:
-            return request.name ? std::nullopt : std::optional("name");
-        case ApiOp::network_role:
-            if (!request.member) return "member";
-            return request.name ? std::nullopt : std::optional("name");
-        case ApiOp::network_allow:
-            if (!request.topic) return "topic";
-            return request.roles ? std::nullopt : std::optional("roles");
-        case ApiOp::network_join:
-            return request.token ? std::nullopt : std::optional("token");
-        case ApiOp::network_rotate:
-            return request.step ? std::nullopt : std::optional("step");
-        case ApiOp::tags_set:
-        case ApiOp::tags_remove:
-            return request.tags ? std::nullopt : std::optional("tags");
-        case ApiOp::ping:
-        case ApiOp::version:
-        case ApiOp::status:
-        case ApiOp::members:
-        case ApiOp::links:
-        case ApiOp::key:
-        case ApiOp::topics:
-        case ApiOp::config_show:
-        case ApiOp::network_show:
-        case ApiOp::doctor:
-        case ApiOp::unsubscribe:
-        case ApiOp::events:
-        case ApiOp::reload:
-        case ApiOp::leave:
-        case ApiOp::network_token:
-        case ApiOp::network_leave:
-        case ApiOp::network_rules:
-        case ApiOp::network_invite:
-        case ApiOp::network_keeper:
-        case ApiOp::tags:
-        case ApiOp::get:
-        case ApiOp::count_:
-            break;
-    }
-    return std::nullopt;
+bool has_key(const ApiRequest& request, std::string_view name) {
+    const auto is_given = [&](auto field) { return static_cast<bool>(request.*field); };
+    return std::ranges::any_of(kApiKeys, [&](const ApiKey& key) {
+        return key.name == name && std::visit(is_given, key.field);
+    });
 }
 
 }  // namespace
-
-std::string_view name_of(ApiOp op) { return kOpNames[static_cast<std::size_t>(op)]; }
-
-std::optional<ApiOp> op_from(std::string_view name) {
-    const auto found = std::find(kOpNames.begin(), kOpNames.end(), name);
-    if (found == kOpNames.end()) return std::nullopt;
-    return static_cast<ApiOp>(found - kOpNames.begin());
-}
 
 std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
     const auto bad = [&](std::string message) {
         return ApiProblem{request.id, "bad_request", std::move(message), false};
     };
-    if (const auto key = missing_key(request))
-        return bad(std::string(name_of(request.op)) + " needs \"" + std::string(*key) + "\"");
-    const bool takes_one = request.op == ApiOp::ask || request.op == ApiOp::reply;
+    for (const std::string_view key : request.op->needed_keys)
+        if (!key.empty() && !has_key(request, key))
+            return bad(std::string(request.op->name) + " needs \"" + std::string(key) + "\"");
+    const bool takes_one = request.op->payloads == ApiOperation::Payloads::one;
     if (takes_one && (request.has_sizes || request.sizes.size() != 1))
-        return bad(std::string(name_of(request.op)) + " needs \"size\", the bytes of its payload");
+        return bad(std::string(request.op->name) + " needs \"size\", the bytes of its payload");
     if (takes_one) return std::nullopt;
-    if (request.op != ApiOp::publish) {
+    if (request.op->payloads == ApiOperation::Payloads::none) {
         if (request.sizes.empty()) return std::nullopt;
-        return bad(std::string(name_of(request.op)) + " takes no payload");
+        return bad(std::string(request.op->name) + " takes no payload");
     }
     if (request.sizes.empty())
         return bad("publish needs \"size\", the bytes of the payload, or \"sizes\", not empty");
@@ -300,9 +186,12 @@ std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
     return std::nullopt;
 }
 
-bool parse_publish_fast(std::string_view line, ApiRequest& request) {
+bool parse_publish_fast(std::string_view line, ApiOperations operations, ApiRequest& request) {
     clear(request);
-    request.op = ApiOp::publish;
+    const auto publish =
+        std::ranges::find(operations, std::string_view("publish"), &ApiOperation::name);
+    if (publish == operations.end()) return false;
+    request.op = &*publish;
     FlatScanner scan(line);
     unsigned seen = 0;
     if (!scan.take('{')) return false;
@@ -318,9 +207,10 @@ bool parse_publish_fast(std::string_view line, ApiRequest& request) {
     return !check_api_request(request);
 }
 
-std::optional<ApiProblem> parse_api_request(std::string_view line, ApiRequest& request) {
-    if (parse_publish_fast(line, request)) return std::nullopt;
-    return parse_api_request_slow(line, request);
+std::optional<ApiProblem> parse_api_request(std::string_view line, ApiOperations operations,
+                                            ApiRequest& request) {
+    if (parse_publish_fast(line, operations, request)) return std::nullopt;
+    return parse_api_request_slow(line, operations, request);
 }
 
 }  // namespace hearsay::host

@@ -3,8 +3,10 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "base/time.h"
@@ -18,57 +20,28 @@ inline constexpr std::size_t kApiDepthMax = 8;
 inline constexpr std::size_t kApiIdSizeMax = 64;
 inline constexpr std::size_t kApiMessagesPerPublishMax = 1024;
 
-enum class ApiOp : std::uint8_t {
-    ping,
-    version,
-    status,
-    members,
-    links,
-    key,
-    topics,
-    config_show,
-    network_show,
-    doctor,
-    publish,
-    subscribe,
-    unsubscribe,
-    events,
-    connect,
-    disconnect,
-    reload,
-    leave,
-    network_create,
-    network_open,
-    network_join,
-    network_token,
-    network_leave,
-    network_rotate,
-    network_ban,
-    network_accept,
-    network_rules,
-    network_role,
-    network_allow,
-    network_invite,
-    network_keeper,
-    tags,
-    tags_set,
-    tags_remove,
-    member_ping,
-    member_forget,
-    confirm,
-    ask,
-    answer,
-    reply,
-    set,
-    unset,
-    get,
-    count_,
+struct ApiCall;
+struct ApiRequest;
+class ApiSession;
+
+enum class ApiRight { read, publish, administer };
+
+// All there is to know of one operation: a row of ApiSession::operations().
+struct ApiOperation {
+    enum class Payloads { none, one, many };
+    using ByNode = void (*)(const ApiCall&);
+    using ByConnection = void (ApiSession::*)(const ApiRequest&);
+
+    std::string_view name;
+    ApiRight right;
+    std::array<std::string_view, 2> needed_keys;
+    std::variant<ByNode, ByConnection> serve;
+    Payloads payloads = Payloads::none;
 };
-std::string_view name_of(ApiOp op);
-std::optional<ApiOp> op_from(std::string_view name);
+using ApiOperations = std::span<const ApiOperation>;
 
 struct ApiRequest {
-    ApiOp op = ApiOp::ping;
+    const ApiOperation* op = nullptr;
     std::string id;                    // as JSON; empty: none
     std::vector<std::uint64_t> sizes;  // of the payloads that follow the line
     bool has_sizes = false;            // it said "sizes", not "size"
@@ -109,6 +82,52 @@ struct ApiRequest {
     bool operator==(const ApiRequest&) const = default;
 };
 
+// The keys of a line beside op, id, api, size and sizes; one that takes two types has two rows.
+struct ApiKey {
+    using Time = std::optional<Duration>;
+    using Text = std::optional<std::string>;
+    using List = std::optional<std::vector<std::string>>;
+
+    std::string_view name;
+    std::variant<bool ApiRequest::*, Time ApiRequest::*, Text ApiRequest::*, List ApiRequest::*>
+        field;
+};
+inline constexpr ApiKey kApiKeys[] = {
+    {"topic", &ApiRequest::topic},
+    {"topics", &ApiRequest::topics},
+    {"lifetime", &ApiRequest::lifetime},
+    {"wait", &ApiRequest::wait},
+    {"batch", &ApiRequest::batch},
+    {"on", &ApiRequest::on},
+    {"address", &ApiRequest::address},
+    {"member", &ApiRequest::member},
+    {"name", &ApiRequest::name},
+    {"token", &ApiRequest::token},
+    {"step", &ApiRequest::step},
+    {"seeds", &ApiRequest::seeds},
+    {"tags", &ApiRequest::tags},
+    {"runs", &ApiRequest::runs},
+    {"since", &ApiRequest::since},
+    {"since", &ApiRequest::since_id},
+    {"ordered", &ApiRequest::ordered},
+    {"roles", &ApiRequest::roles},
+    {"passing", &ApiRequest::passing},
+    {"keeper", &ApiRequest::keeper},
+    {"sure", &ApiRequest::sure},
+    {"keep", &ApiRequest::keep},
+    {"message", &ApiRequest::message},
+    {"alone", &ApiRequest::alone},
+    {"timeout", &ApiRequest::timeout},
+    {"failed", &ApiRequest::failed},
+    {"while_connected", &ApiRequest::while_connected},
+    {"watch", &ApiRequest::watch},
+    {"question", &ApiRequest::question},
+    {"key", &ApiRequest::key},
+    {"value", &ApiRequest::value},
+    {"to", &ApiRequest::to},
+    {"keys", &ApiRequest::keys},
+};
+
 // Why a line is refused. `code` is one of docs/API.md.
 struct ApiProblem {
     std::string id;         // as JSON; empty: none, or it could not be read
@@ -121,13 +140,15 @@ struct ApiProblem {
 
 // Reads a line without its newline into `request`, whose storage is reused. nullopt: it is good.
 // On a problem that is not fatal `request.sizes` still tells what follows the line.
-std::optional<ApiProblem> parse_api_request(std::string_view line, ApiRequest& request);
+std::optional<ApiProblem> parse_api_request(std::string_view line, ApiOperations operations,
+                                            ApiRequest& request);
 
 // Publish lines as programs write them, without a document: any order of keys, plain strings,
 // whole numbers. False: not such a line, `request` holds nothing useful; the other one decides.
-bool parse_publish_fast(std::string_view line, ApiRequest& request);
+bool parse_publish_fast(std::string_view line, ApiOperations operations, ApiRequest& request);
 // Any line. What the fast one accepts this one reads the same way.
-std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiRequest& request);
+std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiOperations operations,
+                                                 ApiRequest& request);
 
 // What an operation needs beyond being well-formed. Part of both of the above.
 std::optional<ApiProblem> check_api_request(const ApiRequest& request);

@@ -26,7 +26,8 @@ std::string in_quotes(std::string_view text) {
 // Promise: after a whole object, `request`, `problem` and `size_problem` say everything about it.
 class RequestBuilder final : public nlohmann::json_sax<Json> {
 public:
-    explicit RequestBuilder(ApiRequest& target) : request_(target) {}
+    RequestBuilder(ApiOperations operations, ApiRequest& target)
+        : operations_(operations), request_(target) {}
 
     // As if it were not there.
     bool null() override {
@@ -36,7 +37,7 @@ public:
     }
     bool boolean(bool value) override {
         if (depth_ != 1) return wrong_type();
-        if (bool* const flag = flag_named(key_)) {
+        if (bool* const flag = field<bool>()) {
             *flag = value;
             return true;
         }
@@ -49,7 +50,7 @@ public:
     }
     bool number_unsigned(number_unsigned_t value) override { return whole(value); }
     bool number_float(number_float_t value, const string_t&) override {
-        auto* const duration = depth_ == 1 ? duration_named(key_) : nullptr;
+        auto* const duration = depth_ == 1 ? field<ApiKey::Time>() : nullptr;
         // Some languages write 9 as 9.0.
         const bool is_whole = value >= 0 && value <= kSizeMax && std::trunc(value) == value;
         if (duration == nullptr)
@@ -93,12 +94,18 @@ private:
         return true;
     }
     bool wrong_type();
-    bool* flag_named(std::string_view name);
-    std::optional<Duration>* duration_named(std::string_view name);
-    std::optional<std::string>* text_named(std::string_view name);
-    std::optional<std::vector<std::string>>* list_named(std::string_view name);
+    // Of the key that is being read; null: it takes no such type.
+    template <typename T>
+    T* field() {
+        for (const ApiKey& known : kApiKeys) {
+            const auto* const member = std::get_if<T ApiRequest::*>(&known.field);
+            if (member != nullptr && known.name == key_) return &(request_.**member);
+        }
+        return nullptr;
+    }
     void set_op(std::string_view name);
 
+    ApiOperations operations_;
     ApiRequest& request_;
     std::size_t depth_ = 0;
     bool is_too_deep_ = false;
@@ -115,43 +122,11 @@ private:
 
 bool RequestBuilder::key(string_t& name) {
     if (depth_ != 1) return true;  // inside a value that is refused anyway
-    static constexpr std::array<std::string_view, 37> kKeys{"op",
-                                                            "id",
-                                                            "api",
-                                                            "topic",
-                                                            "topics",
-                                                            "size",
-                                                            "sizes",
-                                                            "lifetime",
-                                                            "wait",
-                                                            "batch",
-                                                            "on",
-                                                            "address",
-                                                            "member",
-                                                            "name",
-                                                            "token",
-                                                            "step",
-                                                            "seeds",
-                                                            "tags",
-                                                            "runs",
-                                                            "since",
-                                                            "ordered",
-                                                            "roles",
-                                                            "passing",
-                                                            "keeper",
-                                                            "sure",
-                                                            "keep",
-                                                            "message",
-                                                            "alone",
-                                                            "timeout",
-                                                            "failed",
-                                                            "while_connected",
-                                                            "watch",
-                                                            "question",
-                                                            "key",
-                                                            "value",
-                                                            "to",
-                                                            "keys"};
+    static const std::vector<std::string_view> kKeys = [] {
+        std::vector<std::string_view> names{"op", "id", "api", "size", "sizes"};
+        for (const ApiKey& known : kApiKeys) names.push_back(known.name);
+        return names;
+    }();
     key_ = name;
     if (std::find(kKeys.begin(), kKeys.end(), key_) == kKeys.end())
         return wrong(in_quotes(key_) + " is not a key of a request" +
@@ -172,55 +147,6 @@ bool RequestBuilder::wrong_type() {
     return wrong(in_quotes(key_) + " is of the wrong type");
 }
 
-bool* RequestBuilder::flag_named(std::string_view name) {
-    if (name == "wait") return &request_.wait;
-    if (name == "batch") return &request_.batch;
-    if (name == "runs") return &request_.runs;
-    if (name == "on") return &request_.on;
-    if (name == "ordered") return &request_.ordered;
-    if (name == "alone") return &request_.alone;
-    if (name == "passing") return &request_.passing;
-    if (name == "sure") return &request_.sure;
-    if (name == "failed") return &request_.failed;
-    if (name == "while_connected") return &request_.while_connected;
-    if (name == "watch") return &request_.watch;
-    return nullptr;
-}
-
-std::optional<Duration>* RequestBuilder::duration_named(std::string_view name) {
-    if (name == "lifetime") return &request_.lifetime;
-    if (name == "since") return &request_.since;
-    if (name == "keep") return &request_.keep;
-    if (name == "timeout") return &request_.timeout;
-    return nullptr;
-}
-
-std::optional<std::string>* RequestBuilder::text_named(std::string_view name) {
-    if (name == "topic") return &request_.topic;
-    if (name == "address") return &request_.address;
-    if (name == "member") return &request_.member;
-    if (name == "name") return &request_.name;
-    if (name == "message") return &request_.message;
-    if (name == "token") return &request_.token;
-    if (name == "step") return &request_.step;
-    if (name == "keeper") return &request_.keeper;
-    if (name == "question") return &request_.question;
-    if (name == "key") return &request_.key;
-    if (name == "value") return &request_.value;
-    if (name == "since") return &request_.since_id;
-    return nullptr;
-}
-
-std::optional<std::vector<std::string>>* RequestBuilder::list_named(std::string_view name) {
-    if (name == "topics") return &request_.topics;
-    if (name == "seeds") return &request_.seeds;
-    if (name == "tags") return &request_.tags;
-    if (name == "roles") return &request_.roles;
-    if (name == "to") return &request_.to;
-    if (name == "keys") return &request_.keys;
-    return nullptr;
-}
-
 bool RequestBuilder::size(std::uint64_t value) {
     if (value > kSizeMax) return wrong_type();
     request_.sizes.push_back(value);
@@ -238,7 +164,7 @@ bool RequestBuilder::whole(std::uint64_t value) {
         request_.id = std::to_string(value);
         return true;
     }
-    if (auto* const duration = duration_named(key_)) {
+    if (auto* const duration = field<ApiKey::Time>()) {
         if (value >= std::uint64_t{1'000'000'000}) return wrong(in_quotes(key_) + kOutOfBounds);
         *duration = std::chrono::seconds(value);
         return true;
@@ -251,21 +177,21 @@ bool RequestBuilder::whole(std::uint64_t value) {
 
 void RequestBuilder::set_op(std::string_view name) {
     has_op_ = true;
-    if (const auto op = op_from(name)) {
-        request_.op = *op;
+    if (const auto op = std::ranges::find(operations_, name, &ApiOperation::name);
+        op != operations_.end()) {
+        request_.op = &*op;
         return;
     }
     if (!message_.empty()) return;
     std::vector<std::string_view> names;
-    for (std::size_t i = 0; i < static_cast<std::size_t>(ApiOp::count_); ++i)
-        names.push_back(name_of(static_cast<ApiOp>(i)));
+    for (const ApiOperation& op : operations_) names.push_back(op.name);
     code_ = "unknown_op";
     wrong(in_quotes(name) + " is not an operation" + config::did_you_mean(name, names));
 }
 
 bool RequestBuilder::string(string_t& value) {
     if (is_in_list_ && key_ != "sizes") {
-        (*list_named(key_))->push_back(std::move(value));
+        (*field<ApiKey::List>())->push_back(std::move(value));
         return true;
     }
     if (depth_ != 1) return wrong_type();
@@ -275,7 +201,7 @@ bool RequestBuilder::string(string_t& value) {
         if (value.size() > kApiIdSizeMax) return wrong("\"id\" is longer than 64 bytes");
         request_.id.clear();
         append_json_string(request_.id, value);
-    } else if (auto* const text = text_named(key_)) {
+    } else if (auto* const text = field<ApiKey::Text>()) {
         *text = std::move(value);
     } else {
         return wrong_type();
@@ -284,7 +210,7 @@ bool RequestBuilder::string(string_t& value) {
 }
 
 bool RequestBuilder::start_array(std::size_t) {
-    auto* const list = depth_ == 1 ? list_named(key_) : nullptr;
+    auto* const list = depth_ == 1 ? field<ApiKey::List>() : nullptr;
     if (depth_ == 1 && key_ == "sizes") {
         request_.has_sizes = true;
     } else if (list != nullptr) {
@@ -313,9 +239,10 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) const {
 
 }  // namespace
 
-std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiRequest& request) {
+std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiOperations operations,
+                                                 ApiRequest& request) {
     request = ApiRequest{};
-    RequestBuilder builder(request);
+    RequestBuilder builder(operations, request);
     const bool is_whole = Json::sax_parse(line.begin(), line.end(), &builder);
     auto problem = builder.verdict(is_whole);
     // A line that was not read counts as one without payload.

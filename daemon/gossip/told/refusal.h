@@ -36,6 +36,7 @@ inline constexpr Refusal kNoRole{
 inline constexpr Refusal kBadKey{"bad_topic",
                                  "a key has 1 to 255 bytes of UTF-8 without control characters"};
 inline constexpr Refusal kBadValue{"bad_value", "a value is UTF-8 text; write bytes as base64"};
+inline constexpr Refusal kBadValueLifetime{"bad_lifetime", "a value lives for a second or longer"};
 inline constexpr Refusal kValueTooLarge{"bad_value",
                                         "key and value have more than 900 bytes together: publish "
                                         "what is large, or set where it can be found"};

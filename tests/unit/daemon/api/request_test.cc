@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "daemon/api/session.h"
 #include "tests/catch.h"
 
 namespace hearsay::host {
@@ -10,7 +11,7 @@ namespace {
 
 ApiRequest good(std::string_view line) {
     ApiRequest request;
-    const auto problem = parse_api_request(line, request);
+    const auto problem = parse_api_request(line, ApiSession::operations(), request);
     INFO(line);
     INFO((problem ? problem->message : ""));
     REQUIRE_FALSE(problem);
@@ -19,7 +20,7 @@ ApiRequest good(std::string_view line) {
 
 ApiProblem bad(std::string_view line) {
     ApiRequest request;
-    const auto problem = parse_api_request(line, request);
+    const auto problem = parse_api_request(line, ApiSession::operations(), request);
     INFO(line);
     REQUIRE(problem);
     return *problem;
@@ -108,10 +109,10 @@ TEST_CASE("the fast path reads what the slow path reads") {
     for (int round = 0; round < 50'000; ++round) {
         const std::string line = random_line(random_bits);
         ApiRequest fast;
-        if (!parse_publish_fast(line, fast)) continue;
+        if (!parse_publish_fast(line, ApiSession::operations(), fast)) continue;
         ++taken;
         ApiRequest slow;
-        const auto problem = parse_api_request_slow(line, slow);
+        const auto problem = parse_api_request_slow(line, ApiSession::operations(), slow);
         INFO(line);
         REQUIRE_FALSE(problem);
         REQUIRE(fast == slow);
@@ -121,10 +122,12 @@ TEST_CASE("the fast path reads what the slow path reads") {
 
 TEST_CASE("ordinary publish lines take the fast path") {
     ApiRequest request;
-    CHECK(parse_publish_fast(R"({"op":"publish","id":1,"topic":"deploy","size":9})", request));
-    CHECK(parse_publish_fast(R"({"op": "publish", "topic": "a b", "sizes": [1, 2]})", request));
+    CHECK(parse_publish_fast(R"({"op":"publish","id":1,"topic":"deploy","size":9})",
+                             ApiSession::operations(), request));
+    CHECK(parse_publish_fast(R"({"op": "publish", "topic": "a b", "sizes": [1, 2]})",
+                             ApiSession::operations(), request));
     CHECK(parse_publish_fast(R"({"size":0,"wait":false,"lifetime":5,"topic":"t","op":"publish"})",
-                             request));
+                             ApiSession::operations(), request));
     CHECK(request.lifetime == std::chrono::seconds(5));
     CHECK_FALSE(request.wait);
 }
@@ -132,20 +135,25 @@ TEST_CASE("ordinary publish lines take the fast path") {
 TEST_CASE("storage reused from line to line keeps nothing of the line before") {
     ApiRequest request;
     REQUIRE(parse_publish_fast(R"({"op":"publish","id":1,"topic":"a","sizes":[1,2],"wait":false})",
+                               ApiSession::operations(), request));
+    REQUIRE(parse_publish_fast(R"({"op":"publish","topic":"b","size":3})", ApiSession::operations(),
                                request));
-    REQUIRE(parse_publish_fast(R"({"op":"publish","topic":"b","size":3})", request));
     CHECK(request.id.empty());
     CHECK(request.wait);
     CHECK(request.sizes == std::vector<std::uint64_t>{3});
     CHECK_FALSE(request.has_sizes);
 }
 
-TEST_CASE("every operation is read by its name") {
-    for (std::size_t i = 0; i < static_cast<std::size_t>(ApiOp::count_); ++i) {
-        const auto op = static_cast<ApiOp>(i);
-        CHECK(op_from(name_of(op)) == op);
+TEST_CASE("every operation is read by its name, and needs only keys that exist") {
+    for (const ApiOperation& op : ApiSession::operations()) {
+        CAPTURE(op.name);
+        ApiRequest request;
+        parse_api_request(R"({"op":")" + std::string(op.name) + "\"}", ApiSession::operations(),
+                          request);
+        CHECK(request.op == &op);
+        for (const std::string_view key : op.needed_keys)
+            CHECK((key.empty() || std::ranges::count(kApiKeys, key, &ApiKey::name) > 0));
     }
-    CHECK_FALSE(op_from("dance"));
 }
 
 TEST_CASE("ids come back as they were sent") {
@@ -234,15 +242,16 @@ TEST_CASE("sizes that cannot be understood are fatal") {
 
 TEST_CASE("a refused line still tells what follows it") {
     ApiRequest request;
-    REQUIRE(parse_api_request(R"({"op":"dance","size":5})", request));
+    REQUIRE(parse_api_request(R"({"op":"dance","size":5})", ApiSession::operations(), request));
     CHECK(request.sizes == std::vector<std::uint64_t>{5});
-    REQUIRE(parse_api_request(R"({"op":"ping","sizes":[5,6]})", request)->code == "bad_request");
+    REQUIRE(parse_api_request(R"({"op":"ping","sizes":[5,6]})", ApiSession::operations(), request)
+                ->code == "bad_request");
     CHECK(request.sizes == std::vector<std::uint64_t>{5, 6});
 }
 
 TEST_CASE("another version of the API is refused") {
     CHECK(bad(R"({"op":"ping","api":2})").code == "unsupported_api");
-    CHECK(good(R"({"op":"ping","api":1})").op == ApiOp::ping);
+    CHECK(good(R"({"op":"ping","api":1})").op->name == "ping");
 }
 
 TEST_CASE("one publish carries at most 1,024 messages") {
@@ -266,7 +275,7 @@ TEST_CASE("a whole number may be written with a fraction of zero") {
     const ApiRequest plain = good(R"({"op":"publish","topic":"t","size":9,"id":3,"lifetime":60})");
     CHECK(good(R"({"op":"publish","topic":"t","size":9.0,"id":3.0,"lifetime":6e1})") == plain);
     CHECK(good(R"({"op":"publish","topic":"t","sizes":[9.0]})").sizes == plain.sizes);
-    CHECK(good(R"({"op":"ping","api":1.0})").op == ApiOp::ping);
+    CHECK(good(R"({"op":"ping","api":1.0})").op->name == "ping");
 }
 
 TEST_CASE("fractions of a second are lifetimes") {
