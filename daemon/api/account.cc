@@ -5,13 +5,11 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <deque>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
-#include "daemon/loop/thread.h"
+#include "daemon/loop/background.h"
 
 namespace hearsay::host {
 namespace {
@@ -41,42 +39,6 @@ const Entry* find_local(const char* path, const std::string& name, const Next& n
     return nullptr;
 }
 
-// What is to be asked, and the threads that do.
-class Questions {
-public:
-    void add(std::function<void()> question) {
-        std::unique_lock lock(mutex_);
-        waiting_.push_back(std::move(question));
-        if (threads_ == Account::kThreadsMax) return;
-        if (auto thread = start_thread([this] { serve(); })) {
-            thread->detach();
-            ++threads_;
-        } else if (threads_ == 0) {  // the system gives none
-            ++threads_;
-            lock.unlock();
-            serve();
-        }
-    }
-
-private:
-    // Until nothing is left to ask.
-    void serve() {
-        std::unique_lock lock(mutex_);
-        while (!waiting_.empty()) {
-            const auto question = std::move(waiting_.front());
-            waiting_.pop_front();
-            lock.unlock();
-            question();
-            lock.lock();
-        }
-        --threads_;
-    }
-
-    std::mutex mutex_;
-    std::deque<std::function<void()>> waiting_;
-    std::size_t threads_ = 0;
-};
-
 }  // namespace
 
 Account::Account(std::optional<id_t> id) {
@@ -88,8 +50,12 @@ Account::Account(std::optional<id_t> id) {
 Account::Account(std::function<std::optional<id_t>()> ask) {
     const auto promise = std::make_shared<std::promise<std::optional<id_t>>>();
     answer_ = promise->get_future().share();
-    static Questions* const questions = new Questions;  // threads may outlive what is destroyed
-    questions->add([promise, ask = std::move(ask)] { promise->set_value(ask()); });
+    static Background background;
+    const auto work = [promise, ask = std::move(ask)] {
+        promise->set_value(ask());
+        return Background::Finish();
+    };
+    if (!background.run(work)) work();
 }
 
 bool Account::is_answered() const {

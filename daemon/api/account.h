@@ -20,8 +20,6 @@ public:
     // Asks on another thread, which may hang for as long as it likes.
     explicit Account(std::function<std::optional<id_t>()> ask);
 
-    static constexpr std::size_t kThreadsMax = 4;  // that hang; other questions wait then
-
     // This host's own files answer at once.
     static Account of_user(const std::string& name);
     static Account of_group(const std::string& name);

@@ -15,12 +15,13 @@ struct Background::Shared {
     std::deque<std::function<Finish()>> waiting;
     std::vector<Finish> finished;
     std::size_t threads = 0;
-    Wakeup* wakeup = nullptr;  // null: the owner has gone
+    Wakeup* wakeup = nullptr;  // null: there is no loop, or the owner has gone
 };
 
-Background::Background(Loop& loop)
-    : shared_(std::make_shared<Shared>()), wakeup_(loop, [this] { finish(); }) {
-    shared_->wakeup = &wakeup_;
+Background::Background() : shared_(std::make_shared<Shared>()) {}
+
+Background::Background(Loop& loop) : Background() {
+    shared_->wakeup = &wakeup_.emplace(loop, [this] { finish(); });
 }
 
 Background::~Background() {
@@ -52,7 +53,7 @@ void Background::serve(const std::shared_ptr<Shared>& shared) {
         lock.unlock();
         Finish finish = work();
         lock.lock();
-        if (shared->wakeup == nullptr) break;
+        if (shared->wakeup == nullptr) continue;
         shared->finished.push_back(std::move(finish));
         shared->wakeup->signal();
     }

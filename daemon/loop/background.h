@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "daemon/loop/loop.h"
 
@@ -17,6 +18,8 @@ public:
     using Finish = std::function<void()>;
 
     explicit Background(Loop& loop);
+    // For work that leaves nothing to do on a loop.
+    Background();
     // What has not finished never does.
     ~Background();
     Background(const Background&) = delete;
@@ -32,7 +35,7 @@ private:
     void finish();
 
     std::shared_ptr<Shared> shared_;
-    Wakeup wakeup_;
+    std::optional<Wakeup> wakeup_;
 };
 
 }  // namespace hearsay::host
