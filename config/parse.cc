@@ -6,6 +6,7 @@
 
 #include "config/correct.h"
 #include "config/keys.h"
+#include "config/text/encoding.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
 
@@ -70,6 +71,12 @@ std::string with_small_flag(std::string line) {
 
 // For a text without its quotes, in which the library sees a misspelt number or flag.
 std::string quotes_hint(std::string_view line, std::size_t column) {
+    const auto quotes_in = [](std::string_view text) {
+        return std::ranges::count(text, '"') + std::ranges::count(text, '\'');
+    };
+    const std::string_view said = line.substr(0, line.find(" #"));
+    if (const std::string typed = as_typed(without_marks(said)); quotes_in(typed) > quotes_in(said))
+        return "; quotes are straight, not curly: " + plain(trimmed(typed));
     const std::size_t sign = line.substr(0, column).find_last_of("=[,");
     if (sign == line.npos) return {};
     const std::string_view rest = line.substr(sign + 1);

@@ -87,8 +87,12 @@ std::string main_file_of(const std::string& file) {
 }
 
 std::vector<std::string> files_left_out(const std::string& main_file) {
+    return left_out_of(directory_beside(main_file));
+}
+
+std::vector<std::string> left_out_of(const std::string& folder) {
     std::error_code unreadable;  // load_files() tells
-    std::vector<std::string> names = list(directory_beside(main_file), unreadable);
+    std::vector<std::string> names = list(folder, unreadable);
     std::erase_if(names, is_toml);
     return names;
 }

@@ -22,4 +22,7 @@ std::vector<FileText> read_files(const std::string& main_file, MainFile need);
 // The *.toml of a folder by name; none if it is not there.
 std::vector<FileText> read_folder(const std::string& folder);
 
+// The names of all else in it that is not hidden.
+std::vector<std::string> left_out_of(const std::string& folder);
+
 }  // namespace hearsay::config

@@ -126,7 +126,8 @@ std::vector<std::string> doubts(const config::Loaded& loaded, const std::string&
 }
 
 bool is_handler_file(const std::string& file) {
-    return std::filesystem::absolute(file).parent_path().filename() == "handlers.d";
+    return std::filesystem::absolute(file).lexically_normal().parent_path().filename() ==
+           "handlers.d";
 }
 
 // Files of handlers beside those of the daemon.
@@ -134,18 +135,29 @@ void add_handler_files(const std::vector<config::HandlerFile>& files, config::Lo
                        std::vector<std::string>& warnings) {
     for (const config::HandlerFile& file : files) {
         loaded.files.push_back(file.file);
-        loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
+        for (const config::Problem& mistake : file.mistakes()) loaded.problems.push_back(mistake);
         for (const config::Handler& handler : file.handlers)
             for (const Finding& finding : problems_of_host(handler))
                 warnings.push_back(finding.text);
     }
 }
 
+void add_handler_folder(const std::string& folder, config::Loaded& loaded,
+                        std::vector<std::string>& warnings) {
+    add_handler_files(config::load_handlers(folder), loaded, warnings);
+    for (const std::string& unread : config::unread_handler_files(folder))
+        warnings.push_back(printable(unread));
+}
+
 void check(const ConfigOptions& options) {
     const std::string main_file = config::main_file_of(options.file);
     config::Loaded loaded;
     std::vector<std::string> warnings;
-    if (!options.file.empty() && is_handler_file(options.file)) {
+    if (options.file.ends_with("handlers.d") || options.file.ends_with("handlers.d/")) {
+        if (access(options.file.c_str(), F_OK) != 0)
+            throw Stop{kExitRefused, printable(options.file) + ": " + std::strerror(errno)};
+        add_handler_folder(options.file, loaded, warnings);
+    } else if (!options.file.empty() && is_handler_file(options.file)) {
         add_handler_files({config::load_handler_file(options.file)}, loaded, warnings);
     } else {
         // A file of conf.d is judged as what it is: a part of the whole.
@@ -155,8 +167,7 @@ void check(const ConfigOptions& options) {
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
         if (options.file.empty())
-            add_handler_files(config::load_handlers(std::string(config::kHandlersFolder)), loaded,
-                              warnings);
+            add_handler_folder(std::string(config::kHandlersFolder), loaded, warnings);
     }
     if (options.is_json) {
         Json problems = Json::array();

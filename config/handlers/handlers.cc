@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 
 #include "config/parse.h"
 #include "config/read_files.h"
@@ -11,7 +12,9 @@
 #include "config/text/encoding.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
+#include "config/text/typed.h"
 #include "config/toml_value.h"
+#include "config/validate.h"
 
 namespace hearsay::config {
 namespace {
@@ -22,14 +25,58 @@ constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
 
-std::string list_of(const std::string& text) {
+constexpr const char* kNotRead = "not read, as its name does not end in .toml";
+
+std::string list_of(const std::string& text, const char* parting) {
     std::string list;
     for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find(' ', at), text.size());
+        const std::size_t end = std::min(text.find_first_of(parting, at), text.size());
         if (end > at) list += (list.empty() ? "" : ", ") + toml_string(text.substr(at, end - at));
         at = end + 1;
     }
     return "[" + list + "]";
+}
+
+bool can_be_publisher(std::string_view word) {
+    if (word.starts_with('@'))
+        return word.size() > 1 &&
+               word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-", 1) == word.npos;
+    const std::size_t sign = word.find('#');  // a label
+    return word == "*" || (is_valid_node_name(word.substr(0, sign)) &&
+                           (sign == word.npos || is_valid_node_name(word.substr(sign + 1))));
+}
+
+// What to write for a word of `from` that is no name, key or role.
+std::string publisher_hint(const std::string& word) {
+    std::string plain(trimmed(as_typed(without_marks(word))));
+    if (plain.starts_with('@')) plain = small_letters(plain);
+    if (can_be_publisher(plain)) return "write " + toml_string(plain);
+    if (const std::size_t sign = plain.find('='); sign != plain.npos)
+        return "tags do not count here, as each host chooses its own; a role that `hearsay network "
+               "role` gave is written " +
+               in_quotes("@" + plain.substr(sign + 1));
+    if (plain.find_first_of("*?") != plain.npos)
+        return "there are no patterns but \"*\"; name each host, or a role as \"@ops\"";
+    if (plain.find_first_of(" ,;") != plain.npos) return "write " + list_of(plain, " ,;");
+    return "a name has A-Z a-z 0-9 . _ -, and a role behind its @ a-z 0-9 -";
+}
+
+// For a program that is not named by its whole path.
+std::string path_hint(const std::string& program) {
+    std::string whole(trimmed(program));
+    if (whole.starts_with("~/") || whole.starts_with("$HOME/"))
+        whole = "/home/USER" + whole.substr(whole.find('/'));
+    else if (!whole.starts_with('/'))
+        whole = "/usr/bin/" + whole.substr(whole.substr(0, whole.find(' ')).rfind('/') + 1);
+    return "the program is named by its whole path, as run = " + list_of(whole, " ") +
+           "; there is no shell";
+}
+
+// For a whole command in one string.
+std::string command_hint(const std::string& line) {
+    if (line.find_first_of("|&;<>$`'\"*") != line.npos || line.find(" ~") != line.npos)
+        return "write run = [\"/bin/sh\", \"-c\", " + toml_string(line) + "]";
+    return line.starts_with('/') ? "write run = " + list_of(line, " ") : path_hint(line);
 }
 
 class HandlerReading {
@@ -41,7 +88,8 @@ public:
             for (const auto& [key, node] : part) read(key, node);
         for (Problem& problem : result_.problems)  // the parser knows sections alone
             if (problem.key.starts_with("\"[on\"")) problem.key.replace(0, 5, "on");
-        if (result_.handlers.empty() && result_.problems.empty())
+        result_.says_nothing = result_.handlers.empty() && result_.problems.empty();
+        if (result_.says_nothing)
             result_.problems.push_back({result_.file, 0, 0, "",
                                         "says nothing; a handler begins "
                                         "with the line [[on]]"});
@@ -95,16 +143,21 @@ private:
         if (key == "topic") {
             take_text(value, handler.topic);
             if (handler.topic.size() > kTopicMax) refuse(value, "a topic has at most 255 bytes");
+            if (const auto bare = trimmed(handler.topic); bare != handler.topic)
+                note_dead(value, in_quotes(handler.topic) + " has a blank at its edge; write " +
+                                     in_quotes(bare));
         } else if (key == "user") {
             take_text(value, handler.user);
         } else if (key == "from") {
             take_list(value, handler.from);
             if (std::ranges::count(handler.from, "") > 0) refuse(value, "a host has a name");
+            for (const std::string& word : handler.from)
+                if (!word.empty() && !can_be_publisher(word))
+                    note_dead(value, in_quotes(word) + " matches no host: " + publisher_hint(word));
         } else if (key == "run") {
             take_list(value, handler.run);
             if (!handler.run.empty() && !handler.run[0].starts_with('/'))
-                refuse(value, "the program is named by its whole path, as /usr/bin/" +
-                                  handler.run[0] + "; there is no shell");
+                refuse(value, path_hint(handler.run[0]));
         } else if (key == "timeout") {
             take_timeout(value, handler.timeout);
         } else if (key == "answer") {
@@ -129,8 +182,10 @@ private:
 
     void take_list(const Value& value, std::vector<std::string>& list) {
         if (value.type == ValueType::string && !value.text.empty())
-            return refuse(value,
-                          "expected a list; write " + value.name + " = " + list_of(value.text));
+            return refuse(value, "expected a list; " + (value.name == "run"
+                                                            ? command_hint(value.text)
+                                                            : "write " + value.name + " = " +
+                                                                  list_of(value.text, " ,;")));
         const bool is_good =
             value.type == ValueType::list && !value.items.empty() &&
             std::ranges::all_of(value.items, [](const Value& item) {
@@ -156,6 +211,11 @@ private:
         timeout = *parsed;
     }
 
+    void note_dead(const Value& value, std::string what) {
+        result_.dead_words.push_back(
+            {result_.file, value.line, value.column, "on." + value.name, std::move(what)});
+    }
+
     void refuse(const Value& value, std::string what) {
         report(value.line, value.column, "on." + value.name, std::move(what));
     }
@@ -169,6 +229,17 @@ private:
 
 }  // namespace
 
+bool is_key_word(std::string_view word) {
+    return word.size() >= 16 && word.size() <= 52 &&
+           word.find_first_not_of("abcdefghijklmnopqrstuvwxyz234567") == word.npos;
+}
+
+std::vector<Problem> HandlerFile::mistakes() const {
+    std::vector<Problem> all = problems;
+    all.insert(all.end(), dead_words.begin(), dead_words.end());
+    return all;
+}
+
 HandlerFile read_handlers(std::string_view text, const std::string& file) {
     if (std::ranges::count(text, '.') > kDotsInFileMax)
         return {file, {}, {{file, 0, 0, "", "has more than 4096 dots"}}};
@@ -180,6 +251,8 @@ namespace {
 HandlerFile judge(const FileText& file) {
     if (!file.error.empty()) return {file.name, {}, {{file.name, 0, 0, "", file.error}}};
     HandlerFile result = read_handlers(file.text, file.name);
+    result.text = file.text;
+    if (!file.name.ends_with(".toml")) result.problems.push_back({file.name, 0, 0, "", kNotRead});
     struct stat about {};
     if (stat(file.name.c_str(), &about) == 0 && (about.st_mode & S_IWOTH) != 0)
         result.problems.push_back(
@@ -195,6 +268,23 @@ std::vector<HandlerFile> load_handlers(const std::string& folder) {
     std::vector<HandlerFile> files;
     for (const FileText& file : read_folder(folder)) files.push_back(judge(file));
     return files;
+}
+
+std::vector<std::string> unread_handler_files(const std::string& folder) {
+    constexpr std::array kAside{"~",          "#",         ".bak",      ".old",     ".orig",
+                                ".save",      ".off",      ".disabled", ".example", ".dpkg-old",
+                                ".dpkg-dist", ".dpkg-new", ".md",       "README"};
+    const auto is_script = [](const std::string& name) {
+        std::error_code error;
+        return std::filesystem::is_regular_file(name, error) &&
+               read_file(name).text.starts_with("#!");
+    };
+    std::vector<std::string> found;
+    for (const std::string& name : left_out_of(folder))
+        if (std::ranges::none_of(kAside, [&](const char* end) { return name.ends_with(end); }) &&
+            !is_script(name))
+            found.push_back(name + ": " + kNotRead);
+    return found;
 }
 
 HandlerFile load_handler_file(const std::string& file) { return judge(read_file(file)); }

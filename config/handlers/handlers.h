@@ -31,11 +31,23 @@ struct HandlerFile {
     std::string file;
     std::vector<Handler> handlers;  // to be used only if there are no problems
     std::vector<Problem> problems;
+    // Words that no message can match. They are mistakes, but the rest of such a file works.
+    std::vector<Problem> dead_words = {};
+    std::string text = {};
+    bool says_nothing = false;  // it is empty, or all remarks
+
+    // Both kinds.
+    std::vector<Problem> mistakes() const;
 };
+
+// Whether it can be the key of a host, or as much of one as `hearsay members` shows, or more.
+bool is_key_word(std::string_view word);
 
 // Every file by name. One that everybody may write has a problem.
 std::vector<HandlerFile> load_handlers(const std::string& folder);
 HandlerFile load_handler_file(const std::string& file);
+// A sentence for each file that is not read for its name, but scripts and what is put aside.
+std::vector<std::string> unread_handler_files(const std::string& folder);
 // As if the text were in `file`.
 HandlerFile read_handlers(std::string_view text, const std::string& file);
 
