@@ -1,10 +1,6 @@
 #include "handlers/output.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <utility>
 
@@ -17,31 +13,7 @@ constexpr std::size_t kLineMax = 4096;
 
 }  // namespace
 
-Output::Output(std::string name, bool is_answer) : name_(std::move(name)), is_answer_(is_answer) {
-    std::array<int, 2> ends{};
-    if (pipe2(ends.data(), O_CLOEXEC) != 0) return;
-    fd_ = ends[0];
-    writing_end_ = ends[1];
-    fcntl(fd_, F_SETFL, O_NONBLOCK);  // the command's end waits, as programs expect it
-}
-
-Output::~Output() {
-    if (writing_end_ >= 0) close(writing_end_);
-    if (fd_ >= 0) close(fd_);
-}
-
-void Output::read_some() {
-    static std::array<char, kReadSize> buffer;  // one thread
-    next_read_ = Clock::now() + kPause;
-    const ssize_t size = fd_ < 0 ? 0 : read(fd_, buffer.data(), buffer.size());
-    const std::string_view text(buffer.data(),
-                                static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-    is_answer_ ? keep(text) : show(text);
-    if (size == 0 && fd_ >= 0) close(std::exchange(fd_, -1));
-}
-
 void Output::finish() {
-    read_some();
     if (is_answer_) {
         const std::string_view text =
             std::string_view(answer_).substr(0, answer_.find_last_not_of('\n') + 1);
@@ -51,7 +23,6 @@ void Output::finish() {
     if (left_out_ > 0 && !is_answer_)
         std::printf("%s: printed %zu bytes more\n", name_.c_str(), std::exchange(left_out_, 0));
     std::fflush(stdout);
-    if (fd_ >= 0) close(std::exchange(fd_, -1));
 }
 
 void Output::keep(std::string_view text) {

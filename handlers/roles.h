@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/hearsay.hpp"
+#include "handlers/clock.h"
 
 namespace hearsay::handlers {
 
@@ -22,8 +23,6 @@ public:
     std::optional<std::vector<std::string>> of(const std::string& key);
 
 private:
-    using Clock = std::chrono::steady_clock;
-
     void look();
 
     client::Client& client_;

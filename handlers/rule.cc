@@ -1,13 +1,22 @@
 #include "handlers/rule.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <ctime>
 
+#include "client/command/exec/exec.h"
 #include "config/text/glob.h"
 
 namespace hearsay::handlers {
 namespace {
 
-constexpr std::size_t kKeyPartMin = 16;  // as `hearsay members` shows it
+// Of "2026-01-31T09:15:02.125Z".
+std::uint64_t unix_ms_of(const char* time) {
+    std::tm parts{};
+    const char* const rest = strptime(time, "%Y-%m-%dT%H:%M:%S.", &parts);
+    if (rest == nullptr) return 0;
+    return static_cast<std::uint64_t>(timegm(&parts)) * 1000 + std::strtoul(rest, nullptr, 10);
+}
 
 bool has_role(const Event& event, std::string_view role) {
     return std::find(event.roles.begin(), event.roles.end(), role) != event.roles.end();
@@ -15,8 +24,11 @@ bool has_role(const Event& event, std::string_view role) {
 
 bool names_publisher(const std::string& word, const Event& event) {
     if (word.starts_with('@')) return has_role(event, std::string_view(word).substr(1));
+    // A host may call itself by the key of another.
+    if (word.size() == event.publisher.size() && config::is_key_word(word))
+        return word == event.publisher;
     return word == "*" || word == event.name || word == event.label || has_role(event, word) ||
-           (word.size() >= kKeyPartMin && event.publisher.starts_with(word));
+           (config::is_key_word(word) && event.publisher.starts_with(word));
 }
 
 }  // namespace
@@ -27,13 +39,16 @@ Event::Event(const hearsay_item& item)
       publisher(item.publisher),
       name(item.name),
       label(item.label),
-      created(item.created),
-      payload(static_cast<const char*>(item.payload), item.payload_size),
+      created_ms(unix_ms_of(item.created)),
       lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
-      may_repeat(item.repeat != 0),
-      hops(item.hops),
+      is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
       is_question(item.kind == HEARSAY_QUESTION),
-      answer_by(std::chrono::steady_clock::now() + std::chrono::milliseconds(lifetime_ms)) {}
+      job(client::job_for_message(item)) {}
+
+std::string loop_text(const Rule& rule) {
+    return rule.handler.name + ": a loop: its command publishes on its own topic, " +
+           client::printable(rule.handler.topic) + "; it is slowed to one run a second";
+}
 
 bool is_for(const config::Handler& handler, const Event& event) {
     return config::glob_matches(handler.topic, event.topic) &&

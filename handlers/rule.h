@@ -4,13 +4,18 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "client/command/exec/exec_pool.h"
 #include "client/hearsay.hpp"
 #include "config/handlers/handlers.h"
+#include "handlers/loop_watch.h"
 
 namespace hearsay::handlers {
+
+struct Rule;
 
 // A message that some handlers run for. The daemon hears that it is finished when all have ended.
 // Or a question, which one of them answers.
@@ -22,15 +27,15 @@ struct Event {
     std::string publisher;  // its key
     std::string name;       // what that host calls itself
     std::string label;
-    std::string created;
-    std::string payload;
-    std::uint64_t lifetime_ms = 0;
-    bool may_repeat = false;
-    int hops = 0;
-    std::size_t handlers_left = 0;
+    std::uint64_t created_ms;  // Unix time, by its publisher's clock
+    std::uint64_t lifetime_ms;
+    bool is_own;  // this host has published it
+    bool is_question;
+    client::ExecJob job;             // what each command for it is given: `input` is the payload
     std::vector<std::string> roles;  // of the publisher, where a handler asks for some
-    bool is_question = false;
-    std::chrono::steady_clock::time_point answer_by;
+    std::set<const Rule*> owed;      // where it waits or runs
+    bool is_echo = false;            // see LoopWatch
+    bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
 };
 
 // How the last run of a handler went, for people.
@@ -44,18 +49,27 @@ struct LastRun {
     std::string said;  // the last line that it printed
 };
 
-// One handler as it runs: a message at a time, in the order of their arrival.
+// One handler as it runs: a message at a time, in the order of their arrival. It stays the
+// same while its file is edited.
 struct Rule {
     config::Handler handler;
     std::deque<std::shared_ptr<Event>> waiting;
     std::size_t waiting_bytes = 0;
     bool is_running = false;
+    bool is_held = false;        // its file is missing: messages wait, and none is begun
+    bool is_removed = false;     // it is here until its command has ended
+    std::uint64_t since_ms = 0;  // since when its file asks for these messages
+    bool has_missed = false;     // it has yet to get those that came before that was read
+    LoopWatch loop;
     std::uint64_t runs = 0;
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;  // there was no room for them
     std::uint64_t cut_off = 0;  // by an end of this program or of the host
     LastRun last;
 };
+
+// For people: what it means that `loop` has found one.
+std::string loop_text(const Rule& rule);
 
 // Whether the handler is for messages of this topic and host. A word of `from` is "*", a key or the
 // first 16 characters of one or more, a name, which a host gives itself, or a role, which the

@@ -1,11 +1,11 @@
 #include "handlers/runner.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "client/command/shared/json.h"
 #include "client/command/shared/text.h"
 #include "config/text/glob.h"
+#include "handlers/log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -16,23 +16,24 @@ using namespace std::chrono_literals;
 constexpr auto kNamePatience = 10s;
 constexpr auto kNamePause = 100ms;
 
-std::uint64_t unix_ms() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return static_cast<std::uint64_t>(std::chrono::floor<std::chrono::milliseconds>(now).count());
+// How sure it is that one handler is what has become of another; 0: it is not.
+constexpr int kLikenessMax = 4;
+int likeness(config::Handler old, const config::Handler& next) {
+    const auto file_of = [](const std::string& name) {
+        return name.substr(0, name.rfind(".toml"));
+    };
+    const bool has_same_file = file_of(old.name) == file_of(next.name);
+    const bool has_same_place = std::exchange(old.name, next.name) == next.name;
+    old.line = next.line;
+    if (old == next) return has_same_file ? kLikenessMax : 1;
+    if (has_same_file && old.topic == next.topic) return 3;
+    return has_same_place ? 2 : 0;
 }
 
 client::ExecJob job_for(const config::Handler& handler, const Event& event) {
-    client::ExecJob job;
-    job.input = event.payload;
-    job.environment = {{"HEARSAY_TOPIC", event.topic},
-                       {"HEARSAY_ID", event.id},
-                       {"HEARSAY_PUBLISHER", event.publisher},
-                       {"HEARSAY_NAME", event.label},
-                       {"HEARSAY_CREATED", event.created},
-                       {"HEARSAY_HOPS", std::to_string(event.hops)},
-                       {"HEARSAY_REPEAT", event.may_repeat ? "1" : "0"},
-                       {"HEARSAY_SIZE", std::to_string(event.payload.size())},
-                       {"HEARSAY_HANDLER", handler.name}};
+    client::ExecJob job = event.job;
+    job.environment.emplace_back("HEARSAY_NAME", event.label);  // it may have come later
+    job.environment.emplace_back("HEARSAY_HANDLER", handler.name);
     job.words = handler.run;
     job.user = handler.user;
     job.timeout = std::chrono::ceil<std::chrono::milliseconds>(handler.timeout);
@@ -44,28 +45,77 @@ client::ExecJob job_for(const config::Handler& handler, const Event& event) {
 Runner::Runner(client::Client& client, Journal& journal)
     : client_(client), journal_(journal), roles_(client), pool_({{}, kJobsMax}) {}
 
-void Runner::set_handlers(const std::vector<config::Handler>& handlers) {
-    std::list<Rule> next;
-    for (const config::Handler& handler : handlers) {
-        const auto same = std::find_if(rules_.begin(), rules_.end(),
-                                       [&](const Rule& rule) { return rule.handler == handler; });
-        if (same != rules_.end())
-            next.splice(next.end(), rules_, same);
-        else
-            next.emplace_back().handler = handler;
+void Runner::set_handlers(const std::vector<Listed>& handlers) {
+    // Lists of one or none: a rule stays where it is in memory.
+    std::vector<std::list<Rule>> heirs(handlers.size());
+    for (int wanted = kLikenessMax; wanted > 0; --wanted)
+        for (std::size_t i = 0; i < handlers.size(); ++i) {
+            if (!heirs[i].empty()) continue;
+            const auto old = std::ranges::find_if(rules_, [&](const Rule& rule) {
+                return likeness(rule.handler, handlers[i].handler) == wanted;
+            });
+            if (old != rules_.end()) heirs[i].splice(heirs[i].end(), rules_, old);
+        }
+    for (Rule& rule : rules_) {
+        rule.is_removed = true;
+        weed(rule);
     }
-    std::erase_if(rules_, [](const Rule& old) { return !old.is_running && old.waiting.empty(); });
-    current_ = next.size();
-    rules_.splice(rules_.end(), next);
+    for (std::size_t i = 0; i < handlers.size(); ++i) {
+        if (heirs[i].empty()) heirs[i].emplace_back();
+        rules_.splice(rules_.end(), heirs[i]);
+        update(rules_.back(), handlers[i]);
+    }
+    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_running; });
     has_news_ = true;
 }
 
-void Runner::take(const hearsay_item& item) {
-    const auto event = std::make_shared<Event>(item);
+void Runner::update(Rule& rule, const Listed& listed) {
+    const bool takes_others = std::exchange(rule.is_removed, false) ||
+                              rule.handler.topic != listed.handler.topic ||
+                              rule.handler.from != listed.handler.from;
+    rule.handler = listed.handler;
+    rule.is_held = listed.is_missing;
+    if (!takes_others) return;
+    rule.since_ms = listed.since_ms;
+    rule.has_missed = listed.since_ms != 0;
+    rule.loop = {};
+    weed(rule);
+}
+
+// Takes out what waits and is not for it any more.
+void Runner::weed(Rule& rule) {
+    const auto count = std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
+        if (!rule.is_removed && !is_for(rule.handler, *event)) knows_publisher(*event);
+        if (!rule.is_removed && is_for(rule.handler, *event)) return false;
+        rule.waiting_bytes -= event->job.input.size();
+        event->is_question ? answer(*event, "its handler was taken away", true)
+                           : finish(*event, &rule);
+        return true;
+    });
+    if (count > 0)
+        tell(rule.handler.name + (rule.is_removed ? ": removed; " : ": changed; ") +
+             std::to_string(count) + " messages that waited do not run");
+}
+
+void Runner::end_missed(std::uint64_t since_ms) {
+    for (Rule& rule : rules_)
+        if (rule.since_ms == since_ms) rule.has_missed = false;
+}
+
+bool Runner::owes_missed() const {
+    return std::ranges::any_of(rules_, &Rule::has_missed) ||
+           std::ranges::any_of(open_, [](const auto& entry) { return !entry.second->is_followed; });
+}
+
+void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
+    auto event = std::make_shared<Event>(item);
+    if (event->is_own && event->created_ms < since_ms) return;  // one clock, so this is exact
+    if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
+    event->is_followed |= since_ms == 0;
     if (knows_publisher(*event))
-        hand_out(event);
+        hand_out(event, since_ms);
     else
-        unnamed_.push_back({event, Output::Clock::now() + kNamePatience});
+        unnamed_.push_back({event, Clock::now() + kNamePatience, since_ms});
 }
 
 // Whether a handler may be for it and only a name or a role can tell.
@@ -85,13 +135,13 @@ bool Runner::knows_publisher(Event& event) {
 }
 
 void Runner::ask_for_names() {
-    if (unnamed_.empty() || Output::Clock::now() < next_ask_) return;
-    next_ask_ = Output::Clock::now() + kNamePause;
+    if (unnamed_.empty() || Clock::now() < next_ask_) return;
+    next_ask_ = Clock::now() + kNamePause;
     client::Json reply;
     try {
         reply = client::Json::parse(client_.request(R"({"op":"members"})"), nullptr, false);
     } catch (const client::Error&) {  // a daemon that ends: the next one is asked
-        for (Unnamed& one : unnamed_) one.until = Output::Clock::now() + kNamePatience;
+        for (Unnamed& one : unnamed_) one.until = Clock::now() + kNamePatience;
         return;
     }
     for (const client::Json& member : reply["members"])
@@ -101,28 +151,24 @@ void Runner::ask_for_names() {
                 one.event->label = member.value("label", one.event->name);
             }
     for (Unnamed& one : std::exchange(unnamed_, {}))
-        if (knows_publisher(*one.event) || Output::Clock::now() >= one.until)
-            hand_out(one.event);
+        if (knows_publisher(*one.event) || Clock::now() >= one.until)
+            hand_out(one.event, one.since_ms);
         else
             unnamed_.push_back(std::move(one));
 }
 
-void Runner::hand_out(const std::shared_ptr<Event>& event) {
+void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms) {
     if (event->is_question) return hand_question(event);
-    const auto first = std::prev(rules_.end(), static_cast<std::ptrdiff_t>(current_));
-    event->handlers_left = 1;  // until all have been asked
-    for (auto rule = first; rule != rules_.end(); ++rule) {
-        if (!is_for(rule->handler, *event)) continue;
-        ++event->handlers_left;
-        if (!add(*rule, event)) --event->handlers_left;
-    }
-    finish(*event);
+    for (Rule& rule : rules_)
+        if (!rule.is_removed && (since_ms == 0 || since_ms == rule.since_ms) &&
+            is_for(rule.handler, *event))
+            add(rule, event);
+    finish(*event, nullptr);
 }
 
 void Runner::hand_question(const std::shared_ptr<Event>& event) {
-    const auto first = std::prev(rules_.end(), static_cast<std::ptrdiff_t>(current_));
-    const auto rule = std::find_if(first, rules_.end(), [&](const Rule& one) {
-        return one.handler.answer && is_for(one.handler, *event);
+    const auto rule = std::ranges::find_if(rules_, [&](const Rule& one) {
+        return !one.is_removed && one.handler.answer && is_for(one.handler, *event);
     });
     if (rule == rules_.end())
         answer(*event, "no handler of this host answers " + event->label, true);
@@ -144,65 +190,58 @@ void Runner::answer(const Event& event, const std::string& text, bool has_failed
     try {
         client_.reply(event.id, text, has_failed);
     } catch (const client::Error& error) {  // the daemon has ended, and forgotten the question
-        std::printf("no answer to %s of %s: %s\n", client::printable(event.topic).c_str(),
-                    client::printable(event.label).c_str(), error.what());
-        std::fflush(stdout);
+        tell("no answer to " + client::printable(event.topic) + " of " +
+             client::printable(event.label) + ": " + error.what());
     }
 }
 
-// False: it has run already, or will not.
-bool Runner::add(Rule& rule, const std::shared_ptr<Event>& event) {
+void Runner::add(Rule& rule, const std::shared_ptr<Event>& event) {
     const Journal::State state = journal_.find(event->id, rule.handler.name);
-    if (state == Journal::State::ended) return false;
+    if (state == Journal::State::ended || event->owed.contains(&rule)) return;
+    has_news_ = true;
     if (state == Journal::State::begun && !rule.handler.again) {
         ++rule.cut_off;
-        has_news_ = true;
-        std::printf(
-            "%s: the run for %s %s was cut off, and does not run again: `again = true` "
-            "would let it\n",
-            rule.handler.name.c_str(), client::printable(event->topic).c_str(), event->id.c_str());
-        std::fflush(stdout);
-        journal_.end(event->id, rule.handler.name);
-        return false;
+        tell(rule.handler.name + ": the run for " + event->job.about +
+             " was cut off, and does not run again: `again = true` would let it");
+        return journal_.end(event->id, rule.handler.name);
     }
-    return wait_in(rule, event);
+    const bool was_loop = rule.loop.is_loop();
+    if (event->is_own) event->is_echo |= rule.loop.note_own(event->created_ms);
+    if (rule.loop.is_loop() && !was_loop) tell(loop_text(rule));
+    if (wait_in(rule, event)) event->owed.insert(&rule);
 }
 
 // False: there is no room.
 bool Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
-    const std::size_t share = std::max<std::size_t>(1, current_);
+    const std::size_t share = rules_.size();
     const bool has_room = rule.waiting.size() < std::max<std::size_t>(1, kWaitingMax / share) &&
-                          (rule.waiting.empty() ||
-                           rule.waiting_bytes + event->payload.size() <= kWaitingBytesMax / share);
+                          (rule.waiting.empty() || rule.waiting_bytes + event->job.input.size() <=
+                                                       kWaitingBytesMax / share);
     if (!has_room) {
         drop(rule);
         return false;
     }
-    rule.waiting_bytes += event->payload.size();
+    rule.waiting_bytes += event->job.input.size();
     rule.waiting.push_back(event);
-    if (!rule.is_running) start(rule);
     return true;
 }
 
 void Runner::drop(Rule& rule) {
     ++rule.dropped;
     has_news_ = true;
-    const auto now = Output::Clock::now();
+    const auto now = Clock::now();
     if (now - told_drops_ < 1s) return;
     told_drops_ = now;
-    std::printf("%s: too slow: %zu messages wait, and %llu found no room and were dropped\n",
-                rule.handler.name.c_str(), rule.waiting.size(),
-                static_cast<unsigned long long>(rule.dropped));
-    std::fflush(stdout);
+    tell(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
+         " messages wait, and " + std::to_string(rule.dropped) + " found no room and were dropped");
 }
 
 std::shared_ptr<Event> Runner::take_next(Rule& rule) {
     while (!rule.waiting.empty()) {
         std::shared_ptr<Event> event = std::move(rule.waiting.front());
         rule.waiting.pop_front();
-        rule.waiting_bytes -= event->payload.size();
-        const bool is_late = event->is_question && event->answer_by <= Output::Clock::now();
-        if (!is_late) return event;  // else nobody waits for the answer
+        rule.waiting_bytes -= event->job.input.size();
+        if (Clock::now() < event->job.until) return event;  // else nobody waits for the answer
     }
     return nullptr;
 }
@@ -214,73 +253,73 @@ void Runner::start(Rule& rule) {
     has_news_ = true;
     if (!event->is_question)
         journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
-    Run& run = runs_.emplace_back(rule, event);
+    const auto run = std::make_shared<Run>(rule, event);
+    rule.loop.begin(unix_ms(), event->is_echo);
     rule.last = {unix_ms(), 0, "", event->topic, event->label, event->id, ""};
     client::ExecJob job = job_for(rule.handler, *event);
-    if (event->is_question)
-        job.timeout = std::min(job.timeout, std::chrono::ceil<std::chrono::milliseconds>(
-                                                event->answer_by - Output::Clock::now()));
-    job.output = run.output.take_writing_end();
-    job.on_end = [this, &run](const std::string& failure) { end(run, failure); };
+    job.on_output = [this, run](std::string_view text) {
+        run->output.take(text);
+        if (run->output.is_too_long()) answer(*run, "");
+        return true;
+    };
+    job.on_end = [this, run](const client::ExecEnd& how) { end(*run, how.failure); };
     pool_.add(std::move(job));
 }
 
 void Runner::end(Run& run, const std::string& failure) {
     Rule& rule = run.rule;
     run.output.finish();
-    run.is_over = true;
+    rule.loop.end(unix_ms());
     rule.is_running = false;
     ++rule.runs;
-    rule.last.seconds = std::chrono::duration<double>(Output::Clock::now() - run.began).count();
+    rule.last.seconds = std::chrono::duration<double>(Clock::now() - run.began).count();
     rule.last.ended = failure;
     rule.last.said = run.output.last_line();
     has_news_ = true;
-    if (!run.event->is_question) journal_.end(run.event->id, rule.handler.name);
+    if (!run.event->is_question) journal_.end(run.event->id, run.name);
     if (!failure.empty()) {
         ++rule.failed;
-        std::printf("%s: %s, for %s %s of %s\n", rule.handler.name.c_str(), failure.c_str(),
-                    client::printable(run.event->topic).c_str(), run.event->id.c_str(),
-                    client::printable(run.event->label).c_str());
-        std::fflush(stdout);
+        tell(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
+             client::printable(run.event->label));
     }
-    if (!run.event->is_question) return finish(*run.event);
+    if (!run.event->is_question) return finish(*run.event, &rule);
     answer(run, failure);
 }
 
 // One handler less.
-void Runner::finish(Event& event) {
-    if (--event.handlers_left == 0) client_.confirm(event.id);
+void Runner::finish(Event& event, const Rule* rule) {
+    event.owed.erase(rule);
+    if (!event.owed.empty()) return;
+    // It fails while the connection is made anew: then the message comes again, and is known.
+    if (event.is_followed) hearsay_confirm(client_.get(), event.id.c_str());
+    open_.erase(event.id);
 }
 
 void Runner::advance(bool may_start) {
     pool_.advance();
-    if (may_start) ask_for_names();
-    for (Run& run : runs_) {
-        if (run.is_over || run.output.next_read() > Output::Clock::now()) continue;
-        run.output.read_some();
-        if (run.output.is_too_long()) answer(run, "");
+    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_running; });
+    next_start_.reset();
+    if (!may_start) return;
+    ask_for_names();
+    for (Rule& rule : rules_) {
+        if (rule.is_running || rule.is_held || rule.waiting.empty() || !pool_.has_room()) continue;
+        const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms()));
+        if (pause == 0ms)
+            start(rule);
+        else
+            next_start_ = std::min(pause, next_start_.value_or(pause));
     }
-    std::erase_if(runs_, [](const Run& run) { return run.is_over; });
-    for (auto rule = rules_.begin(); may_start && rule != rules_.end(); ++rule)
-        if (!rule->is_running && !rule->waiting.empty()) start(*rule);
 }
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
-    for (const Run& run : runs_)
-        if (run.output.next_read() <= Output::Clock::now())
-            descriptors.push_back({run.output.fd(), POLLIN, 0});
 }
 
 int Runner::wait_ms() const {
-    const bool is_pausing = std::any_of(runs_.begin(), runs_.end(), [](const Run& run) {
-        return run.output.fd() >= 0 && run.output.next_read() > Output::Clock::now();
-    });
-    auto most = std::chrono::milliseconds::max();
+    auto most = next_start_.value_or(std::chrono::milliseconds::max());
     if (const int pool_ms = pool_.wait_ms(); pool_ms >= 0)
-        most = std::chrono::milliseconds(pool_ms);
+        most = std::min(most, std::chrono::milliseconds(pool_ms));
     if (!unnamed_.empty()) most = std::min<std::chrono::milliseconds>(most, kNamePause);
-    if (is_pausing) most = std::min(most, Output::kPause);
     return most == most.max() ? -1 : static_cast<int>(most.count());
 }
 

@@ -3,11 +3,13 @@
 #include <poll.h>
 
 #include <list>
+#include <map>
 #include <memory>
 #include <vector>
 
 #include "client/command/exec/exec_pool.h"
 #include "client/hearsay.hpp"
+#include "handlers/folder.h"
 #include "handlers/journal.h"
 #include "handlers/output.h"
 #include "handlers/roles.h"
@@ -32,9 +34,14 @@ public:
 
     Runner(client::Client& client, Journal& journal);
 
-    // Handlers that are there no more still work off what waits for them.
-    void set_handlers(const std::vector<config::Handler>& handlers);
-    void take(const hearsay_item& item);
+    // What waits for a handler that was edited gets the new command, behind the one that runs. What
+    // waits for one that is there no more does not run.
+    void set_handlers(const std::vector<Listed>& handlers);
+    // With `since_ms` it came before the rules that have this one were read, and is for them alone.
+    void take(const hearsay_item& item, std::uint64_t since_ms = 0);
+    void end_missed(std::uint64_t since_ms);
+    // Whether an end of this program would lose one of those.
+    bool owes_missed() const;
     // Takes leave of commands that have ended, and starts others unless told otherwise. Throws
     // client::Stop when this program is told to end.
     void advance(bool may_start);
@@ -52,48 +59,53 @@ private:
         Run(Rule& its_rule, std::shared_ptr<Event> its_event)
             : rule(its_rule),
               event(std::move(its_event)),
-              output(rule.handler.name, event->is_question) {}
+              name(rule.handler.name),
+              output(name, event->is_question) {}
 
         Rule& rule;
         std::shared_ptr<Event> event;
+        std::string name;  // in the journal: an edit may give the rule another
         Output output;
-        Output::Clock::time_point began = Output::Clock::now();
-        bool is_over = false;
+        Clock::time_point began = Clock::now();
         bool is_answered = false;
     };
 
     // One whose publisher's name or roles are not known yet, as around a start of the daemon.
     struct Unnamed {
         std::shared_ptr<Event> event;
-        Output::Clock::time_point until;
+        Clock::time_point until;
+        std::uint64_t since_ms;  // not 0: it is for those handlers alone
     };
 
+    void update(Rule& rule, const Listed& listed);
+    void weed(Rule& rule);
     bool is_unclear(const Event& event) const;
     bool knows_publisher(Event& event);
     void ask_for_names();
-    void hand_out(const std::shared_ptr<Event>& event);
+    void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
     void hand_question(const std::shared_ptr<Event>& event);
     void answer(Run& run, const std::string& failure);
     void answer(const Event& event, const std::string& text, bool has_failed);
-    bool add(Rule& rule, const std::shared_ptr<Event>& event);
+    void add(Rule& rule, const std::shared_ptr<Event>& event);
     bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
     void start(Rule& rule);
     void end(Run& run, const std::string& failure);
-    void finish(Event& event);
+    void finish(Event& event, const Rule* rule);
     void drop(Rule& rule);
 
     client::Client& client_;
     Journal& journal_;
     Roles roles_;
-    std::list<Rule> rules_;    // those of the files, and old ones until they are done
-    std::size_t current_ = 0;  // how many are of the files: the last ones
-    std::list<Run> runs_;
+    std::list<Rule> rules_;
+    // The messages that are not finished, by id: one may come twice, on two connections.
+    std::map<std::string, std::shared_ptr<Event>> open_;
     std::vector<Unnamed> unnamed_;  // bounded by what the daemon sends without a confirmation
-    Output::Clock::time_point next_ask_{};
+    Clock::time_point next_ask_{};
+    std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
     client::ExecPool pool_;
-    Output::Clock::time_point told_drops_{};
+    Clock::time_point told_drops_{};
     bool has_news_ = true;
 };
 

@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
+#include <map>
 
 #include "client/command/shared/session.h"
 #include "client/command/shared/waiting.h"
+#include "handlers/log.h"
 #include "handlers/status.h"
 
 namespace hearsay::handlers {
@@ -19,10 +20,12 @@ constexpr auto kLookInterval = 2s;     // at files that may have changed
 constexpr auto kNewsInterval = 250ms;  // between two writes of the status
 constexpr const char* kReaderName = "handlers";
 
-std::uint64_t now_ms() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return static_cast<std::uint64_t>(std::chrono::floor<std::chrono::milliseconds>(now).count());
-}
+constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
+constexpr std::uint64_t kRequestMs = 100;  // a guess: until a busy daemon has read a request
+// The daemon does not say when all that is old has been sent. It has when it is quiet, or, on a
+// busy topic, after many times as long as a handler's full queue takes.
+constexpr int kQuietMs = 50;
+constexpr auto kMissedPatience = 1s;
 
 bool is_program_replaced() {
     std::array<char, 4096> path;
@@ -31,26 +34,21 @@ bool is_program_replaced() {
            std::string_view(path.data(), static_cast<std::size_t>(size)).ends_with(" (deleted)");
 }
 
-void tell(const std::string& text) {
-    std::printf("%s\n", text.c_str());
-    std::fflush(stdout);
-}
-
 }  // namespace
 
 Service::Service(const Places& places)
     : places_(places),
-      journal_(places.state + "/runs", now_ms()),
-      folder_(places.handlers),
+      folder_(places.handlers, places.state),
+      journal_(places.state + "/runs", unix_ms()),
       runner_(client_, journal_) {}
 
 void Service::run() {
-    for (const std::string& run : journal_.take_lost(now_ms()))
+    for (const std::string& run : journal_.take_lost(unix_ms()))
         tell("this run was cut off, and its message has expired: " + run);
     connect();
     while (!is_replaced_ || runner_.is_running()) {
-        runner_.advance(!is_replaced_);
         look_around();
+        runner_.advance(!is_replaced_);
         write_news();
         const auto item = is_replaced_ || topics_.empty() ? std::nullopt : client_.next(0);
         if (!item)
@@ -80,32 +78,35 @@ void Service::connect() {
 }
 
 void Service::look_around() {
-    if (Clock::now() < next_look_) return;
+    if (!folder_.take_hint() && Clock::now() < next_look_) return;
     next_look_ = Clock::now() + kLookInterval;
     is_replaced_ = is_program_replaced();
     if (folder_.look()) {
         tell_folder();
         runner_.set_handlers(folder_.handlers());
+        write_news();
     }
     listen_to_topics();
     std::set<std::string> answered;
-    for (const config::Handler& handler : folder_.handlers())
-        if (handler.answer && !is_replaced_) answered.insert(handler.topic);
+    for (const Listed& listed : folder_.handlers())
+        if (listed.handler.answer && !is_replaced_) answered.insert(listed.handler.topic);
     if (answered != answered_) answer_topics(answered);
+    catch_up();
+    if (!runner_.owes_missed()) folder_.settle();
     if (!journal_.problem().empty() && std::exchange(told_, journal_.problem()) != told_)
         tell(journal_.problem() + ": after a restart commands may run twice");
 }
 
 void Service::tell_folder() {
     for (const config::Problem& problem : folder_.problems()) tell(config::to_text(problem));
-    tell(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers +
-         (folder_.problems().empty() ? "" : "; files with mistakes are left out"));
+    for (const std::string& warning : folder_.warnings()) tell(client::printable(warning));
+    tell(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
 }
 
 void Service::listen_to_topics() {
     std::vector<std::string> added;
-    for (const config::Handler& handler : folder_.handlers())
-        if (!topics_.contains(handler.topic)) added.push_back(handler.topic);
+    for (const Listed& listed : folder_.handlers())
+        if (!topics_.contains(listed.handler.topic)) added.push_back(listed.handler.topic);
     if (added.empty()) return;
     try {
         if (topics_.empty())
@@ -121,6 +122,39 @@ void Service::listen_to_topics() {
     }
 }
 
+// A topic counts from where the reader is. What came between that and the writing of a file is read
+// on a connection of its own, before anything newer.
+void Service::catch_up() {
+    std::map<std::uint64_t, std::vector<std::string>> topics_since;
+    for (const Rule& rule : runner_.rules())
+        if (rule.has_missed && topics_.contains(rule.handler.topic))
+            topics_since[rule.since_ms].push_back(rule.handler.topic);
+    try {
+        for (const auto& [since_ms, topics] : topics_since) read_missed(topics, since_ms);
+    } catch (const client::Error& error) {  // at the next look, then
+        if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+    }
+}
+
+void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
+    client::Client past;
+    past.connect(places_.socket);
+    past.version();  // the daemon counts back from when it reads the request: it is awake now
+    const std::uint64_t ago_ms = std::max(unix_ms(), since_ms) - since_ms + kRequestMs;
+    past.subscribe(topics,
+                   {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
+    for (const auto until = Clock::now() + kMissedPatience; Clock::now() < until;) {
+        auto item = past.next(kQuietMs);
+        if (!item) {
+            past.version();  // quiet, and not just short of a processor
+            item = past.next(0);
+        }
+        if (!item) break;
+        if (item->kind == HEARSAY_MESSAGE) runner_.take(*item, since_ms);
+    }
+    runner_.end_missed(since_ms);
+}
+
 void Service::answer_topics(const std::set<std::string>& topics) {
     try {
         client_.answer({topics.begin(), topics.end()});
@@ -134,13 +168,14 @@ void Service::answer_topics(const std::set<std::string>& topics) {
 void Service::write_news() {
     if (Clock::now() < next_news_ || !runner_.take_news()) return;
     next_news_ = Clock::now() + kNewsInterval;
-    write_status(places_.run + "/status", runner_.rules(), folder_.problems());
+    write_status(places_.run + "/status", runner_.rules(), folder_);
 }
 
 void Service::wait() {
     // Nobody reads without topics: a daemon that has ended would wake us without end.
     const bool is_read = !is_replaced_ && !topics_.empty();
-    std::vector<pollfd> descriptors{{is_read ? client_.fd() : -1, POLLIN, 0}};
+    std::vector<pollfd> descriptors{{is_read ? client_.fd() : -1, POLLIN, 0},
+                                    {folder_.fd(), POLLIN, 0}};
     runner_.add_descriptors(descriptors);
     const auto most = runner_.has_news() ? kNewsInterval : kLookInterval;
     const int most_ms = client::bounded_wait(client_, static_cast<int>(most / 1ms));

@@ -28,20 +28,20 @@ public:
     void run();
 
 private:
-    using Clock = std::chrono::steady_clock;
-
     void connect();
     void look_around();
     void tell_folder();
     void listen_to_topics();
+    void catch_up();
+    void read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms);
     void answer_topics(const std::set<std::string>& topics);
     void write_news();
     void wait();
 
     Places places_;
     client::Client client_;
+    Folder folder_;  // before the journal is written anew: it asks when that was last used
     Journal journal_;
-    Folder folder_;
     Runner runner_;
     std::set<std::string> topics_;    // that the daemon sends
     std::set<std::string> answered_;  // whose questions it sends

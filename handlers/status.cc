@@ -36,12 +36,14 @@ Json json_of(const Rule& rule) {
 
 }  // namespace
 
-bool write_status(const std::string& file, const std::list<Rule>& rules,
-                  const std::vector<config::Problem>& problems) {
+bool write_status(const std::string& file, const std::list<Rule>& rules, const Folder& folder) {
     Json status{{"pid", getpid()}, {"handlers", Json::array()}, {"problems", Json::array()}};
     for (const Rule& rule : rules) status["handlers"].push_back(json_of(rule));
-    for (const config::Problem& problem : problems)
+    for (const config::Problem& problem : folder.problems())
         status["problems"].push_back(config::to_text(problem));
+    for (const Rule& rule : rules)
+        if (rule.loop.is_loop()) status["problems"].push_back(loop_text(rule));
+    status["warnings"] = folder.warnings();
     const std::string name = file + ".new";
     std::ofstream out(name, std::ios::trunc);
     out << status.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "client/command/exec/answering.h"
 #include "client/command/exec/exec.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/session.h"

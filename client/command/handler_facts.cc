@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "client/command/exec/spawn.h"
+#include "client/command/shared/sending.h"
 #include "client/command/shared/text.h"
 #include "config/text/glob.h"
 
@@ -59,16 +61,45 @@ Finding finding(const config::Handler& handler, std::string text, std::string co
     return {"handler", handler.name + ": " + std::move(text), {std::move(command)}, true};
 }
 
+// A word that a shell would put something else for, in a command without one; else empty.
+std::string word_for_a_shell(const std::vector<std::string>& words) {
+    for (const std::string& word : words) {
+        if (word.ends_with("/sh") || word.ends_with("/bash") || word.ends_with("/ssh") ||
+            word == "-c")
+            break;
+        if (word == "|" || word == ">" || word == ">>" || word == "&&" || word.starts_with("~/") ||
+            word.starts_with("$HEARSAY_") || word.starts_with("$HOME"))
+            return word;
+    }
+    return {};
+}
+
 }  // namespace
 
 std::vector<Finding> problems_of_host(const config::Handler& handler) {
     std::vector<Finding> found;
     const std::string& program = handler.run.empty() ? handler.name : handler.run[0];
     struct stat about {};
-    const bool is_there = stat(program.c_str(), &about) == 0;
+    const bool is_there = program.starts_with('/') && stat(program.c_str(), &about) == 0;
     // What is missing in the file, or no whole path, is a mistake there and is told as one.
     if (!is_there && program.starts_with('/'))
-        found.push_back(finding(handler, "there is no program " + program, "ls -l " + program));
+        found.push_back(finding(handler,
+                                "there is no program " + printable(program) +
+                                    (program.find(' ') == std::string::npos
+                                         ? ""
+                                         : "; each word of `run` stands in quotes of its own"),
+                                "ls -l " + shell_word(program)));
+    if (program.starts_with('/')) {
+        if (const std::string flaw = flaw_of_script(program); !flaw.empty())
+            found.push_back(finding(handler, "cannot run " + printable(program) + ": " + flaw,
+                                    "head -1 " + shell_word(program) + " | cat -A"));
+        if (const std::string word = word_for_a_shell(handler.run); !word.empty())
+            found.push_back(
+                finding(handler,
+                        "the program gets " + printable(word) +
+                            R"( as it stands; with a shell: run = ["/bin/sh", "-c", "..."])",
+                        "man hearsay-handlers"));
+    }
     const passwd* const user = getpwnam(handler.user.c_str());
     if (user == nullptr && !handler.user.empty())
         found.push_back(finding(handler, "there is no user " + handler.user + " on this host",
@@ -85,13 +116,15 @@ std::vector<Finding> problems_of_host(const config::Handler& handler) {
 std::vector<Finding> handler_findings(const std::string& folder) {
     std::vector<Finding> found;
     for (const config::HandlerFile& file : config::load_handlers(folder)) {
-        for (const config::Problem& problem : file.problems)
+        for (const config::Problem& problem : file.mistakes())
             found.push_back(
                 {"handler", config::to_text(problem), {"hearsay config check " + file.file}, true});
         for (const config::Handler& handler : file.handlers)
             for (Finding& one : problems_of_host(handler))
                 if (file.problems.empty()) found.push_back(std::move(one));
     }
+    for (const std::string& unread : config::unread_handler_files(folder))
+        found.push_back({"handler", printable(unread), {"ls -l " + folder}, true});
     return found;
 }
 

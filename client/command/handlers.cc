@@ -63,6 +63,8 @@ void print_handlers(const Json& status, const Painter& paint) {
         std::fputs(table.text(paint).c_str(), stdout);
     for (const Json& problem : status["problems"])
         std::fprintf(stderr, "%s\n", problem.get<std::string>().c_str());
+    for (const Json& warning : status.value("warnings", Json::array()))
+        std::fprintf(stderr, "warning: %s\n", printable(warning.get<std::string>()).c_str());
 }
 
 void show_handlers(const Globals& globals, const HandlersOptions& options) {

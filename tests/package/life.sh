@@ -92,10 +92,11 @@ handler() {
         'systemctl is-active hearsay-handlers.path && ! systemctl is-active hearsay-handlers' || true
     writes_handler a
     expect "a: it starts with the first one" wait_for 10 handlers_run a || return 0
-    sleep 1
     on_root a 'hearsay publish deploy x'
     expect "a: a command runs for a message, as its user" wait_for 10 \
         on_root a 'test "$(stat -c %U /tmp/handled)" = nobody' || true
+    expect "a: what a command mounts reaches the host" on_root a \
+        'test "/proc/$(systemctl show -P MainPID hearsay-handlers)/ns/mnt" -ef /proc/1/ns/mnt' || true
 }
 
 # Every file that is no log, cache or register of the system's own.

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "client/command/shared/missing.h"
+#include "client/command/shared/sending.h"
 #include "client/command/shared/waiting.h"
 
 namespace hearsay::client {
@@ -29,7 +30,7 @@ ExecJob job_for_event(const hearsay_item& item) {
     job.environment = {{"HEARSAY_EVENT", item.event},      {"HEARSAY_AT", text("at")},
                        {"HEARSAY_MEMBER", text("member")}, {"HEARSAY_NAME", item.label},
                        {"HEARSAY_BY", text("by")},         {"HEARSAY_ADDRESS", text("address")},
-                       {"HEARSAY_TEXT", text("text")}};
+                       {"HEARSAY_TEXT", text("text")},     {"HEARSAY_KIND", "event"}};
     job.about = std::string("the event ") + printable(item.event);
     return job;
 }
@@ -67,8 +68,8 @@ std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limit
             ExecJob job =
                 item->kind == HEARSAY_MESSAGE ? job_for_message(*item) : job_for_event(*item);
             if (follows)
-                job.on_end = [&client = session.client(), id = std::string(item->id)](
-                                 const std::string&) { client.confirm(id); };
+                job.on_end = [&client = session.client(),
+                              id = std::string(item->id)](const ExecEnd&) { client.confirm(id); };
             pool.add(std::move(job));
             ++seen;
         }
@@ -76,12 +77,48 @@ std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limit
     return seen;
 }
 
+void send_reply(Client& client, const std::string& question, const std::string& text,
+                bool has_failed) {
+    try {
+        if (!client.reply(question, text, has_failed))
+            std::fprintf(stderr, "hearsay: the answer to %s came too late\n", question.c_str());
+    } catch (const Error& error) {
+        std::fprintf(stderr, "hearsay: the answer to %s could not be sent: %s\n", question.c_str(),
+                     error.what());
+    }
+}
+
+ExecJob job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
+    const auto output = std::make_shared<std::string>();
+    const auto errors = std::make_shared<std::string>();
+    ExecJob job = job_for_message(question);
+    std::erase_if(job.environment,  // it is not told of questions
+                  [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
+    job.on_output = [output](std::string_view more) {
+        return (*output += more).size() <= kPayloadSizeMax;
+    };
+    job.on_errors = [errors](std::string_view more) {
+        return (*errors += more).size() <= kPayloadSizeMax;
+    };
+    job.on_end = [=, &client, id = std::string(question.id)](const ExecEnd& end) {
+        std::fwrite(errors->data(), 1, errors->size(), stderr);
+        if (output->size() > kPayloadSizeMax)
+            return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
+        if (end.failure.empty()) return send_reply(client, id, *output, false);
+        const std::string said = (*output + *errors).substr(0, kPayloadSizeMax);
+        send_reply(client, id, said.empty() ? command + " " + end.failure : said, true);
+    };
+    return job;
+}
+
 }  // namespace
 
 ExecJob job_for_message(const hearsay_item& item) {
+    const bool is_question = item.kind == HEARSAY_QUESTION;
     ExecJob job;
     job.input.assign(static_cast<const char*>(item.payload), item.payload_size);
-    job.environment = {{"HEARSAY_TOPIC", item.topic},
+    job.environment = {{"HEARSAY_KIND", is_question ? "question" : "message"},
+                       {"HEARSAY_TOPIC", item.topic},
                        {"HEARSAY_ID", item.id},
                        {"HEARSAY_PUBLISHER", item.publisher},
                        {"HEARSAY_NAME", item.label},
@@ -90,6 +127,8 @@ ExecJob job_for_message(const hearsay_item& item) {
                        {"HEARSAY_REPEAT", item.repeat != 0 ? "1" : "0"},
                        {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
     job.about = printable(item.topic) + " " + item.id;
+    const std::chrono::duration<double> left(item.lifetime);
+    if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);
     return job;
 }
 
@@ -122,14 +161,37 @@ void run_for_each(Session& session, ExecOptions options, const ListenLimits& lim
                                      std::to_string(pool.dropped()) + " dropped"};
 }
 
+void answer_each(Session& session, ExecOptions options) {
+    const std::string command = printable(options.words[0]);
+    options.timeout = std::chrono::hours(1);  // no question lasts longer
+    ExecPool pool(std::move(options));
+    Client& client = session.client();
+    while (true) {
+        pool.advance();
+        const auto item = session.use([](Client& used) { return used.next(0); });
+        if (item && item->kind == HEARSAY_QUESTION &&
+            !pool.add(job_that_replies(client, *item, command)))
+            send_reply(client, item->id, "busy", true);
+        if (item) continue;
+        std::vector<pollfd> descriptors{{client.fd(), POLLIN, 0}};
+        pool.add_descriptors(descriptors);
+        poll(descriptors.data(), descriptors.size(), bounded_wait(client, pool.wait_ms()));
+    }
+}
+
 std::string why_not_run(const std::string& program) {
     const bool is_path = program.find('/') != std::string::npos;
     const char* const path = std::getenv("PATH");
     std::istringstream folders(is_path || path == nullptr ? "" : path);
     int error = is_path && access(program.c_str(), X_OK) != 0 ? errno : 0;
-    if (is_path && error == 0) return {};
+    const auto flaw_in = [&](const std::string& file) {
+        const std::string flaw = flaw_of_script(file);
+        return flaw.empty() ? "" : "cannot run " + printable(program) + ": " + flaw;
+    };
+    if (is_path && error == 0) return flaw_in(program);
     for (std::string folder; std::getline(folders, folder, ':');)
-        if (access((folder + "/" + program).c_str(), X_OK) == 0) return {};
+        if (access((folder + "/" + program).c_str(), X_OK) == 0)
+            return flaw_in(folder + "/" + program);
     return "cannot run " + printable(program) + ": " + std::strerror(error == 0 ? ENOENT : error);
 }
 

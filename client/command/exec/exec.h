@@ -23,7 +23,7 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
 // Empty when there is such a program and we may run it: told before the first message comes.
 std::string why_not_run(const std::string& program);
 
-// The payload as input, who and what in the environment.
+// Of a message or a question: the payload as input, who and what in the environment.
 ExecJob job_for_message(const hearsay_item& item);
 
 // Runs the command for each message or event that comes, see ExecPool; at the end waits for those
@@ -32,5 +32,9 @@ ExecJob job_for_message(const hearsay_item& item);
 // for which there is no room stay with the daemon.
 void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits,
                   bool follows = false);
+
+// Runs the command for each question that comes, and answers with what it prints; with what it says
+// of its errors, too, if it fails. What it prints beyond 1 MiB is not read. Ends only by a Stop.
+[[noreturn]] void answer_each(Session& session, ExecOptions options);
 
 }  // namespace hearsay::client

@@ -1,7 +1,7 @@
 #include "client/command/exec/exec_pool.h"
 
+#include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
@@ -14,7 +14,6 @@
 #include <cstdio>
 #include <cstring>
 
-#include "client/command/exec/spawn_as.h"
 #include "client/command/shared/session.h"
 
 namespace hearsay::client {
@@ -47,55 +46,11 @@ int open_input(const std::string& input) {
 // By the system call: glibc 2.36 declares its own for C only.
 int open_pidfd(pid_t pid) { return static_cast<int>(syscall(SYS_pidfd_open, pid, 0)); }
 
-// Ours, with `added` in place of what has the same names.
-std::vector<std::string> environment_with(
-    const std::vector<std::pair<std::string, std::string>>& added) {
-    std::vector<std::string> result;
-    for (const auto& [name, value] : added) result.push_back(name + "=" + value);
-    for (char** entry = environ; *entry != nullptr; ++entry) {
-        const std::string_view text(*entry);
-        const bool is_replaced = std::any_of(added.begin(), added.end(), [&](const auto& one) {
-            return text.starts_with(one.first + "=");
-        });
-        if (!is_replaced) result.emplace_back(text);
-    }
-    return result;
-}
-
-std::vector<char*> pointers_to(std::vector<std::string>& texts) {
-    std::vector<char*> pointers;
-    for (std::string& text : texts) pointers.push_back(text.data());
-    pointers.push_back(nullptr);
-    return pointers;
-}
-
-// In a process group of its own, so that it can be killed with all it has started, and with the
-// signals as they are by default. Returns an errno, or 0.
-int spawn(std::vector<std::string> words, std::vector<std::string> environment, int input,
-          const ExecJob& job, pid_t& pid) {
-    posix_spawnattr_t attributes;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawnattr_setflags(
-        &attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    posix_spawnattr_setpgroup(&attributes, 0);
-    sigset_t none;
-    sigset_t all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &all);
-    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    if (job.output >= 0) posix_spawn_file_actions_adddup2(&actions, job.output, STDOUT_FILENO);
-    if (job.errors >= 0) posix_spawn_file_actions_adddup2(&actions, job.errors, STDERR_FILENO);
-    const std::vector<char*> arguments = pointers_to(words);
-    const std::vector<char*> variables = pointers_to(environment);
-    const int error =
-        posix_spawnp(&pid, arguments[0], &actions, &attributes, arguments.data(), variables.data());
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return error;
+ExecEnd end_of(int status, bool is_late) {
+    if (is_late) return {"took too long and was killed"};
+    if (!WIFEXITED(status)) return {"was ended by signal " + std::to_string(WTERMSIG(status))};
+    const int code = WEXITSTATUS(status);
+    return {code == 0 ? "" : "ended with " + std::to_string(code), code};
 }
 
 }  // namespace
@@ -177,51 +132,98 @@ ExecPool::~ExecPool() {
     if (signals_ >= 0) close(signals_);
 }
 
-void ExecPool::add(ExecJob job) {
-    if (has_room()) return start(std::move(job));
+bool ExecPool::add(ExecJob job) {
+    if (has_room()) {
+        start(std::move(job));
+        return true;
+    }
     if (waiting_.size() >= kWaitingMax || waiting_bytes_ + job.input.size() > kWaitingBytesMax) {
         ++dropped_;
-        return tell("");
+        tell("");
+        return false;
     }
     waiting_bytes_ += job.input.size();
     waiting_.push_back(std::move(job));
+    return true;
 }
 
-int ExecPool::begin(const ExecJob& job, int input, pid_t& pid) const {
-    if (input < 0) return errno;
-    if (job.user.empty())
-        return spawn(options_.words, environment_with(job.environment), input, job, pid);
-    return spawn_as({job.words, job.user, job.environment, input, job.output}, pid);
+void ExecPool::stop(const std::string& about) {
+    for (Running& running : running_)
+        if (running.about == about && running.stage == Stage::works) begin_next_stage(running);
+}
+
+// Returns an errno, or 0.
+int ExecPool::begin(ExecJob& job, Running& running) const {
+    const int input = open_input(job.input);
+    int error = input < 0 ? errno : 0;
+    const auto open_pipe = [&](ExecJob::Reader& reader, Pipe& pipe) {
+        std::array<int, 2> ends{-1, -1};
+        if (!reader) return -1;
+        if (pipe2(ends.data(), O_CLOEXEC) != 0) error = errno;
+        fcntl(ends[0], F_SETFL, O_NONBLOCK);  // the command's end waits, as programs expect it
+        pipe = {ends[0], std::move(reader)};
+        return ends[1];
+    };
+    const int output = open_pipe(job.on_output, running.pipes[0]);
+    const int errors = open_pipe(job.on_errors, running.pipes[1]);
+    if (error == 0)
+        error = spawn({job.words.empty() ? options_.words : job.words, job.user,
+                       std::move(job.environment), input, output, errors < 0 ? output : errors},
+                      running.pid);
+    for (const int fd : {input, output, errors})
+        if (fd >= 0) close(fd);
+    if (error != 0) return error;
+    running.pidfd = open_pidfd(running.pid);
+    if (running.pidfd >= 0) return 0;
+    error = errno;
+    kill(-running.pid, running.has_minder ? kMinderKills : SIGKILL);
+    waitpid(running.pid, nullptr, 0);
+    return error;
 }
 
 void ExecPool::start(ExecJob job) {
-    const int input = open_input(job.input);
     Running running;
-    const int error = begin(job, input, running.pid);
-    if (input >= 0) close(input);
-    for (const int end : {job.output, job.errors})
-        if (end >= 0) close(end);
-    running.is_told = job.user.empty();
-    if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR)
-        throw Stop{kExitRefused,
-                   "cannot run " + printable(options_.words[0]) + ": " + std::strerror(error)};
-    if (error == 0) running.pidfd = open_pidfd(running.pid);
-    if (error != 0 || running.pidfd < 0) {
-        ++failed_;
-        if (error == 0) {
-            kill(-running.pid, SIGKILL);
-            waitpid(running.pid, nullptr, 0);
-        }
-        const std::string how =
-            std::string("could not be run: ") + std::strerror(error == 0 ? errno : error);
-        if (job.on_end) job.on_end(how);
-        if (running.is_told) tell(printable(options_.words[0]) + " " + how + ", for " + job.about);
-        return;
-    }
-    running.next_at = Clock::now() + (job.timeout.count() == 0 ? options_.timeout : job.timeout);
+    running.has_minder = !job.user.empty();
+    running.next_at = std::min<Clock::time_point>(
+        job.until, Clock::now() + (job.timeout.count() == 0 ? options_.timeout : job.timeout));
     running.about = std::move(job.about);
     running.on_end = std::move(job.on_end);
-    running_.push_back(std::move(running));
+    const int error = begin(job, running);
+    if (error == 0) return running_.push_back(std::move(running));
+    read_pipes(running, true);
+    const bool is_for_good =
+        error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR;
+    if (!is_for_good || !job.words.empty())
+        return report(running, {std::string("could not be run: ") + std::strerror(error)});
+    const std::string flaw = error == EACCES ? "" : flaw_of_script(options_.words[0]);
+    throw Stop{kExitRefused, "cannot run " + printable(options_.words[0]) + ": " +
+                                 (flaw.empty() ? std::strerror(error) : flaw)};
+}
+
+// At the last it takes what the command left, and not what its children may still print.
+void ExecPool::read_pipes(Running& running, bool is_last) const {
+    if (!is_last && running.next_read > Clock::now()) return;
+    running.next_read.reset();
+    constexpr std::size_t kPipeSizeMax = std::size_t{1} << 20;  // a command may widen it so far
+    static std::array<char, kPipeSizeMax> buffer;               // one thread
+    for (Pipe& pipe : running.pipes) {
+        if (pipe.fd < 0) continue;
+        const ssize_t size = read(pipe.fd, buffer.data(), is_last ? kPipeSizeMax : kReadSize);
+        bool goes_on = size != 0;
+        if (size > 0) {
+            if (!is_last) running.next_read = Clock::now() + kReadPause;
+            goes_on = is_ending_ || pipe.reader({buffer.data(), static_cast<std::size_t>(size)});
+        }
+        if (!goes_on || is_last) close(std::exchange(pipe.fd, -1));
+    }
+}
+
+void ExecPool::report(Running& running, const ExecEnd& end) {
+    if (running.on_end) running.on_end(end);
+    if (end.failure.empty()) return;
+    ++failed_;
+    if (!running.has_minder && !options_.words.empty())
+        tell(printable(options_.words[0]) + " " + end.failure + ", for " + running.about);
 }
 
 // Whether it has ended; after SIGTERM, also all it had started.
@@ -235,27 +237,17 @@ bool ExecPool::reap(Running& running) {
         return !has_group();
     }
     int status = 0;
-    if (waitpid(running.pid, &status, WNOHANG) == 0) return false;
+    const bool has_ended = waitpid(running.pid, &status, WNOHANG) != 0;
+    read_pipes(running, has_ended);
+    if (!has_ended) return false;
     close(std::exchange(running.pidfd, -1));
-    const bool is_late = running.stage != Stage::works;
-    if (is_ending_) return !has_group();
-    if (!is_late && WIFEXITED(status) && WEXITSTATUS(status) == 0) {
-        if (running.on_end) running.on_end("");
-        return !has_group();
-    }
-    ++failed_;
-    const std::string how = is_late ? "took too long and was killed"
-                            : WIFEXITED(status)
-                                ? "ended with " + std::to_string(WEXITSTATUS(status))
-                                : "was ended by signal " + std::to_string(WTERMSIG(status));
-    if (running.on_end) running.on_end(how);
-    if (running.is_told) tell(printable(options_.words[0]) + " " + how + ", for " + running.about);
+    if (!is_ending_) report(running, end_of(status, running.stage != Stage::works));
     return !has_group();
 }
 
 void ExecPool::begin_next_stage(Running& running) {
     const bool is_first = running.stage == Stage::works;
-    kill(-running.pid, is_first ? SIGTERM : SIGKILL);
+    kill(-running.pid, is_first ? SIGTERM : running.has_minder ? kMinderKills : SIGKILL);
     kill(-running.pid, SIGCONT);  // one that was stopped would not notice
     running.stage = is_first ? Stage::told_to_end : Stage::killed;
     running.next_at = is_first ? Clock::now() + kGrace : Clock::time_point::max();
@@ -282,7 +274,7 @@ void ExecPool::advance() {
         ExecJob job = std::move(waiting_.front());
         waiting_.pop_front();
         waiting_bytes_ -= job.input.size();
-        start(std::move(job));
+        if (Clock::now() < job.until) start(std::move(job));
     }
 }
 
@@ -298,14 +290,17 @@ void ExecPool::finish() {
 
 void ExecPool::add_descriptors(std::vector<pollfd>& descriptors) const {
     descriptors.push_back({signals_, POLLIN, 0});
-    for (const Running& running : running_)
+    for (const Running& running : running_) {
         descriptors.push_back({running.pidfd, POLLIN, 0});  // -1 is passed over
+        for (const Pipe& pipe : running.pipes)
+            if (!running.next_read) descriptors.push_back({pipe.fd, POLLIN, 0});
+    }
 }
 
 int ExecPool::wait_ms() const {
     auto next = Clock::time_point::max();
     for (const Running& running : running_) {
-        next = std::min(next, running.next_at);
+        next = std::min({next, running.next_at, running.next_read.value_or(next)});
         // Nobody tells when the rest of a group has ended.
         if (running.pidfd < 0) next = std::min(next, Clock::now() + kLookInterval);
     }

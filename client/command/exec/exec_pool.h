@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sys/types.h>
 
+#include <array>
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -11,7 +12,10 @@
 #include <utility>
 #include <vector>
 
-// Runs a command once for each message or event, without a shell.
+#include "client/command/exec/spawn.h"
+
+// Runs a command once for each message, question or event, without a shell: for `--exec` and for
+// handlers alike.
 namespace hearsay::client {
 
 // Words as they are typed: parted by blanks, grouped by '...' or "...", a backslash takes the next
@@ -28,21 +32,29 @@ struct ExecOptions {
     std::chrono::milliseconds timeout{30'000};
 };
 
+struct ExecEnd {
+    std::string failure;  // for people; "" is well
+    int exit_code = -1;   // -1: it did not end by itself
+};
+
 struct ExecJob {
-    std::string input;                                             // its standard input
-    std::vector<std::pair<std::string, std::string>> environment;  // added to ours
-    std::string about;                                             // for people: what it is for
-    // However it ended: "" is well.
-    std::function<void(const std::string& failure)> on_end = nullptr;
+    // Takes what the command prints, as it comes. False: no more; it finds the pipe closed.
+    using Reader = std::function<bool(std::string_view)>;
+
+    std::string input;        // its standard input
+    Environment environment;  // added to ours
+    std::string about;        // what it is for
+    // However it ended, behind all that it printed.
+    std::function<void(const ExecEnd&)> on_end = nullptr;
 
     // In place of the pool's; 0: that.
     std::chrono::milliseconds timeout{0};
-    // Where it writes to, closed once it has begun; -1: where we do.
-    int output = -1;
-    int errors = -1;
+    // When nobody waits for it any more: it is ended then, or forgotten if it has not begun.
+    std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::max();
+    Reader on_output = nullptr;  // null: it prints where we do
+    Reader on_errors = nullptr;  // null: they go with its output
 
-    // Of a job with a `user`, in place of what the pool has. Its errors go to `output`, and nothing
-    // is told of it but by on_end.
+    // Of a job with a `user`, in place of what the pool has. Nothing is told of it but by on_end.
     std::string user = {};
     std::vector<std::string> words = {};
 };
@@ -61,14 +73,19 @@ public:
     static constexpr std::size_t kWaitingMax = 1024;
     static constexpr std::size_t kWaitingBytesMax = std::size_t{16} << 20;
     static constexpr std::chrono::seconds kGrace{5};
+    // A command may print without end: it is read at so much, which a pipe holds, each pause.
+    static constexpr std::size_t kReadSize = std::size_t{64} << 10;
+    static constexpr std::chrono::milliseconds kReadPause{5};
 
     explicit ExecPool(ExecOptions options);
     ~ExecPool();
     ExecPool(const ExecPool&) = delete;
     ExecPool& operator=(const ExecPool&) = delete;
 
-    // Throws Stop when the command cannot be started at all.
-    void add(ExecJob job);
+    // Throws Stop when the command cannot be started at all. False: it was dropped.
+    bool add(ExecJob job);
+    // Ends what runs for this, as if its time were over.
+    void stop(const std::string& about);
     // Takes leave of what has ended or taken too long, and starts what waits.
     void advance();
     // Until nothing runs or waits.
@@ -87,18 +104,26 @@ public:
 
 private:
     enum class Stage { works, told_to_end, killed };
+    struct Pipe {
+        int fd = -1;
+        ExecJob::Reader reader;
+    };
     struct Running {
         pid_t pid = 0;
         int pidfd = -1;  // -1: it has ended itself, but not all it had started
         Stage stage = Stage::works;
         Clock::time_point next_at;  // when the next stage begins
         std::string about;
-        std::function<void(const std::string& failure)> on_end;
-        bool is_told = true;
+        std::function<void(const ExecEnd&)> on_end;
+        bool has_minder = false;
+        std::array<Pipe, 2> pipes;                   // output and errors
+        std::optional<Clock::time_point> next_read;  // during a pause
     };
 
     void start(ExecJob job);
-    int begin(const ExecJob& job, int input, pid_t& pid) const;
+    int begin(ExecJob& job, Running& running) const;
+    void read_pipes(Running& running, bool is_last) const;
+    void report(Running& running, const ExecEnd& end);
     bool reap(Running& running);
     void begin_next_stage(Running& running);
     void end_late();

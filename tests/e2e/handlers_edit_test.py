@@ -1,0 +1,119 @@
+"""Files of handlers that are written, spoilt, mended and removed while messages come."""
+import unittest
+
+import handlers_test
+from harness import HEARSAY, Case, eventually
+
+# Runs until the test opens the gate.
+GATED = 'n=$(cat); echo "begin $n" >> $OUT; until [ -e $OUT.gate ]; do sleep 0.1; done; echo "end $n" >> $OUT'
+
+
+class Edits(Case):
+    handlers_at = handlers_test.HandlersCase.handlers_at
+    alone = handlers_test.HandlersCase.alone
+
+    def setUp(self):
+        super().setUp()
+        self.a, self.handlers = self.alone()
+        self.file = self.handlers.files / "job.toml"
+
+    def say(self, *texts, topic="t"):
+        for text in texts:
+            self.a.call("publish", f"{text}\n".encode(), topic=topic)
+
+    def expect(self, *lines):
+        eventually(lambda: len(self.handlers.lines()) >= len(lines), f"the runs {lines}")
+        self.assertEqual(self.handlers.lines(), list(lines))
+
+    def edit(self, change):
+        """Returns when the service has seen it."""
+        before = self.handlers.log.count("handlers from")
+        change()
+        eventually(lambda: self.handlers.log.count("handlers from") > before, "the folder to be read")
+
+    def test_the_last_good_version_goes_on_also_over_a_restart(self):
+        self.handlers.write("job", "cat >> $OUT")
+        self.handlers.start()
+        self.edit(lambda: self.handlers.write_file("job", self.file.read_text() + "tiemout = 3\n"))
+        self.say(1)
+        self.expect("1")
+        self.assertIn("job.toml: its last good version goes on", self.handlers.log)
+        self.handlers.stop()
+        self.say(2)
+        self.handlers.start()
+        self.expect("1", "2")
+
+    def test_a_file_that_is_gone_or_empty_for_a_moment_misses_nothing(self):
+        self.handlers.write("job", "cat >> $OUT")
+        self.handlers.start()
+        text = self.file.read_text()
+        self.edit(self.file.unlink)
+        self.say(1)
+        self.edit(self.file.touch)
+        self.say(2)
+        self.file.write_text(text)
+        self.expect("1", "2")
+
+    def test_a_new_file_gets_what_came_since_it_was_written_in_order_and_nothing_older(self):
+        self.say("older", topic="u")
+        self.handlers.write("job", "cat >> $OUT")
+        self.say(1)  # the service starts with its first file
+        self.handlers.start()
+        self.expect("1")
+        self.edit(lambda: self.handlers.write("new", "cat >> $OUT", "mistake = 1", topic="u"))
+        self.say(2, topic="u")
+        self.handlers.write("new", "cat >> $OUT", topic="u")
+        self.say(*range(3, 9), topic="u")
+        self.expect(*"12345678")
+
+    def test_remarks_neighbours_and_another_name_leave_one_run_at_a_time(self):
+        self.handlers.write("job", GATED)
+        self.handlers.start()
+        text = self.file.read_text()
+        self.say(1)
+        self.expect("begin 1")
+        self.edit(lambda: self.handlers.write_file("job", "# a remark\n" + text))
+        self.say(2)
+        self.edit(lambda: self.handlers.write_file("job", text.replace('"t"', '"other"') + text))
+        self.edit(lambda: self.file.rename(self.file.with_name("renamed.toml")))
+        self.say(3)
+        self.handlers.ran.with_suffix(".gate").touch()
+        self.expect("begin 1", "end 1", "begin 2", "end 2", "begin 3", "end 3")
+
+    def begin_with_two_waiting(self):
+        self.handlers.write("job", GATED)
+        self.handlers.start()
+        self.say(1, 2, 3)
+        self.expect("begin 1")
+        eventually(lambda: self.handlers.status()["job.toml"]["waiting"] == 2, "two to wait")
+
+    def test_what_waits_gets_the_new_command(self):
+        self.begin_with_two_waiting()
+        text = self.file.read_text().replace(f'{self.a.folder}/job.sh', f'/usr/bin/tee", "-a", "{self.handlers.ran}')
+        self.edit(lambda: self.handlers.write_file("job", text))
+        self.handlers.ran.with_suffix(".gate").touch()
+        self.expect("begin 1", "end 1", "2", "3")
+
+    def test_removing_a_file_stops_what_waits(self):
+        self.begin_with_two_waiting()
+        self.edit(self.file.unlink)
+        self.handlers.ran.with_suffix(".gate").touch()
+        eventually(lambda: "removed; 2 messages that waited do not run" in self.handlers.log, "it to be told")
+        self.expect("begin 1", "end 1")
+
+    def test_a_handler_that_feeds_itself_on_three_hosts_is_named_and_slowed(self):
+        hosts = self.network_of("one", "two", "three")
+        services = [self.handlers_at(host) for host in hosts]
+        for host, service in zip(hosts, services):
+            service.write("job", f"echo >> $OUT; exec {HEARSAY} --socket {host.folder}/api publish t x")
+            service.start()
+        hosts[0].call("publish", b"x", topic="t")
+        for service in services:
+            eventually(lambda one=service: "job.toml: a loop" in one.log, "the loop to be named")
+        eventually(lambda: "a loop" in hosts[0].command("handlers", "--file", f"{hosts[0].folder}/run/status").stderr,
+                   "`hearsay handlers` to name it")
+        self.assertLess(min(len(service.lines()) for service in services), 100)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
