@@ -232,6 +232,10 @@ void Engine::Parts::settle(Now now) {
         sweep.handle_answer(at);
     }
     enforce_decisions(now);
+    if (decided != keeping.decisions().digest()) {
+        decided = keeping.decisions().digest();
+        board.handle_decided(now);
+    }
     handle_closed(now.monotonic);
     for (std::size_t i = membership.take_suspicions(); i > 0; --i)
         sweep.handle_suspicion(now.monotonic);

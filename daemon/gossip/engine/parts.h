@@ -107,6 +107,7 @@ struct Engine::Parts {
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when
 
+    std::uint64_t decided = 0;  // the digest of the decisions that the other parts go by
     std::uint64_t last_epoch = 0;
     std::uint64_t first_epoch = 0;
     std::optional<std::uint64_t> saved_epoch;  // of the run whose state this one began with

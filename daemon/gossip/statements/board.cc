@@ -12,20 +12,6 @@ constexpr std::uint64_t in_ms(Duration duration) {
     return static_cast<std::uint64_t>(duration / std::chrono::milliseconds(1));
 }
 
-constexpr std::size_t kSumsSize = ValueTable::kBuckets * sizeof(std::uint64_t);
-// In one answer; the rest in the next round, when fewer differ.
-constexpr std::size_t kBucketsTogether = 16;
-
-ValueTable::Sums read_sums(ByteReader& reader) {
-    ValueTable::Sums sums{};
-    for (std::uint64_t& sum : sums) sum = reader.u64();
-    return sums;
-}
-
-void write_sums(ByteWriter& writer, const ValueTable::Sums& sums) {
-    for (const std::uint64_t sum : sums) writer.u64(sum);
-}
-
 }  // namespace
 
 void Board::begin(ByteView saved, Now now) {
@@ -167,95 +153,43 @@ void Board::handle_timeout(Now now) {
         sweep_at_.reset();
         if (table_.size() > 0) sweep_at_ = now.monotonic + kSweepPause;
     }
-    if (!tell_at_ || *tell_at_ > now.monotonic) return;
-    tell_at_.reset();
-    links_.for_each([&](Link& link) { tell(link, now); });
+    comparison_.handle_timeout(now.monotonic);
 }
 
 std::optional<Instant> Board::next_deadline() const {
-    return earliest(earliest(tell_at_, save_at_), earliest(sign_at_, sweep_at_));
+    return earliest(earliest(comparison_.next_deadline(), save_at_), earliest(sign_at_, sweep_at_));
 }
 
 // ---- between neighbours -------------------------------------------------------------------------
-// Values on their way between neighbours.
 
 void Board::handle_link_up(const Link& link, Now now) {
-    talks_[link.slot()] = {};
-    if (table_.size() > 0) tell_at_ = now.monotonic;
+    comparison_.handle_link_up(link, now.monotonic);
 }
 
-// Until both have said the same.
-void Board::tell(Link& link, Now now) {
-    Talk& talk = talks_[link.slot()];
-    const std::uint64_t ours = table_.digest();
-    if (!link.reads(wire::Extra::value) || link.service() != Link::Service::all) return;
-    if (talk.theirs == ours && talk.told == ours) return;
-    if (talk.tell_at <= now.monotonic) {
-        Bytes said;
-        ByteWriter(said).u64(ours);
-        if (link.queue_extra(wire::Extra::value_digest, std::move(said))) talk.told = ours;
-        talk.tell_at = now.monotonic + talk.pause;
-        talk.pause = std::min(2 * talk.pause, kTellAgainMax);
-    }
-    tell_at_ = earliest(talk.tell_at, tell_at_);
+bool Board::is_compared_with(const Link& link) const {
+    return link.reads(wire::Extra::value) && link.service() == Link::Service::all;
+}
+
+bool Board::tell_digest(Link& link, bool /*wants_answer*/) {
+    Bytes said;
+    ByteWriter(said).u64(digest(link));
+    return link.queue_extra(wire::Extra::value_digest, std::move(said));
+}
+
+void Board::send_differing(Link& link, std::size_t bucket, std::uint64_t parts) {
+    for (const SignedValue* value : table_.sums().list(bucket, parts))
+        if (!link.queue_extra(wire::Extra::value, value->encode())) return;
 }
 
 void Board::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now) {
     if (from.service() != Link::Service::all) return;
     if (extra == wire::Extra::value) handle_value(from, bytes, now);
-    if (extra == wire::Extra::value_buckets) handle_buckets(from, bytes);
-    if (extra == wire::Extra::value_parts) handle_parts(from, bytes);
+    if (extra == wire::Extra::value_buckets) comparison_.handle_buckets(from, bytes, now.monotonic);
+    if (extra == wire::Extra::value_parts) comparison_.handle_parts(from, bytes);
     if (extra != wire::Extra::value_digest) return;
-    handle_digest(from, bytes);
-    tell_at_ = now.monotonic;
-}
-
-void Board::handle_digest(Link& from, ByteView bytes) {
     if (bytes.size() != sizeof(std::uint64_t))
         return core_.count(Counter::refused_malformed_frames);
-    Talk& talk = talks_[from.slot()];
-    const std::uint64_t theirs = ByteReader(bytes).u64();
-    if (talk.theirs != theirs) talk.pause = kTellAgain;
-    talk.theirs = theirs;
-    if (theirs == table_.digest()) return;
-    Bytes sums;
-    ByteWriter writer(sums);
-    write_sums(writer, table_.bucket_sums());
-    from.queue_extra(wire::Extra::value_buckets, std::move(sums));
-}
-
-// Beginning anywhere, so that no bucket waits for all before it.
-void Board::handle_buckets(Link& from, ByteView bytes) {
-    if (bytes.size() != kSumsSize) return core_.count(Counter::refused_malformed_frames);
-    ByteReader reader(bytes);
-    const ValueTable::Sums theirs = read_sums(reader);
-    const ValueTable::Sums ours = table_.bucket_sums();
-    const std::size_t first = core_.random.below(ValueTable::kBuckets);
-    std::size_t told = 0;
-    for (std::size_t i = 0; i < ValueTable::kBuckets && told < kBucketsTogether; ++i) {
-        const std::size_t bucket = (first + i) % ValueTable::kBuckets;
-        if (theirs[bucket] == ours[bucket]) continue;
-        Bytes sums;
-        ByteWriter writer(sums);
-        writer.u8(static_cast<std::uint8_t>(bucket));
-        write_sums(writer, table_.part_sums(bucket));
-        from.queue_extra(wire::Extra::value_parts, std::move(sums));
-        ++told;
-    }
-}
-
-void Board::handle_parts(Link& from, ByteView bytes) {
-    ByteReader reader(bytes);
-    const std::size_t bucket = reader.u8();
-    if (bytes.size() != kSumsSize + 1 || bucket >= ValueTable::kBuckets)
-        return core_.count(Counter::refused_malformed_frames);
-    const ValueTable::Sums theirs = read_sums(reader);
-    const ValueTable::Sums ours = table_.part_sums(bucket);
-    std::uint64_t differing = 0;
-    for (std::size_t i = 0; i < ValueTable::kBuckets; ++i)
-        if (theirs[i] != ours[i]) differing |= std::uint64_t{1} << i;
-    for (const SignedValue* value : table_.list(bucket, differing))
-        if (!from.queue_extra(wire::Extra::value, value->encode())) return;
+    comparison_.handle_digest(from, ByteReader(bytes).u64(), std::nullopt, now.monotonic);
 }
 
 bool Board::has_room_for(const Value& value) const {
@@ -276,36 +210,22 @@ void Board::handle_value(Link& from, ByteView bytes, Now now) {
         return core_.count(Counter::refused_values);
     if (const auto refused = keeping_.refusal(says.host, says.key)) return core_.count(*refused);
     const Version version = version_of(says);
-    if (const auto checked = check_of_.find(version); checked != check_of_.end()) {
-        checked_.at(checked->second).known_by |= from.mask();
-        return;
-    }
-    if (checked_.size() >= kCheckedMax) return;  // the digest says later that it is missing
+    if (checks_.join(version, from.mask()) || checks_.is_full()) return;
     TokenBucket& rate = rates_.try_emplace(says.host, kRate, kRecordsMax).first->second;
     if (!rate.take(1, now.monotonic)) return core_.count(Counter::refused_publisher_rate);
-    const std::uint64_t key = ++last_key_;
-    if (!desk_.ask(VerifyDesk::Purpose::value, key, says.host,
-                   value->signed_bytes(core_.network.id), value->signature, now.monotonic))
-        return;
-    check_of_.emplace(version, key);
-    checked_.emplace(key, Checked{std::move(*value), from.mask()});
-}
-
-void Board::forget_check(std::uint64_t key) {
-    const auto checked = checked_.extract(key);
-    if (!checked.empty()) check_of_.erase(version_of(checked.mapped().value.says));
+    checks_.ask({version, *value, from.mask()}, says.host, value->signed_bytes(core_.network.id),
+                now.monotonic);
 }
 
 void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
-    auto checked = checked_.extract(key);
-    if (checked.empty()) return;
-    SignedValue& value = checked.mapped().value;
-    check_of_.erase(version_of(value.says));
+    auto checked = checks_.take(key);
+    if (!checked) return;
+    SignedValue& value = checked->statement;
     if (!is_valid) return core_.count(Counter::refused_values);
     if (value.says.host == core_.self_id) return answer_for_us(value.says, now);
     const SignedValue* known = table_.find(value.says.host, value.says.key);
     if (known == nullptr || known->says.version < value.says.version)
-        take(std::move(value), checked.mapped().known_by, now);
+        take(std::move(value), checked->known_by, now);
 }
 
 // New, and checked or our own.
@@ -319,12 +239,10 @@ void Board::take(SignedValue value, LinkMask known_by, Now now) {
     const Bytes bytes = value.encode();
     table_.put(std::move(value));
     links_.for_each([&](Link& link) {
-        const bool wants = link.reads(wire::Extra::value) && link.service() == Link::Service::all;
-        if (wants && (known_by & link.mask()) == 0) link.queue_extra(wire::Extra::value, bytes);
-        talks_[link.slot()].pause = kTellAgain;
+        if (is_compared_with(link) && (known_by & link.mask()) == 0)
+            link.queue_extra(wire::Extra::value, bytes);
     });
-    // After it has spread: a digest on its way would differ everywhere.
-    tell_at_ = tell_at_.value_or(now.monotonic + kTellAgain);
+    comparison_.note_change(now.monotonic);
     sweep_at_ = sweep_at_.value_or(now.monotonic + kSweepPause);
 }
 

@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "daemon/gossip/core/verify_desk.h"
-#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/checks.h"
+#include "daemon/gossip/statements/comparison.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/value_table.h"
 
@@ -16,12 +16,10 @@ namespace hearsay::gossip {
 // nobody who was apart brings it back; and a host unsets what is said in its name and it does not
 // know, as after the loss of its state folder.
 //
-// What is new goes to every neighbour at once. What was missed is found by a digest of all, told
-// until both sides have said the same: who hears another one answers with the sums of 64 buckets,
-// is sent those of 64 parts for each that differs, and then sends what it has in parts that differ.
+// What is new goes to every neighbour at once. What was missed is found by a Comparison.
 //
 // Bounds: kOwnMax keys of one host, kRecordsMax with those it has unset, kBytesMax in all.
-class Board {
+class Board final : private Compared {
 public:
     static constexpr Duration kLifetime = std::chrono::hours(1);
     static constexpr Duration kSignAgain = std::chrono::minutes(25);
@@ -31,13 +29,19 @@ public:
     static constexpr std::size_t kCheckedMax = 2048;  // values whose signature is being checked
     // Of one host. What is refused comes again with a later digest.
     static constexpr double kRate = 50;
-    static constexpr Duration kTellAgain = std::chrono::milliseconds(200);
-    static constexpr Duration kTellAgainMax = std::chrono::seconds(10);
+    static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::value_buckets,
+                                              .parts = wire::Extra::value_parts,
+                                              .buckets_together = 16,
+                                              .tell_again = std::chrono::milliseconds(200),
+                                              .tell_again_max = std::chrono::seconds(10)};
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kSweepPause = std::chrono::minutes(1);
 
     Board(Core& core, Links& links, VerifyDesk& desk, Keeping& keeping)
-        : core_(core), links_(links), desk_(desk), keeping_(keeping) {}
+        : core_(core),
+          links_(links),
+          keeping_(keeping),
+          checks_(desk, VerifyDesk::Purpose::value, kCheckedMax) {}
 
     // What save() returned: its own values are said anew.
     void begin(ByteView saved, Now now);
@@ -52,24 +56,16 @@ public:
     bool take_changed() { return std::exchange(is_save_due_, false); }
 
     void handle_link_up(const Link& link, Now now);
+    // Others may be served or heard than before.
+    void handle_decided(Now now) { comparison_.note_change(now.monotonic); }
     void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now);
     void handle_verdict(std::uint64_t key, bool is_valid, Now now);
-    void forget_check(std::uint64_t key);
+    void forget_check(std::uint64_t key) { checks_.take(key); }
 
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Talk {
-        std::uint64_t theirs = 0;  // its digest
-        std::uint64_t told = 0;    // ours, when it was last told
-        Duration pause = kTellAgain;
-        Instant tell_at{};
-    };
-    struct Checked {
-        SignedValue value;
-        LinkMask known_by = 0;
-    };
     using Version = std::tuple<crypto::NodeId, std::string, std::uint64_t>;
 
     static Version version_of(const Value& value) { return {value.host, value.key, value.version}; }
@@ -81,23 +77,21 @@ private:
     void sign_again(Now now);
     void note_change(Now now);
     void tell_event(const Value& value);
-    void tell(Link& link, Now now);
-    void handle_digest(Link& from, ByteView bytes);
-    void handle_buckets(Link& from, ByteView bytes);
-    void handle_parts(Link& from, ByteView bytes);
+    bool is_compared_with(const Link& link) const override;
+    std::uint64_t digest(const Link&) const override { return table_.sums().digest(); }
+    Sums bucket_sums(const Link&) const override { return table_.sums().of_buckets(); }
+    Sums part_sums(std::size_t bucket) const override { return table_.sums().of_parts(bucket); }
+    bool tell_digest(Link& link, bool wants_answer) override;
+    void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
     void handle_value(Link& from, ByteView bytes, Now now);
 
     Core& core_;
     Links& links_;
-    VerifyDesk& desk_;
     Keeping& keeping_;
     ValueTable table_;
-    std::array<Talk, kLinksMax> talks_;
-    std::map<std::uint64_t, Checked> checked_;
-    std::map<Version, std::uint64_t> check_of_;
-    std::uint64_t last_key_ = 0;
+    Comparison comparison_{core_, links_, *this, kTerms};
+    Checks<Version, SignedValue> checks_;
     std::map<crypto::NodeId, TokenBucket> rates_;
-    std::optional<Instant> tell_at_;
     std::optional<Instant> save_at_;
     std::optional<Instant> sign_at_;   // own values: again, or their time is over
     std::optional<Instant> sweep_at_;  // what nobody signs any more

@@ -19,8 +19,6 @@ void write_item(ByteWriter& writer, Item item, ByteView bytes) {
     writer.bytes(bytes);
 }
 
-constexpr std::size_t kHashesSize = Decisions::kBuckets * sizeof(std::uint64_t);
-
 DecidedBy by_whom(const SignedDecision* decided) {
     if (decided == nullptr) return DecidedBy::nobody;
     if (decided->says.about == About::admission) return DecidedBy::invitation;
@@ -34,7 +32,10 @@ bool obeys_keeper(const Member& member) {
 }  // namespace
 
 Keeping::Keeping(Core& core, Links& links, Membership& membership, VerifyDesk& desk)
-    : core_(core), links_(links), membership_(membership), desk_(desk) {}
+    : core_(core),
+      links_(links),
+      membership_(membership),
+      checks_(desk, VerifyDesk::Purpose::decision, kCheckedMax) {}
 
 void Keeping::begin(KeepingSetup setup, Now now) {
     if (setup.followed) follow(*setup.followed, now);
@@ -143,7 +144,7 @@ std::vector<crypto::NodeId> Keeping::take_outcasts() {
 
 // Digests and hashes go to everybody: it may be this host that lacks the decision about the other.
 bool Keeping::may_have_list(const Link& link) const {
-    return link.reads_extras() && talks_[link.slot()].follows == keeper_ &&
+    return link.reads_extras() && follows_[link.slot()] == keeper_ &&
            decisions_.standing_of(link.id()) == Standing::in;
 }
 
@@ -161,24 +162,24 @@ void Keeping::adopt(const crypto::NodeId& keeper, Now now) {
     if (signer_ != nullptr && signer_->id() != keeper) signer_ = nullptr;
     claims_.clear();
     decisions_ = {};  // of somebody else, as is what is being checked
-    checked_.clear();
+    checks_.clear();
     note_change(now.monotonic);
-    tell_at_ = now.monotonic;
+    comparison_.tell_at_once(now.monotonic);
 }
 
 void Keeping::set_pass(Bytes pass, Now now) {
     pass_ = SignedDecision::parse(pass);
     links_.for_each([&](Link& link) { show_own_pass(link); });
-    tell_at_ = now.monotonic;
+    comparison_.tell_at_once(now.monotonic);
 }
 
 void Keeping::handle_link_up(Link& link, Now now) {
-    talks_[link.slot()] = {};
+    follows_[link.slot()].reset();
+    comparison_.handle_link_up(link, now.monotonic);
     serve(link);
     if (!link.reads_extras()) return;
     show_own_pass(link);
     show_why_not(link);
-    if (keeper_) tell_at_ = now.monotonic;
 }
 
 // It may have missed that this host was let in.
@@ -203,42 +204,38 @@ void Keeping::show_why_not(Link& link) const {
 void Keeping::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now) {
     if (extra == wire::Extra::digest) handle_digest(from, bytes, now);
     if (!keeper_) return;
-    if (extra == wire::Extra::hashes) handle_hashes(from, bytes, now.monotonic);
+    if (extra == wire::Extra::hashes) comparison_.handle_buckets(from, bytes, now.monotonic);
     if (extra == wire::Extra::decision) handle_decision(from, bytes, now);
 }
 
-void Keeping::tell(Link& link) {
-    Talk& talk = talks_[link.slot()];
+bool Keeping::is_compared_with(const Link& link) const { return keeper_ && link.reads_extras(); }
+
+bool Keeping::tell_digest(Link& link, bool wants_answer) {
     Bytes said;
     ByteWriter writer(said);
     writer.bytes(keeper_->view());
-    writer.u64(decisions_.digest());
-    writer.u8(talk.theirs == decisions_.digest() ? 0 : 1);  // wants an answer
-    if (link.queue_extra(wire::Extra::digest, std::move(said))) talk.told = decisions_.digest();
+    writer.u64(digest(link));
+    writer.u8(wants_answer ? 1 : 0);
+    if (!link.queue_extra(wire::Extra::digest, std::move(said))) return false;
+    if (!may_have_list(link)) {
+        show_own_pass(link);
+        show_why_not(link);  // it may have heard of no keeper until now
+    }
+    return true;
 }
 
 void Keeping::handle_digest(Link& from, ByteView bytes, Now now) {
     ByteReader reader(bytes);
     const auto keeper = reader.fixed<crypto::NodeId>();
-    const std::uint64_t digest = reader.u64();
+    const std::uint64_t theirs = reader.u64();
     const bool wants_answer = reader.u8() != 0;
     if (!reader.ok()) return core_.count(Counter::refused_malformed_frames);
     if (keeper != keeper_ && crypto::kept_network_id(keeper) == core_.network.id)
         adopt(keeper, now);  // whomever a person has named
-    Talk& talk = talks_[from.slot()];
-    talk.follows = keeper;
+    follows_[from.slot()] = keeper;
     if (keeper != keeper_) return note_claim(keeper, from.id());
-    if (talk.theirs != digest) from.told = {};  // it may take now what it has refused
-    talk.theirs = digest;
-    if (talk.answer_at > now.monotonic) return;
-    talk.answer_at = now.monotonic + kAnswerPause;
-    if (wants_answer) tell(from);
-    if (digest == decisions_.digest()) return;
-    Bytes hashes;
-    for (const std::uint64_t hash : decisions_.bucket_hashes()) ByteWriter(hashes).u64(hash);
-    from.queue_extra(wire::Extra::hashes, std::move(hashes));
-    if (talk.tell_at <= now.monotonic) talk.tell_at = now.monotonic + talk.pause;
-    tell_at_ = earliest(talk.tell_at, tell_at_);
+    if (comparison_.handle_digest(from, theirs, wants_answer, now.monotonic))
+        from.told = {};  // it may take now what it has refused
 }
 
 // Of a network whose id proves no keeper: for people.
@@ -251,17 +248,10 @@ void Keeping::note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by)
 }
 
 // Part by part: what finds no room on the link waits for the next round, when fewer parts differ.
-void Keeping::handle_hashes(Link& from, ByteView bytes, Instant now) {
-    if (bytes.size() != kHashesSize) return core_.count(Counter::refused_malformed_frames);
-    Talk& talk = talks_[from.slot()];
-    if (!may_have_list(from) || talk.answer_hashes_at > now) return;
-    talk.answer_hashes_at = now + kAnswerPause;
-    ByteReader reader(bytes);
-    std::uint64_t differing = 0;
-    for (std::size_t i = 0; i < Decisions::kBuckets; ++i)
-        if (reader.u64() != decisions_.bucket_hashes()[i]) differing |= std::uint64_t{1} << i;
-    for (const SignedDecision* decision : decisions_.list(differing))
-        if (!from.queue_extra(wire::Extra::decision, decision->encode())) return;
+void Keeping::send_differing(Link& link, std::size_t, std::uint64_t buckets) {
+    if (!may_have_list(link)) return;
+    for (const SignedDecision* decision : decisions_.list(buckets))
+        if (!link.queue_extra(wire::Extra::decision, decision->encode())) return;
 }
 
 // What is known, outweighed or nobody's is refused before its signature costs anything.
@@ -281,24 +271,17 @@ void Keeping::handle_decision(Link& from, ByteView bytes, Now now) {
                              key_of(says) == from.id();
         if (invitation->says.is_out || is_over) return core_.count(Counter::refused_admission);
     }
-    for (auto& [key, checked] : checked_)  // each neighbour brings what is new
-        if (checked.decision.body == decision->body) {
-            checked.known_by |= from.mask();
-            return;
-        }
-    if (checked_.size() >= kCheckedMax) return;  // the digest says later that it is missing
-    const std::uint64_t key = ++last_key_;
-    if (desk_.ask(VerifyDesk::Purpose::decision, key, signer,
-                  signed_bytes_of(decision->body, core_.network.id), decision->signature,
-                  now.monotonic))
-        checked_.emplace(key, Checked{std::move(*decision), from.mask()});
+    std::string body(text_of(decision->body));
+    if (checks_.join(body, from.mask())) return;
+    checks_.ask({std::move(body), *decision, from.mask()}, signer,
+                signed_bytes_of(decision->body, core_.network.id), now.monotonic);
 }
 
 void Keeping::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
-    auto checked = checked_.extract(key);
-    if (checked.empty()) return;
+    auto checked = checks_.take(key);
+    if (!checked) return;
     if (!is_valid) return core_.count(Counter::refused_bad_decision);
-    take(std::move(checked.mapped().decision), checked.mapped().known_by, now);
+    take(std::move(checked->statement), checked->known_by, now);
 }
 
 void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
@@ -309,12 +292,10 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     if (says.about == About::host || says.about == About::admission)
         verdicts_.push_back({key_of(says), !says.is_out});
     tell_event(says, now);
-    tell_at_ = earliest(now.monotonic + kTellAgain, tell_at_);
+    comparison_.note_change(now.monotonic);
     if (signer_ != nullptr && says.about == About::admission) look_at_ = now.monotonic;
     links_.for_each([&](Link& link) {
         link.told = {};
-        talks_[link.slot()].pause = kTellAgain;
-        talks_[link.slot()].tell_at = {};
         if ((known_by & link.mask()) == 0 && may_have_list(link))
             link.queue_extra(wire::Extra::decision, bytes);
     });
@@ -352,27 +333,11 @@ void Keeping::handle_timeout(Now now) {
         save_at_.reset();
         is_save_due_ = true;
     }
-    if (!tell_at_ || *tell_at_ > now.monotonic) return;
-    tell_at_.reset();
-    if (!keeper_) return;
-    links_.for_each([&](Link& link) {
-        Talk& talk = talks_[link.slot()];
-        if (!link.reads_extras() || agrees(talk)) return;
-        if (talk.tell_at <= now.monotonic) {
-            tell(link);
-            if (!may_have_list(link)) {
-                show_own_pass(link);
-                show_why_not(link);  // it may have heard of no keeper until now
-            }
-            talk.tell_at = now.monotonic + talk.pause;
-            talk.pause = std::min(2 * talk.pause, kTellAgainMax);
-        }
-        tell_at_ = earliest(talk.tell_at, tell_at_);
-    });
+    comparison_.handle_timeout(now.monotonic);
 }
 
 std::optional<Instant> Keeping::next_deadline() const {
-    return earliest(earliest(tell_at_, save_at_), look_at_);
+    return earliest(earliest(comparison_.next_deadline(), save_at_), look_at_);
 }
 
 // ---- deciding -----------------------------------------------------------------------------------

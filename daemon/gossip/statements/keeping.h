@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "daemon/gossip/core/verify_desk.h"
-#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/checks.h"
+#include "daemon/gossip/statements/comparison.h"
 #include "daemon/gossip/statements/deciding.h"
 #include "daemon/gossip/statements/membership.h"
 #include "daemon/gossip/statements/topic_rules.h"
@@ -17,8 +17,7 @@ namespace hearsay::gossip {
 // there a person says whom to follow, and what neighbours claim is only shown.
 //
 // Decisions travel between neighbours that read extras and follow the same keeper. A new one is
-// passed on at once; what was missed is found by a digest of all, told until both sides have said
-// the same: where it differs they compare 64 hashes, and each sends what it has there.
+// passed on at once; what was missed is found by a Comparison.
 //
 // A neighbour that is out is shown the decision that says so, and closed. One that knows the secret
 // but was not let in stays linked, so that it can be let in by its name, and is sent no messages.
@@ -26,13 +25,14 @@ namespace hearsay::gossip {
 // that it was let in.
 //
 // Where nothing was decided nobody is judged, and a message costs nothing more.
-class Keeping {
+class Keeping final : private Compared {
 public:
-    static constexpr Duration kTellAgain = std::chrono::milliseconds(500);
-    // Who still differs after some rounds will for long: it is not let in, or of another version.
-    static constexpr Duration kTellAgainMax = std::chrono::seconds(30);
-    // A short digest is answered by hashes of 512 bytes, those by everything: so often at most.
-    static constexpr Duration kAnswerPause = std::chrono::milliseconds(100);
+    static constexpr Comparison::Terms kTerms{.buckets = wire::Extra::hashes,
+                                              .parts = std::nullopt,
+                                              .tell_again = std::chrono::milliseconds(500),
+                                              .tell_again_max = std::chrono::seconds(30),
+                                              .answer_pause = std::chrono::milliseconds(100),
+                                              .tells_of_nothing = true};
     static constexpr std::size_t kCheckedMax = 1024;  // decisions whose signature is being checked
     static constexpr std::size_t kClaimsMax = 4;
     // Many decisions that come together are saved together.
@@ -53,6 +53,10 @@ public:
     void set_pass(Bytes pass, Now now);
 
     const Decisions& decisions() const { return decisions_; }
+    const std::optional<crypto::NodeId>& keeper() const { return keeper_; }
+    const crypto::Signer* keeper_signer() const { return signer_; }  // null: not kept here
+    // Neither has a decision that the other lacks, as far as this host can know.
+    bool agrees_with(const Link& link) const { return !keeper_ || comparison_.agrees_with(link); }
     KeepingSnapshot snapshot() const;
     Standing own_standing() const;
     // Its messages are taken.
@@ -74,10 +78,10 @@ public:
     bool take_changed() { return std::exchange(is_save_due_, false); }
 
     void handle_link_up(Link& link, Now now);
-    void handle_link_down(std::size_t slot) { talks_[slot] = {}; }
+    void handle_link_down(std::size_t slot) { follows_[slot].reset(); }
     void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now);
     void handle_verdict(std::uint64_t key, bool is_valid, Now now);
-    void forget_check(std::uint64_t key) { checked_.erase(key); }
+    void forget_check(std::uint64_t key) { checks_.take(key); }
 
     // Judges all neighbours anew if anything has changed: those that are out, told so, to be
     // closed.
@@ -93,34 +97,21 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Talk {
-        std::optional<crypto::NodeId> follows;  // as it has told last
-        std::optional<std::uint64_t> theirs;    // its digest
-        std::optional<std::uint64_t> told;      // ours, when it was last told
-        Duration pause = kTellAgain;
-        Instant tell_at{};
-        Instant answer_at{};  // its digest, not before
-        Instant answer_hashes_at{};
-    };
-    struct Checked {
-        SignedDecision decision;
-        LinkMask known_by = 0;
-    };
     struct Seen {
         std::string name;
         std::uint64_t since_ms = 0;
     };
 
-    bool agrees(const Talk& talk) const {
-        return talk.theirs == decisions_.digest() && talk.told == decisions_.digest();
-    }
+    bool is_compared_with(const Link& link) const override;
+    std::uint64_t digest(const Link&) const override { return decisions_.digest(); }
+    Sums bucket_sums(const Link&) const override { return decisions_.bucket_hashes(); }
+    bool tell_digest(Link& link, bool wants_answer) override;
+    void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
     bool may_have_list(const Link& link) const;
     void serve(Link& link) const;
-    void tell(Link& link);
     void show_own_pass(Link& link) const;
     void show_why_not(Link& link) const;
     void handle_digest(Link& from, ByteView bytes, Now now);
-    void handle_hashes(Link& from, ByteView bytes, Instant now);
     void handle_decision(Link& from, ByteView bytes, Now now);
     void note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by);
     void adopt(const crypto::NodeId& keeper, Now now);
@@ -139,21 +130,19 @@ private:
     Core& core_;
     Links& links_;
     Membership& membership_;
-    VerifyDesk& desk_;
     const crypto::Signer* signer_ = nullptr;
     std::optional<crypto::NodeId> keeper_;
     std::optional<SignedDecision> pass_;
     Decisions decisions_;
     TopicRules rules_{decisions_};
     std::map<crypto::NodeId, Seen> seen_;  // by a keeper, while the network is open
-    std::array<Talk, kLinksMax> talks_;
-    std::map<std::uint64_t, Checked> checked_;
+    std::array<std::optional<crypto::NodeId>, kLinksMax> follows_;  // as each has told last
+    Comparison comparison_{core_, links_, *this, kTerms};
+    Checks<std::string, SignedDecision> checks_;  // by their bodies
     std::map<crypto::NodeId, std::vector<crypto::NodeId>> claims_;
-    std::uint64_t last_key_ = 0;
     bool is_unjudged_ = false;  // somebody's standing may have changed
     std::vector<Verdict> verdicts_;
     std::optional<std::string> refused_topic_;
-    std::optional<Instant> tell_at_;
     std::optional<Instant> save_at_;
     bool is_save_due_ = false;
     std::optional<Instant> look_at_;  // a keeper's

@@ -32,11 +32,11 @@ std::uint64_t hash_of(ByteView bytes) {
     return ByteReader(hash.view()).u64();
 }
 
-std::size_t part_of(const Value& value) {
+std::uint64_t place_hash_of(const Value& value) {
     Bytes place;
     ByteWriter(place).bytes(value.host.view());
     ByteWriter(place).bytes(bytes_of(value.key));
-    return hash_of(place) % ValueTable::kParts;
+    return hash_of(place);
 }
 
 std::size_t bytes_of_value(const Value& value) {
@@ -99,28 +99,20 @@ const SignedValue* ValueTable::find(const crypto::NodeId& host, const std::strin
 }
 
 void ValueTable::put(SignedValue value) {
-    if (parts_.empty()) {
-        parts_.resize(kParts);
-        sums_.resize(kParts);
-    }
     const Place place{value.says.host, value.says.key};
     if (const auto known = held_.find(place); known != held_.end()) erase(known);
     Held& held = held_[place];
-    held.part = static_cast<std::uint16_t>(part_of(value.says));
+    held.place_hash = place_hash_of(value.says);
     held.hash = hash_of(value.encode());
     held.value = std::move(value);
-    parts_[held.part].push_back(&held.value);
-    sums_[held.part] += held.hash;
-    digest_ += held.hash;
+    sums_.add(held.value, held.place_hash, held.hash);
     bytes_ += bytes_of_value(held.value.says);
     ++counts_[place.first];
 }
 
 ValueTable::Table::iterator ValueTable::erase(Table::iterator held) {
     const Held& gone = held->second;
-    std::erase(parts_[gone.part], &gone.value);
-    sums_[gone.part] -= gone.hash;
-    digest_ -= gone.hash;
+    sums_.remove(gone.value, gone.place_hash, gone.hash);
     bytes_ -= bytes_of_value(gone.value.says);
     const auto count = counts_.find(held->first.first);
     if (--count->second == 0) counts_.erase(count);
@@ -135,29 +127,6 @@ void ValueTable::erase_before(std::uint64_t version) {
 std::size_t ValueTable::count_of(const crypto::NodeId& host) const {
     const auto found = counts_.find(host);
     return found == counts_.end() ? 0 : found->second;
-}
-
-ValueTable::Sums ValueTable::bucket_sums() const {
-    Sums sums{};
-    for (std::size_t part = 0; part < sums_.size(); ++part) sums[part / kBuckets] += sums_[part];
-    return sums;
-}
-
-ValueTable::Sums ValueTable::part_sums(std::size_t bucket) const {
-    Sums sums{};
-    for (std::size_t i = 0; i < kBuckets && !sums_.empty(); ++i)
-        sums[i] = sums_[bucket * kBuckets + i];
-    return sums;
-}
-
-std::vector<const SignedValue*> ValueTable::list(std::size_t bucket, std::uint64_t parts) const {
-    std::vector<const SignedValue*> result;
-    for (std::size_t i = 0; i < kBuckets && !parts_.empty(); ++i)
-        if ((parts >> i & 1) != 0) {
-            const auto& part = parts_[bucket * kBuckets + i];
-            result.insert(result.end(), part.begin(), part.end());
-        }
-    return result;
 }
 
 std::vector<const SignedValue*> ValueTable::all() const {

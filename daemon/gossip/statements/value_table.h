@@ -1,11 +1,11 @@
 #pragma once
 
-#include <array>
 #include <map>
 #include <vector>
 
 #include "base/bytes.h"
 #include "crypto/signing.h"
+#include "daemon/gossip/statements/sums.h"
 #include "daemon/gossip/told/value.h"
 
 namespace hearsay::gossip {
@@ -25,14 +25,9 @@ struct SignedValue {
     Bytes signed_bytes(const crypto::NetworkId& network) const;
 };
 
-// The newest value of each host and key, what was unset among them, and sums by which two hosts
-// find out where they differ: 64 buckets of 64 parts, each the sum of its values' hashes.
+// The newest value of each host and key, what was unset among them.
 class ValueTable {
 public:
-    static constexpr std::size_t kBuckets = 64;
-    static constexpr std::size_t kParts = kBuckets * kBuckets;
-    using Sums = std::array<std::uint64_t, kBuckets>;
-
     const SignedValue* find(const crypto::NodeId& host, const std::string& key) const;
     // Precondition: it is newer than what is known.
     void put(SignedValue value);
@@ -41,11 +36,7 @@ public:
     std::size_t size() const { return held_.size(); }
     std::size_t bytes() const { return bytes_; }
     std::size_t count_of(const crypto::NodeId& host) const;
-    std::uint64_t digest() const { return digest_; }
-    Sums bucket_sums() const;
-    Sums part_sums(std::size_t bucket) const;
-    // Those in the parts of a bucket whose bits are set.
-    std::vector<const SignedValue*> list(std::size_t bucket, std::uint64_t parts) const;
+    const SumTree<SignedValue>& sums() const { return sums_; }
     // By host, then key.
     std::vector<const SignedValue*> all() const;
     std::vector<const SignedValue*> of(const crypto::NodeId& host) const;
@@ -55,16 +46,14 @@ private:
     struct Held {
         SignedValue value;
         std::uint64_t hash = 0;
-        std::uint16_t part = 0;
+        std::uint64_t place_hash = 0;
     };
     using Table = std::map<Place, Held>;
     Table::iterator erase(Table::iterator held);
 
     Table held_;
     std::map<crypto::NodeId, std::size_t> counts_;
-    std::vector<std::vector<const SignedValue*>> parts_;  // kParts, once there is a value
-    std::vector<std::uint64_t> sums_;                     // likewise
-    std::uint64_t digest_ = 0;
+    SumTree<SignedValue> sums_;
     std::size_t bytes_ = 0;
 };
 

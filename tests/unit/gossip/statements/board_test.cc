@@ -1,5 +1,7 @@
 #include "daemon/gossip/statements/board.h"
 
+#include <random>
+
 #include "tests/catch.h"
 #include "tests/unit/gossip/lan.h"
 
@@ -71,6 +73,28 @@ TEST_CASE("what was missed on the way is found by comparing", "[board]") {
     CHECK(lan.seen(3).empty());
     lan.loses = {};
     CHECK(lan.run_until([&] { return lan.seen(3) == lan.seen(1) && !lan.seen(3).empty(); }, 5s));
+}
+
+TEST_CASE("with 30% loss each value arrives, and then nothing more is said", "[board]") {
+    BoardLan lan(2);
+    lan.checks_invariants = false;
+    std::mt19937 random(7);
+    std::size_t smallest = 0;
+    lan.sees = [&](unsigned, const Transmit& sent) {
+        smallest = std::min(smallest, sent.datagram.size());
+    };
+    for (int i = 0; i < 20; ++i) {
+        lan.loses = [&](unsigned, unsigned, ByteView) { return random() % 10 < 3; };
+        lan.set(1, "a", std::to_string(i));
+        REQUIRE(lan.all_see("a=" + std::to_string(i) + " ", 2, 4s));
+        lan.run_for(300ms);
+        lan.loses = {};
+        lan.run_for(1s);
+        smallest = SIZE_MAX;
+        lan.run_for(1s);
+        constexpr std::size_t kDigestAlone = wire::kSealedOverhead + wire::kFrameHeaderSize + 8;
+        CHECK(smallest > kDigestAlone);
+    }
 }
 
 TEST_CASE("a value ends when its time is over", "[board]") {

@@ -147,7 +147,7 @@ TEST_CASE("a host that was off for some changes learns of them when it is back",
         lan.add_kept(3, {nullptr, {}, {}, has_state ? kept : Bytes{}});
         CHECK(lan.run_until([&] { return lan.standing(3, 4) == Standing::out; }, 5s));
         CHECK(lan.run_until([&] { return lan.standing(3, 5) == Standing::in; }, 1s));
-        CHECK(lan.agree({1, 3}));
+        CHECK(lan.run_until([&] { return lan.agree({1, 3}); }, 1s));  // 4 may tell its ban first
         lan.remove(3);
     }
 }
