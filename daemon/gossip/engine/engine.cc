@@ -3,6 +3,7 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "daemon/gossip/engine/parts.h"
+#include "daemon/gossip/overlay/ways.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -12,15 +13,13 @@ std::int64_t milliseconds(Duration duration) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
 
-MemberSnapshot snapshot_of(const Member& member, const Links& links, Instant now) {
+MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways, Instant now) {
     MemberSnapshot result;
     result.id = member.id;
     result.is_linked = member.is_linked;
     result.state = member.state;
     result.name = member.presence().name;
-    if (member.reached_at.port != 0) result.addresses.push_back(member.reached_at);
-    for (const Endpoint& at : member.presence().addresses)
-        if (at != member.reached_at) result.addresses.push_back(at);
+    result.addresses = ways.to(member);
     result.tags = member.presence().tags;
     result.software = member.presence().software;
     result.reads_letters =
@@ -267,12 +266,13 @@ Snapshot Engine::snapshot(Now now) const {
     result.candidates = parts.overlay.snapshot(now.monotonic);
     result.scan = parts.scan.snapshot(now.monotonic);
 
+    Ways ways(parts.membership);
     MemberSnapshot self;
     self.id = parts.core.self_id;
     self.is_self = true;
     self.state = parts.leave_asked ? MemberState::left : MemberState::alive;
     self.name = parts.membership.own().says().name;
-    self.addresses = parts.membership.own().says().addresses;
+    self.addresses = ways.to_self();
     self.tags = parts.membership.own().says().tags;
     self.software = parts.membership.own().says().software;
     self.reads_letters = true;
@@ -282,7 +282,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.members.push_back(std::move(self));
     for (const auto& [id, member] : parts.membership.all())
         if (!parts.keeping.is_hidden(member))
-            result.members.push_back(snapshot_of(member, parts.links, now.monotonic));
+            result.members.push_back(snapshot_of(member, parts.links, ways, now.monotonic));
     std::sort(result.members.begin() + 1, result.members.end(), [](const auto& a, const auto& b) {
         return std::tie(a.name, a.id) < std::tie(b.name, b.id);
     });

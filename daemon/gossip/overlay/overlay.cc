@@ -1,5 +1,6 @@
 #include "daemon/gossip/overlay/overlay.h"
 
+#include "daemon/gossip/overlay/ways.h"
 #include "wire/plaintext.h"
 
 namespace hearsay::gossip {
@@ -427,11 +428,16 @@ bool Overlay::is_asked_for(const Endpoint& at) const {
 
 void Overlay::close_full(Link& link, Now now) {
     std::vector<Endpoint> handed;
+    Ways ways(membership_);
     for (const Member* member : membership_.draw(kHandedMax, [&](const Member& each) {
              return each.id != link.id() && each.state == MemberState::alive &&
                     !each.presence().addresses.empty();
-         }))
-        handed.push_back(member->presence().addresses.front());
+         })) {
+        // One that it names itself: where it was reached may mean nothing to another.
+        const std::vector<Endpoint> best = ways.to(*member);
+        const auto named = std::ranges::find_first_of(best, member->presence().addresses);
+        if (named != best.end()) handed.push_back(*named);
+    }
     note_full(link.id(), now.monotonic);
     links_.close(link, {wire::CloseReason::full, handed}, "room was made for others", now);
 }

@@ -1,5 +1,7 @@
 #include "daemon/gossip/overlay/sweep.h"
 
+#include "daemon/gossip/overlay/ways.h"
+
 namespace hearsay::gossip {
 
 void Sweep::handle_suspicion(Instant now) {
@@ -64,10 +66,9 @@ void Sweep::ask_former(Instant now) {
 }
 
 void Sweep::ask(const Member& member, unsigned tries, Instant now) {
-    Endpoint at = member.reached_at;
-    const std::vector<Endpoint>& named = member.presence().addresses;
-    if (at.port == 0 && !named.empty()) at = named.front();
-    if (!at.is_dialable()) return;
+    const std::vector<Endpoint> ways = Ways(membership_).to(member);
+    if (ways.empty() || !ways.front().is_dialable()) return;
+    const Endpoint& at = ways.front();
     const auto [place, is_new] = asked_.try_emplace(at, Asked{member.id, tries, now});
     if (is_new) ask(at, place->second, now);
 }
