@@ -251,7 +251,7 @@ typedef enum hearsay_kind {
 
     /* Of hearsay_ask(): what the host `publisher`, `name`, `label` says to the question `id`.
      * `event` is "ok"; "error": `payload` says what went wrong; "nobody": no program answers this
-     * topic there; "gone": the host failed or left meanwhile; "silent": it had time enough. */
+     * topic there; "gone": the host has failed or left; "silent": it had time enough. */
     HEARSAY_ANSWER,
     /* No more comes to the question `id`: `missed` hosts were silent, gone or had an error. `event`
      * is "asked", or "lost" when the daemon went away before all had answered. */

@@ -7,6 +7,7 @@
 #include "client/command/shared/session.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
+#include "client/json_scan.h"
 
 namespace hearsay::client {
 namespace {
@@ -57,6 +58,7 @@ struct Others {
     std::vector<std::string> failed;
     std::vector<std::string> silent;
     std::vector<std::string> gone;
+    std::vector<std::string> away;     // before they were asked
     std::vector<std::string> without;  // a program that answers
 };
 
@@ -90,7 +92,10 @@ void show_answer(const hearsay_item& item, const Globals& globals, const AskOpti
     }
     if (status == "error") others.failed.push_back(host);
     if (status == "silent") others.silent.push_back(host);
-    if (status == "gone") others.gone.push_back(host);
+    if (status == "gone") {
+        const auto state = json_text(json_member(item.line, "state"));
+        state ? others.away.push_back(host + " (" + *state + ")") : others.gone.push_back(host);
+    }
     if (status == "nobody") others.without.push_back(host);
 }
 
@@ -134,6 +139,9 @@ void ask(const Globals& globals, const AskOptions& options) {
     Others others;
     const std::size_t answered = collect(session, globals, options, reach, others);
     tell_too_old(reach);
+    if (!others.away.empty())
+        tell_hosts("not there to be asked:",
+                   all_of(others.away) + "; if gone for good: sudo hearsay forget HOST");
     tell_hosts("failed or left while they were asked:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
@@ -147,7 +155,7 @@ void ask(const Globals& globals, const AskOptions& options) {
                                      " --exec COMMAND"};
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
-    if (!is_complete) throw Stop{kExitRefused, ""};
+    if (!is_complete || !others.away.empty()) throw Stop{kExitRefused, ""};
 }
 
 }  // namespace

@@ -68,6 +68,25 @@ class Asking(Verbs):
         self.assertLess(time.monotonic() - began, 15)
         self.assertEqual(result.stderr, "hearsay: failed or left while they were asked: beta\n")
 
+    def test_who_was_away_before_is_named_for_as_long_as_it_is_listed(self):
+        alpha, beta, gamma = self.network_of("alpha", "beta", "gamma")
+        self.answer(alpha, "load", "echo", "0.7")
+        gamma.stop()
+        beta.stop(signal.SIGKILL)
+        eventually(lambda: [m["state"] for m in alpha.members().values()] == ["alive", "failed", "left"], "both")
+        result = alpha.command("ask", "load", "--timeout", "1h")
+        self.assertEqual((result.returncode, result.stdout), (1, "alpha: 0.7\n"))
+        self.assertIn("not there to be asked: beta (failed), gamma (left);", result.stderr)
+        *answers, end = map(json.loads, alpha.command("ask", "load", "--json").stdout.splitlines())
+        self.assertEqual([(one["status"], one.get("state")) for one in answers],
+                         [("ok", None), ("gone", "failed"), ("gone", "left")])
+        self.assertEqual((end["hosts"], end["missing"]), (1, ["beta", "gamma"]))
+        self.assertIn("asked: beta (failed);", alpha.command("ask", "load", "--to", "beta").stderr)
+        self.assertEqual(alpha.command("ask", "load", "--to", "alpha").returncode, 0)
+        for name in ("beta", "gamma"):
+            alpha.command("forget", name)
+        self.assertEqual(alpha.command("ask", "load").returncode, 0)
+
     def test_nobody_answers(self):
         alpha, _ = self.network_of("alpha", "beta")
         result = alpha.command("ask", "load")

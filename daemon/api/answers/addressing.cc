@@ -53,25 +53,24 @@ std::vector<MeantHost> find_meant(const NodeCommands& target, const std::vector<
     auto labels = labels_of(snapshot);
     std::vector<MeantHost> result;
     for (const gossip::MemberSnapshot& member : snapshot.members) {
-        if (member.state != gossip::MemberState::alive &&
-            member.state != gossip::MemberState::suspect)
-            continue;
         const auto listed =
             std::ranges::find(keeping.hosts, member.id, &gossip::KeepingSnapshot::Host::id);
         const std::vector<std::string> roles =
             listed == keeping.hosts.end() ? std::vector<std::string>() : listed->roles;
         if (!gossip::is_meant({member.id, member.tags, roles}, to)) continue;
-        result.push_back({member.id, member.name, labels[member.id], member.reads_letters});
+        result.push_back(
+            {member.id, member.name, labels[member.id], member.reads_letters, member.state});
     }
     return result;
 }
 
 void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts) {
-    const auto able = std::ranges::count_if(hosts, &MeantHost::reads_letters);
+    const auto able = std::ranges::count_if(
+        hosts, [](const MeantHost& host) { return host.reads_letters && !host.is_away(); });
     json.key("hosts").number(static_cast<std::uint64_t>(able));
     json.key("too_old").begin_array();
     for (const MeantHost& host : hosts)
-        if (!host.reads_letters) json.text(host.label);
+        if (!host.reads_letters && !host.is_away()) json.text(host.label);
     json.end_array();
 }
 

@@ -9,12 +9,17 @@
 
 namespace hearsay::host {
 
-// A living host that somebody speaks to.
+// A listed host that somebody speaks to.
 struct MeantHost {
     crypto::NodeId id;
     std::string name;
     std::string label;          // labels.h
     bool reads_letters = true;  // else its hearsayd is too old to be spoken to
+    gossip::MemberState state = gossip::MemberState::alive;
+
+    bool is_away() const {
+        return state == gossip::MemberState::failed || state == gossip::MemberState::left;
+    }
 };
 
 // What a person typed becomes what Letter::to holds: a tag, "@ROLE" or a whole key.
@@ -23,7 +28,7 @@ std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<st
 // By name. None of the words: everybody.
 std::vector<MeantHost> find_meant(const NodeCommands& target, const std::vector<std::string>& to);
 
-// "hosts" and "too_old", into an object that is open.
+// "hosts" and "too_old" of those who live, into an object that is open.
 void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts);
 
 }  // namespace hearsay::host

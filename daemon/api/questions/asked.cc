@@ -32,10 +32,14 @@ void AskedQuestions::begin(const gossip::MessageId& id, Recipient& asker,
     question.asker = &asker;
     question.asked = now;
     question.until = until;
-    for (MeantHost& host : hosts)
-        if (host.reads_letters) question.awaited.emplace(host.id, std::move(host));
+    for (MeantHost& host : hosts) {
+        if (host.is_away())
+            question.away.push_back(std::move(host));
+        else if (host.reads_letters)
+            question.awaited.emplace(host.id, std::move(host));
+    }
     question.remind_at = now + kRemindAfter;
-    finish(questions_.insert_or_assign(id, std::move(question)).first);
+    finish(questions_.insert_or_assign(id, std::move(question)).first, now);
 }
 
 void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
@@ -47,6 +51,7 @@ void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const
         json.key("status").text(what).key("host").text(crypto::to_text(host.id));
         json.key("short").text(crypto::short_text(host.id));
         json.key("name").text(host.name).key("label").text(host.label);
+        if (host.is_away()) json.key("state").text(name_of(host.state));
         json.key("took").seconds(now - question.asked);
         json.key("size").number(size).end_object();
         return line + '\n';
@@ -58,9 +63,11 @@ void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const
     if (!has_room || (status != "ok" && status != "nobody")) question.missing.push_back(host.label);
 }
 
-AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator question) {
-    const auto& [id, asked] = *question;
+AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator question,
+                                                           Instant now) {
+    auto& [id, asked] = *question;
     if (!asked.awaited.empty()) return std::next(question);
+    for (const MeantHost& host : asked.away) tell(id, asked, host, "gone", {}, now);
     std::string line;
     JsonWriter json(line);
     json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
@@ -79,14 +86,14 @@ void AskedQuestions::handle_answer(const gossip::Delivery& answer, Instant now) 
     if (host.empty()) return;
     tell(question->first, question->second, host.mapped(), status_of(answer.letter->outcome),
          answer.payload, now);
-    finish(question);
+    finish(question, now);
 }
 
 void AskedQuestions::handle_gone(const crypto::NodeId& gone, Instant now) {
     for (auto question = questions_.begin(); question != questions_.end();) {
         const auto host = question->second.awaited.extract(gone);
         if (!host.empty()) tell(question->first, question->second, host.mapped(), "gone", {}, now);
-        question = finish(question);
+        question = finish(question, now);
     }
 }
 
@@ -117,7 +124,7 @@ void AskedQuestions::handle_timeout(Instant now) {
         }
         for (const auto& [id, host] : std::exchange(question->second.awaited, {}))
             tell(question->first, question->second, host, "silent", {}, now);
-        question = finish(question);
+        question = finish(question, now);
     }
 }
 

@@ -19,7 +19,8 @@ public:
     static constexpr Duration kRemindAfter = std::chrono::milliseconds(250);
 
     std::size_t count_of(const Recipient& asker) const;
-    // The hosts that are too old are left out.
+    // The hosts that are too old are left out. Those that are away are not waited for: they are
+    // told last, behind one answer for each who lives.
     void begin(const gossip::MessageId& id, Recipient& asker, std::vector<MeantHost> hosts,
                Instant now, Instant until);
     void handle_answer(const gossip::Delivery& answer, Instant now);
@@ -38,6 +39,7 @@ private:
         Instant until;
         Instant remind_at;
         std::map<crypto::NodeId, MeantHost> awaited;
+        std::vector<MeantHost> away;
         std::size_t answered = 0;
         std::vector<std::string> missing;  // labels
     };
@@ -47,7 +49,7 @@ private:
     static void tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
                      std::string_view status, ByteView payload, Instant now);
     // Once nobody is awaited.
-    Questions::iterator finish(Questions::iterator question);
+    Questions::iterator finish(Questions::iterator question, Instant now);
 
     static gossip::Letter remind(const gossip::MessageId& id, const Question& question);
 
