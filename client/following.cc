@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <random>
+#include <utility>
 
 #include "client/json_scan.h"
 #include "client/requests.h"
@@ -27,45 +28,61 @@ std::string own_name() {
 }  // namespace
 
 void Following::begin_anew() {
-    received_.clear();
-    asked_.clear();
-    std::erase_if(given_, [now = Clock::now()](const auto& entry) {
+    const auto now = Clock::now();
+    std::erase_if(given_before_, [&](const auto& entry) {
         return entry.second.is_finished && now - entry.second.at > kLifetimeMax;
     });
+    for (const Received& message : received_)
+        given_before_[message.id] = {message.is_finished, now};
+    for (const Asked& asked : asked_)
+        for (const std::string& id : asked.ids) given_before_[id] = {true, now};
+    received_.clear();
+    asked_.clear();
+    finished_ = finished_in_row_ = 0;
 }
 
 bool Following::receive(const std::string& id) {
-    received_.push_back(id);
-    return given_.try_emplace(id, Given{false, Clock::now()}).second;
+    received_.push_back({id});
+    const auto before = given_before_.extract(id);
+    if (before && before.mapped().is_finished) note_finished(received_.back());
+    return before.empty();
 }
 
 void Following::finish(const std::string& id) {
-    if (const auto found = given_.find(id); found != given_.end()) found->second.is_finished = true;
+    if (!received_.empty() && received_.back().id == id) return note_finished(received_.back());
+    for (std::size_t i = finished_in_row_; i < received_.size(); ++i)
+        if (received_[i].id == id) return note_finished(received_[i]);
+    if (const auto found = given_before_.find(id); found != given_before_.end())
+        found->second.is_finished = true;
+}
+
+void Following::note_finished(Received& message) {
+    if (!std::exchange(message.is_finished, true)) ++finished_;
+    while (finished_in_row_ < finished_ && received_[finished_in_row_].is_finished)
+        ++finished_in_row_;
 }
 
 void Following::finish_all() {
-    for (auto& [id, given] : given_) given.is_finished = true;
+    for (Received& message : received_) note_finished(message);
+    for (auto& [id, given] : given_before_) given.is_finished = true;
 }
 
 std::optional<Following::Finished> Following::take_finished(std::uint64_t request,
                                                             std::size_t at_least) {
-    const auto is_finished = [&](const std::string& id) {
-        const auto found = given_.find(id);
-        return found == given_.end() || found->second.is_finished;
-    };
-    const auto begin = received_.begin();
-    auto end = std::find_if_not(begin, received_.end(), is_finished);
-    if (end != begin && static_cast<std::size_t>(end - begin) >= at_least) {
-        asked_.push_back({request, {begin, end}});
-        received_.erase(begin, end);
-        return Finished{asked_.back().ids.back(), false};
-    }
+    if (finished_ == 0 || (finished_ == finished_in_row_ && finished_ < at_least))
+        return std::nullopt;
     // One that takes long must not hold up what the daemon sends.
-    if (end == begin) end = std::find_if(begin, received_.end(), is_finished);
-    if (end == received_.end() || !is_finished(*end)) return std::nullopt;
-    asked_.push_back({request, {*end}});
-    received_.erase(end);
-    return Finished{asked_.back().ids.back(), true};
+    const bool is_alone = finished_in_row_ == 0;
+    const std::size_t count = is_alone ? 1 : std::exchange(finished_in_row_, 0);
+    const auto begin = std::ranges::find_if(received_, &Received::is_finished);
+    const auto end = begin + static_cast<std::ptrdiff_t>(count);
+    asked_.push_back({request, {}});
+    std::vector<std::string>& ids = asked_.back().ids;
+    ids.reserve(count);
+    for (auto message = begin; message != end; ++message) ids.push_back(std::move(message->id));
+    received_.erase(begin, end);
+    finished_ -= count;
+    return Finished{ids.back(), is_alone};
 }
 
 bool Following::note_answer(std::string_view request, bool is_known) {
@@ -73,8 +90,8 @@ bool Following::note_answer(std::string_view request, bool is_known) {
         return request == std::to_string(asked.request);
     });
     if (found == asked_.end()) return false;
-    if (is_known)
-        for (const std::string& id : found->ids) given_.erase(id);
+    if (!is_known)
+        for (const std::string& id : found->ids) given_before_[id] = {true, Clock::now()};
     asked_.erase(found);
     return true;
 }

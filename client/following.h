@@ -17,6 +17,8 @@ namespace hearsay::client {
 // A message that was given out is remembered until the daemon has answered that it is finished.
 // Bound: what the daemon sends without a confirmation, and what was not answered of that when a
 // connection ended, for an hour.
+//
+// To finish the oldest or the newest costs the same however many wait.
 class Following {
 public:
     // The members of a subscribe request, to be sent again for each connection.
@@ -49,15 +51,23 @@ private:
         bool is_finished = false;
         Clock::time_point at;
     };
+    struct Received {
+        std::string id;
+        bool is_finished = false;
+    };
     struct Asked {
         std::uint64_t request = 0;
         std::vector<std::string> ids;
     };
 
+    void note_finished(Received& message);
+
     std::string request_;
     std::vector<std::string> more_;
-    std::map<std::string, Given, std::less<>> given_;
-    std::deque<std::string> received_;  // over this connection, and not confirmed
+    std::map<std::string, Given, std::less<>> given_before_;  // and may come again
+    std::deque<Received> received_;    // over this connection, and not confirmed
+    std::size_t finished_ = 0;         // of those
+    std::size_t finished_in_row_ = 0;  // of those, from the first on
     std::deque<Asked> asked_;
 };
 

@@ -16,6 +16,9 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
+// Then they are confirmed: an eighth of what the daemon sends unconfirmed, so that it never waits.
+constexpr std::size_t kPrintedMax = 1024;
+
 struct SubscribeOptions {
     std::vector<std::string> topics;
     std::uint64_t count = 0;  // 0: no end
@@ -113,7 +116,7 @@ void listen(Session& session, const SubscribeOptions& options, const Globals& gl
     std::vector<std::string> printed;  // and not confirmed
     while (options.count == 0 || seen < options.count) {
         const auto item = session.use([&](Client& client) {
-            auto ready = client.next(0);
+            auto ready = printed.size() < kPrintedMax ? client.next(0) : std::nullopt;
             if (ready) return ready;
             std::fflush(stdout);  // before waiting, not for each line of a burst
             for (const std::string& id : std::exchange(printed, {})) client.confirm(id);

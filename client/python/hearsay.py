@@ -41,6 +41,7 @@ import contextlib
 import dataclasses
 import datetime
 import fcntl
+import functools
 import itertools
 import json
 import logging
@@ -51,9 +52,9 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
-from types import TracebackType
-from typing import Any, Generic, TypeVar
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
+from types import MethodType, TracebackType
+from typing import Any, Generic, TypeVar, cast
 
 __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "Closed", "Error",
            "Event", "Events", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
@@ -72,7 +73,9 @@ _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
 _READ_SIZE = 256 << 10
 _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
 _LIFETIME_MAX = 3600.0    # seconds; no message lives longer
-_FINISHED_AT_ONCE = 256   # messages; the daemon sends 8,192 and waits
+_UNFINISHED_MAX = 8192    # messages; the daemon sends so many and waits
+_FINISHED_AT_ONCE = 256   # messages; far fewer
+_CONFIRMS_MAX = 768       # without an answer; the daemon hurries from 512 on, and reads none beyond 1,024
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
 _KEEP_OWN = 60            # of a subscription that nobody can come back to
 
@@ -401,6 +404,7 @@ class Client:
 _Item = TypeVar("_Item", Message, Event, Answer, Question, Value)
 _Self = TypeVar("_Self", bound="_Listener[Any]")
 _AsyncSelf = TypeVar("_AsyncSelf", bound="_AsyncListener[Any]")
+_Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -419,9 +423,12 @@ class _Followed:
         self.name = name
         self._given: dict[str, tuple[bool, float]] = {}  # whether it is finished, and since when
         self._received: collections.deque[str] = collections.deque()  # and not confirmed
-        self._asked: dict[str, list[str]] = {}  # under way, by the id of the request
+        self._untold = 0  # how many of those are finished, at most
+        self._asked: dict[str, tuple[dict[str, Any], list[str]]] = {}  # under way, by their ids
         self._requests = 0
-        self._in_hand: dict[int, str] = {}  # of each thread or task
+        self._in_hand: dict[Any, list[str]] = {}  # of each thread or task
+        self._last_task: Any = None  # that has asked, until it has ended
+        self._handed_on: list[str] = []  # by tasks that have returned
 
     def begin_anew(self) -> None:
         """The daemon sends again what it does not know to be finished."""
@@ -435,33 +442,74 @@ class _Followed:
         """False: it has been given out before."""
         self._received.append(message)
         if message in self._given:
+            self._untold += 1
             return False
-        self._given[message] = False, time.monotonic()
-        self._in_hand[_who()] = message
+        self._given[message] = False, 0.0
+        if len(self._received) - self._untold == _UNFINISHED_MAX:
+            _log.warning("%d messages of %s are not finished, and no more come until they are or "
+                         "this program is started again", _UNFINISHED_MAX, self.name)
         return True
 
-    def put_back(self) -> None:
-        self._given.pop(self._received.pop())
-        self._in_hand.pop(_who(), None)
+    def hand(self, message: str, who: Any) -> None:
+        if not isinstance(who, int):
+            self._last_task = who
+            if who not in self._in_hand:
+                who.add_done_callback(self._note_end)
+        self._in_hand.setdefault(who, []).append(message)
 
-    def finish(self) -> None:
-        """What this thread or task had last."""
-        message = self._in_hand.pop(_who(), None)
-        if message in self._given:
-            self._given[message] = True, time.monotonic()
+    def _note_end(self, task: Any) -> None:
+        """What a task had that failed or was cancelled stays unfinished."""
+        messages = self._in_hand.pop(task, [])
+        if self._last_task is task:
+            self._last_task = None
+        if _has_returned(task):
+            self._handed_on += messages
 
-    def take_finished(self, at_least: int) -> dict[str, Any] | None:
-        """A request that confirms them, when there are so many."""
-        finished = list(itertools.takewhile(
-            lambda message: self._given.get(message, (True,))[0], self._received))
-        if len(finished) < at_least:
-            return None
-        for _ in finished:
-            self._received.popleft()
+    def put_back(self, message: str, who: Any) -> None:
+        if self._received and self._received[-1] == message:
+            self._given.pop(self._received.pop(), None)
+        self._in_hand.get(who, []).clear()
+
+    def finish(self, who: Any) -> None:
+        """What this thread or task has, and what tasks had that have returned."""
+        task = self._last_task
+        if task is not None and task.done():  # whoever awaits it may run before its callbacks
+            self._note_end(task)
+        for messages in self._in_hand.get(who), self._handed_on:
+            while messages:
+                self._given[messages[-1]] = True, time.monotonic()
+                self._untold += 1
+                messages.pop()
+
+    def take_finished(self, at_least: int, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
+        """Requests that confirm them, when there are so many."""
+        if self._untold < at_least or len(self._asked) >= under_way_max:
+            return []
+        in_row = list(itertools.takewhile(self._is_finished, self._received))
+        requests = [self._request_for(in_row)] if in_row else []
+        rest: collections.deque[str] = collections.deque()
+        # One that takes long must not hold up what the daemon sends.
+        for message in itertools.islice(self._received, len(in_row), None):
+            if len(self._asked) < under_way_max and self._is_finished(message):
+                requests.append(self._request_for([message], alone=True))
+            else:
+                rest.append(message)
+        self._received = rest
+        self._untold = sum(map(self._is_finished, rest))
+        return requests
+
+    def under_way(self) -> list[dict[str, Any]]:
+        return [request for request, _ in self._asked.values()]
+
+    def _is_finished(self, message: str) -> bool:
+        return self._given.get(message, (True,))[0]
+
+    def _request_for(self, messages: list[str], **keys: bool) -> dict[str, Any]:
         self._requests += 1
-        request = f"confirm-{self._requests}"
-        self._asked[request] = finished
-        return {"op": "confirm", "id": request, "message": finished[-1], "name": self.name}
+        request: dict[str, Any] = {"op": "confirm", "id": f"confirm-{self._requests}",
+                                   "message": messages[-1], "name": self.name, **keys}
+        self._asked[request["id"]] = request, messages
+        return request
 
     def note_reply(self, reply: dict[str, Any]) -> bool:
         """False: it answers something else."""
@@ -469,7 +517,7 @@ class _Followed:
             return False
         # Else the daemon was restarted meanwhile, and sends them again.
         is_known = reply["ok"] or reply["error"]["code"] != "no_such_message"
-        for message in self._asked.pop(reply["id"], []):
+        for message in self._asked.pop(reply["id"], ({}, []))[1]:
             if is_known:
                 self._given.pop(message, None)
         return True
@@ -509,12 +557,31 @@ class _Feed(Generic[_Item]):
         if self._followed is None:
             raise ValueError("only follow() has something to confirm")
         with self._lock:
-            self._followed.finish()
-            request = self._followed.take_finished(1)
-        if request is not None:
-            with Client(self._path, self._timeout) as client:
-                client.ask(**request)
-            self._followed.note_reply({"id": request["id"], "ok": True})
+            self._followed.finish(_who())
+            # Those too: the daemon may not read them any more if the subscription ends now.
+            earlier = self._followed.under_way()
+            requests = earlier + self._followed.take_finished(1, math.inf)
+        replies = _ask_all(self._path, requests, self._timeout) if requests else {}
+        own = [replies[request["id"]] for request in requests[len(earlier):]]
+        with self._lock:
+            for reply in own:
+                self._followed.note_reply(reply)
+        for reply in own:
+            _checked(reply)
+
+    def _finish(self) -> Any:
+        """Somebody asks for the next one. Returns who, if that matters."""
+        if self._followed is None:
+            return None
+        who = _who()
+        with self._lock if self._process == _process else self._new_lock():
+            self._followed.finish(who)
+        return who
+
+    def _hand(self, item: Any, who: Any) -> Any:
+        if self._followed is not None and isinstance(item, Message):
+            self._followed.hand(item.id, who)
+        return item
 
     def _end(self, is_in_order: bool) -> None:
         if self._followed is not None and is_in_order:
@@ -525,10 +592,9 @@ class _Feed(Generic[_Item]):
     def _tell_finished(self, at_least: int) -> None:
         if self._followed is None or self._connection is None or not self._connection.is_ours():
             return
-        request = self._followed.take_finished(at_least)
-        if request is not None:
+        if requests := self._followed.take_finished(at_least):
             try:
-                self._connection.send(_line_of(request), 0)
+                self._connection.send(b"".join(map(_line_of, requests)), 0)
             except NoAnswer:  # half of it is on its way
                 self._connection = None
 
@@ -579,7 +645,7 @@ class _Feed(Generic[_Item]):
         with self._lock:
             if taken and self._connection is not None:
                 if self._followed is not None and isinstance(taken[0], Message):
-                    self._followed.put_back()
+                    self._followed.put_back(taken[0].id, _who())
                 self._connection.put_back(taken.pop())
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
@@ -698,17 +764,16 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
 
     def _receive(self, timeout: float | None, patience: float, wants_reply: bool = False) -> Any:
         taken: list[Any] = []
-        if self._followed is not None:
-            self._followed.finish()
+        who = self._finish()
         try:
             if self._take(taken, wants_reply):
-                return taken[0]
+                return self._hand(taken[0], who)
             deadline = _deadline(timeout)
             while not self._take(taken, wants_reply):
                 if not self._wait(deadline):
                     return None
                 self._read(patience)
-            return taken[0]
+            return self._hand(taken[0], who)
         except BaseException:
             self._put_back(taken)
             raise
@@ -720,6 +785,31 @@ class _Listener(_Feed[_Item], Iterator[_Item]):
             return not connection.is_ours() or connection.wait(select.POLLIN, deadline) != 0
         time.sleep(self._pause(deadline))
         return time.monotonic() >= self._retry_at or not _has_passed(deadline)
+
+
+class _CoroutineMethod:
+    """A method that returns a coroutine, and is an `async def` to inspect, asyncio and mock: what
+    inspect.markcoroutinefunction() does from Python 3.12 on."""
+
+    def __init__(self, method: Callable[..., Any]) -> None:
+        @functools.wraps(method)
+        async def model(*arguments: Any, **keys: Any) -> Any:
+            return await method(*arguments, **keys)
+        functools.update_wrapper(self, method)
+        self._method, self._model = method, model
+        self.__code__, self.__defaults__, self.__kwdefaults__ = model.__code__, None, None
+
+    def __get__(self, instance: Any, _: Any = None) -> Any:
+        return self._model if instance is None else MethodType(self, instance)
+
+    def __call__(self, *arguments: Any, **keys: Any) -> Any:
+        return self._method(*arguments, **keys)
+
+
+def _as_coroutine_function(method: _Method) -> _Method:
+    """For methods that have to know which task calls them: the body of an `async def` runs in another
+    one under wait_for() or create_task()."""
+    return cast(_Method, _CoroutineMethod(method))
 
 
 class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
@@ -741,13 +831,17 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
                         trace: TracebackType | None) -> None:
         if self._followed is not None and kind is None:
             import asyncio
-            self._followed.finish()
+            self._finish()
             await asyncio.to_thread(self._end, True)
         self.close()
 
-    async def __anext__(self) -> _Item:
+    @_as_coroutine_function
+    def __anext__(self) -> Coroutine[Any, Any, _Item]:
+        return self._next(self._finish())
+
+    async def _next(self, who: Any) -> _Item:
         try:
-            item: _Item = await self._receive(None, _patience(self._reconnect))
+            item: _Item = await self._receive(None, _patience(self._reconnect), who=who)
             return item
         except Closed:
             if self._lost:
@@ -755,16 +849,14 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
             raise StopAsyncIteration from None
 
     async def _receive(self, timeout: float | None, patience: float,
-                       wants_reply: bool = False) -> Any:
+                       wants_reply: bool = False, who: Any = None) -> Any:
         taken: list[Any] = []
-        if self._followed is not None:
-            self._followed.finish()
         deadline = _deadline(timeout)
         while not self._take(taken, wants_reply):
             if not await self._wait(deadline):
                 return None
             self._read(patience)
-        return taken[0]
+        return self._hand(taken[0], who)
 
     async def _wait(self, deadline: float | None) -> bool:
         import asyncio  # not at the top: it takes longer than all else here, and most need none
@@ -824,10 +916,10 @@ class AsyncSubscription(_AsyncListener[Message]):
         super().__init__(_subscribe_request(topics, since, ordered, name), _messages_in, path,
                          timeout, reconnect)
 
-    async def receive(self, timeout: float | None = None) -> Message | None:
+    @_as_coroutine_function
+    def receive(self, timeout: float | None = None) -> Coroutine[Any, Any, Message | None]:
         """The next message; None when none comes in `timeout` seconds (None: waits for ever)."""
-        message: Message | None = await self._receive(timeout, _patience(self._reconnect))
-        return message
+        return self._receive(timeout, _patience(self._reconnect), who=self._finish())
 
 
 class AsyncEvents(_AsyncListener[Event]):
@@ -878,7 +970,12 @@ def follow(*topics: str, name: str | None = None, path: str | None = None,
 def follow_async(*topics: str, name: str | None = None, path: str | None = None,
                  timeout: float = ANSWER_TIMEOUT, since: float | None = None,
                  ordered: bool = False) -> AsyncSubscription:
-    """The same as follow() for asyncio, where each task finishes its own messages."""
+    """The same as follow() for asyncio, where each task finishes its own messages.
+
+    A message is of the task that called receive() or anext(), also under wait_for() or create_task().
+    What a task had that has returned is finished when anybody asks for the next one; what one had that
+    failed or was cancelled comes again when the program is started again.
+    """
     return AsyncSubscription(topics, path, timeout, since, ordered, True, name or "")
 
 
@@ -911,7 +1008,7 @@ class Answers(_Listener[Answer]):
     """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
 
     `hosts` is how many living hosts were asked, `too_old` names those whose daemon cannot be asked, and
-    `missing`, at the end, those that were silent, failed meanwhile or answered with an error.
+    `missing`, at the end, those that were silent, have failed or left, or answered with an error.
     """
 
     def __init__(self, request: dict[str, Any], payload: bytes, path: str | None) -> None:
@@ -1251,6 +1348,23 @@ class _Connection:
         return at > 0
 
 
+def _ask_all(path: str, requests: list[dict[str, Any]], timeout: float) -> dict[str, dict[str, Any]]:
+    """Sends them at once, over a connection of their own. The replies, by the ids of their requests."""
+    connection = _Connection(path, lambda line, _: [line])
+    try:
+        connection.send(b"".join(map(_line_of, requests)), timeout)
+        replies = {}
+        for request in requests:
+            if (reply := connection.receive(timeout)) is None:
+                raise NoAnswer(f"the daemon has not answered `{request['op']}` in {timeout:g} s")
+            if "id" not in reply:  # the connection itself is refused
+                _checked(reply)
+            replies[reply["id"]] = reply
+        return replies
+    finally:
+        connection.end()
+
+
 def _is_of_call(error: BaseException) -> bool:
     """Whether the call in the `try` has failed itself. What a signal handler of the program raises
     meanwhile, be it a TimeoutError, has the handler in its traceback."""
@@ -1347,13 +1461,20 @@ def _subscribe_request(topics: Iterable[str], since: str | float | None,
     return request
 
 
-def _who() -> int:
-    """The task that runs, or else the thread."""
+def _who() -> Any:
+    """The task that runs, or else the number of the thread."""
     asyncio = sys.modules.get("asyncio")
-    if asyncio is not None:
-        with contextlib.suppress(RuntimeError):
-            return id(asyncio.current_task())
-    return threading.get_ident()
+    try:
+        return asyncio and asyncio.current_task() or threading.get_ident()
+    except RuntimeError:
+        return threading.get_ident()
+
+
+def _has_returned(task: Any) -> bool:
+    """Of one that is done. Only one that has raised has a stack then; to ask for its exception would
+    keep asyncio from reporting it."""
+    was_cancelled = task.cancelled() or hasattr(task, "cancelling") and task.cancelling()
+    return not was_cancelled and not task.get_stack(limit=1)
 
 
 def _object_in(line: bytes) -> dict[str, Any]:

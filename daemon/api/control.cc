@@ -24,6 +24,8 @@ constexpr int kAcceptsPerTurn = 16;
 constexpr Duration kRatesInterval = std::chrono::seconds(10);
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
+// Of readers' places while somebody is held up by it: room for 100,000 confirmations a second.
+constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -63,7 +65,7 @@ struct Control::Parts {
     // Posted work may come after this has gone.
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     ReadersFile readers_file;
-    Instant may_save_readers_at{};
+    Instant readers_saved_at{};
     std::optional<Poll> listening;
     Timer file_timer;
     Timer readers_timer;
@@ -137,9 +139,15 @@ void Control::Parts::load_readers() {
 
 // If somebody waits for it, and not too often.
 void Control::Parts::save_readers() {
-    if (!hub.has_confirmations() || readers_file.is_writing() || readers_timer.due()) return;
-    if (Loop::now() < may_save_readers_at) return readers_timer.start_at(may_save_readers_at);
-    may_save_readers_at = Loop::now() + NamedReaders::kSaveInterval;
+    const bool is_urgent = hub.is_saving_urgent();
+    if (!(is_urgent || hub.has_confirmations()) || readers_file.is_writing()) return;
+    const Instant due =
+        readers_saved_at + (is_urgent ? kUrgentSaveInterval : NamedReaders::kSaveInterval);
+    if (Loop::now() < due) {
+        if (readers_timer.due() != due) readers_timer.start_at(due);
+        return;
+    }
+    readers_saved_at = Loop::now();
     hub.begin_saving();
     readers_file.write(hub.readers().encode(Loop::wall()), [this](const std::string& problem) {
         if (!problem.empty()) warn_once("cannot write " + readers_file.path() + ": " + problem);

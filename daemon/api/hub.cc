@@ -77,9 +77,13 @@ void ApiHub::await_ping(gossip::PublishTicket ticket, ApiSession& session, const
 
 void ApiHub::await_saving(ApiSession& session, const std::string& id) {
     confirmations_.push_back({&session, id});
+    if (confirmations_.size() >= ApiSession::kUnacceptedMax / 2) urge_saving();
 }
 
-void ApiHub::begin_saving() { being_saved_ = std::exchange(confirmations_, {}); }
+void ApiHub::begin_saving() {
+    being_saved_ = std::exchange(confirmations_, {});
+    is_saving_urgent_ = false;
+}
 
 void ApiHub::answer_confirmations(bool is_saved) {
     for (const Asked& asked : std::exchange(being_saved_, {})) {

@@ -68,6 +68,10 @@ public:
     NamedReaders& readers() { return readers_; }
     void await_saving(ApiSession& session, const std::string& id);
     bool has_confirmations() const { return !confirmations_.empty(); }
+    // A new reader has no place on disk yet, somebody has connected only to confirm, or so many
+    // confirmations wait that their connection will soon be read no further.
+    void urge_saving() { is_saving_urgent_ = true; }
+    bool is_saving_urgent() const { return is_saving_urgent_; }
     // What is confirmed now is being written; the answers to it follow.
     void begin_saving();
     void answer_confirmations(bool is_saved);
@@ -132,6 +136,7 @@ private:
     std::unordered_map<gossip::PublishTicket, Asked> pings_;
     std::vector<Asked> confirmations_;
     std::vector<Asked> being_saved_;
+    bool is_saving_urgent_ = false;
     AskedQuestions asked_;
     Answering answering_;
     std::vector<Answering::Question> questions_;  // that have just come

@@ -430,6 +430,7 @@ bool ApiSession::begin_following(const ApiRequest& request) {
         put(scratch_);
         return false;
     }
+    if (named_ != nullptr && named_->is_new()) hub_.urge_saving();
     place_ = named_ == nullptr ? hub_.target().begin_replay(start) : find_place(request, start);
     hub_.add_follower();
     return true;
@@ -472,6 +473,7 @@ void ApiSession::confirm(const ApiRequest& request) {
         request.name ? hub_.readers().find(peer_.uid, *request.name) : named_;
     if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
         ++unaccepted_;
+        if (reader != named_) hub_.urge_saving();
         return hub_.await_saving(*this, request.id);
     }
     append_error(

@@ -28,6 +28,7 @@ import flood_loss  # noqa: E402
 import flood_max  # noqa: E402
 import flood_overload  # noqa: E402
 import flood_quiet  # noqa: E402
+import follow  # noqa: E402
 import handler_start  # noqa: E402
 import heal  # noqa: E402
 import idle  # noqa: E402
@@ -51,7 +52,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
-              "rolling": rolling}
+              "rolling": rolling, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"soak", "at_once", "rolling"}
 WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}
