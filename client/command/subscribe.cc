@@ -172,7 +172,7 @@ hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
     const std::string& since = options.since;
     if (since.empty()) return result;
     const auto slash = since.find('/');
-    if (slash == std::string::npos) {
+    if (std::ranges::count(since, '/') != 1) {
         const auto ms = ago_argument("--since", since).count();
         result.since_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, UINT32_MAX));
         return result;

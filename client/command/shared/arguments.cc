@@ -27,24 +27,48 @@ bool take(const char*& text, const char* pattern, std::tm& parts) {
     return true;
 }
 
-// ISO 8601 as people and --json write it: date, time of day or both, with or without seconds,
-// fraction and zone.
+// ISO 8601 as people and --json write it, in small letters: date, time of day or both, with or
+// without seconds, fraction and zone. "today" and "yesterday" are dates.
 std::optional<std::time_t> parse_moment(const std::string& text) {
     const std::time_t today = std::time(nullptr);
     std::tm parts{};
     localtime_r(&today, &parts);
     parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
     const char* rest = text.c_str();
-    const bool has_date = take(rest, "%Y-%m-%d", parts);
-    if (has_date && (*rest == 'T' || *rest == 't')) ++rest;
+    const bool is_yesterday = take(rest, "yesterday", parts);
+    const bool has_date = is_yesterday || take(rest, "today", parts) ||
+                          take(rest, "%Y-%m-%d", parts) || take(rest, "%Y/%m/%d", parts);
+    std::tm day = parts;
+    timegm(&day);
+    if (day.tm_mday != parts.tm_mday) return std::nullopt;  // the 30th of February
+    if (is_yesterday) --parts.tm_mday;
+    if (has_date && *rest == 't') ++rest;
     const bool has_time = take(rest, "%H:%M:%S", parts) || take(rest, "%H:%M", parts);
     if (!has_date && !has_time) return std::nullopt;
     if (has_time && (*rest == '.' || *rest == ',')) rest += 1 + std::strspn(rest + 1, "0123456789");
     std::tm zone{};
-    const bool has_zone = has_time && take(rest, "%z", zone);
+    const bool has_zone = has_time && (take(rest, "%z", zone) || take(rest, " z", zone) ||
+                                       take(rest, " utc", zone) || take(rest, " gmt", zone));
     if (*rest != '\0') return std::nullopt;
     parts.tm_isdst = -1;
     return has_zone ? timegm(&parts) - zone.tm_gmtoff : mktime(&parts);
+}
+
+// "5 minutes ago", "an hour ago" and "-5min", as journalctl and date take them.
+std::string without_ago(std::string text) {
+    if (text == "now") return "0s";
+    if (text.ends_with(" ago"))
+        text.resize(text.size() - 4);
+    else if (text.starts_with('-'))
+        text.erase(0, 1);
+    if (text.starts_with("a ") || text.starts_with("an ")) return '1' + text.substr(text.find(' '));
+    return text;
+}
+
+Result<Duration, config::UnitError> parse_typed_duration(const std::string& text) {
+    // Seconds are what a bare number means on every other command line.
+    const bool is_bare = text.find_first_not_of("0123456789.") == std::string::npos;
+    return config::parse_duration(is_bare ? text + "s" : text);
 }
 
 }  // namespace
@@ -59,10 +83,7 @@ CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& 
 }
 
 Milliseconds duration_argument(const std::string& option, const std::string& text) {
-    auto duration = config::parse_duration(text);
-    // Seconds are what a bare number means on every other command line.
-    if (!duration && text.find_first_not_of("0123456789.") == std::string::npos)
-        duration = config::parse_duration(text + "s");
+    const auto duration = parse_typed_duration(text);
     if (!duration)
         throw CLI::ValidationError(option, printable(text) + " " +
                                                std::string(to_text(duration.error())) +
@@ -71,8 +92,14 @@ Milliseconds duration_argument(const std::string& option, const std::string& tex
 }
 
 Milliseconds ago_argument(const std::string& option, const std::string& text) {
-    const auto moment = parse_moment(std::string(config::trimmed(config::as_typed(text))));
-    if (!moment) return duration_argument(option, text);
+    const std::string typed = config::small_letters(config::trimmed(config::as_typed(text)));
+    if (const auto ago = parse_typed_duration(without_ago(typed)))
+        return std::chrono::duration_cast<Milliseconds>(*ago);
+    const auto moment = parse_moment(typed);
+    if (!moment)
+        throw CLI::ValidationError(option, printable(text) +
+                                               " is no time; write 30s, '5 minutes ago', 7d, "
+                                               "09:00, yesterday or '2026-03-01 09:00'");
     if (*moment > std::time(nullptr))
         throw CLI::ValidationError(option,
                                    printable(text) + " is still to come on this host's clock");

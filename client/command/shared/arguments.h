@@ -18,8 +18,8 @@ CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& 
 // "10s", "1.5min", "10 m", or a number of seconds. Throws CLI::ValidationError.
 Milliseconds duration_argument(const std::string& option, const std::string& text);
 
-// How long ago: a time as above, or a date, a time of day or both, "2026-03-01T12:00Z"; without
-// zone on this host's clock.
+// How long ago: a time as above, also "5 minutes ago", or a date, a time of day or both,
+// "2026-03-01T12:00Z"; without zone on this host's clock.
 Milliseconds ago_argument(const std::string& option, const std::string& text);
 
 // Says so when an address may be meant as one with a port.
