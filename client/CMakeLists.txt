@@ -32,8 +32,7 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
 # The same for what is in this tree; everything that talks to the daemon uses it.
-add_library(hearsay_client STATIC ${CLIENT_SOURCES})
-hearsay_unite(hearsay_client)
+add_library(hearsay_client STATIC $<TARGET_OBJECTS:hearsay_shared>)
 target_link_libraries(hearsay_client PUBLIC hearsay_base hearsay_config)
 
 # Figures for Prometheus, for the command and for hearsay-web.

@@ -11,6 +11,9 @@ else()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_source_files_properties(catch_main.cc PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
   endif()
+  target_compile_options(hearsay_catch PRIVATE -O0)
+  # No try block around each assertion: an exception ends the case, which fails all the same.
+  target_compile_definitions(hearsay_catch PUBLIC CATCH_CONFIG_FAST_COMPILE)
   target_link_libraries(hearsay_catch PUBLIC Catch2::Catch2 PRIVATE hearsay_options)
 endif()
 
@@ -32,7 +35,8 @@ endfunction()
 add_executable(precompiled precompiled.cc)
 target_link_libraries(precompiled PRIVATE hearsay_options hearsay_catch)
 target_precompile_headers(precompiled PRIVATE catch.h
-  <algorithm> <fstream> <functional> <map> <memory> <optional> <random> <set> <span> <string> <vector>)
+  <algorithm> <fstream> <functional> <map> <memory> <optional> <random> <set> <span> <string> <vector>
+  <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
 hearsay_test_sources(precompiled)
 
 # hearsay_test(NAME LABEL unit LINK libs...): one Catch2 program of every *_test.cc below the caller.

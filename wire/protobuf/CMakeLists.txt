@@ -20,6 +20,6 @@ if(HEARSAY_TESTS)
   add_library(hearsay_protobuf_classes STATIC EXCLUDE_FROM_ALL "${GENERATED}/hearsay.pb.cc"
     "${GENERATED}/hearsay.pb.h")
   target_include_directories(hearsay_protobuf_classes SYSTEM PUBLIC "${CMAKE_BINARY_DIR}/generated")
-  target_compile_options(hearsay_protobuf_classes PRIVATE -w)
+  target_compile_options(hearsay_protobuf_classes PRIVATE -w -O0)
   target_link_libraries(hearsay_protobuf_classes PUBLIC PkgConfig::PROTOBUF)
 endif()
