@@ -63,11 +63,11 @@ void PlaintextWriter::widen(MutableBytes buffer) {
     buffer_ = buffer;
 }
 
-void PlaintextWriter::pad() {
-    INSIST(!is_empty() && room() >= kFrameHeaderSize);
-    const MutableBytes padding = buffer_.subspan(used_);
+void PlaintextWriter::pad(std::size_t size) {
+    INSIST(!is_empty() && size >= kFrameHeaderSize && size <= room());
+    const MutableBytes padding = buffer_.subspan(used_, size);
     std::fill(padding.begin(), padding.end(), std::uint8_t{0});
-    used_ = buffer_.size();
+    used_ += size;
 }
 
 PlaintextReader::PlaintextReader(ByteView plaintext, Codec& codec, FrameArena& arena)

@@ -58,7 +58,9 @@ public:
     // `buffer` begins with the one before and is as long or longer: there is more room.
     void widen(MutableBytes buffer);
     // Zeros up to the end of the buffer. Precondition: a frame is in, at least 8 bytes are left.
-    void pad();
+    void pad() { pad(room()); }
+    // Only so many, at least 8. Nothing may be added behind them.
+    void pad(std::size_t size);
 
     std::size_t size() const { return used_; }
     std::size_t room() const { return buffer_.size() - used_; }

@@ -41,6 +41,11 @@ Core make_core(EngineSetup setup, Now now) {
 constexpr Duration kTrialTime = 300ms;
 constexpr std::size_t kTrialsMax = 4;  // each takes the place of a link
 
+// That a member is forgotten may be heard before it has failed here, or is known at all: a host
+// that has just started needs some ten seconds for that.
+constexpr Duration kEarlyForgetTime = 1min;
+constexpr std::size_t kEarlyForgetsMax = 1024;
+
 // All of the range but what is awaited, which is ascending.
 void settle_others(StreamWindow& window, wire::NumberRange range,
                    std::span<const std::uint64_t> awaited) {
@@ -170,6 +175,7 @@ void Engine::Parts::handle_timeout(Now now) {
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
     membership.handle_timeout(now.monotonic);
+    follow_early_forgets(now.monotonic);
     intake.handle_timeout(now.monotonic);
     keeping.handle_timeout(now);
     board.handle_timeout(now);
@@ -504,7 +510,7 @@ void Engine::Parts::watch_clock(Now now) {
 // ---- who belongs --------------------------------------------------------------------------------
 
 void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now) {
-    if (extra == wire::Extra::forget) return handle_forget(link, bytes);
+    if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
     if (bytes.size() != sizeof(std::uint64_t)) return core.count(Counter::refused_malformed_frames);
@@ -569,14 +575,30 @@ void Engine::Parts::enforce_decisions(Now now) {
 // hidden by it, and who comes back is listed again.
 //     forget: member[32] | epoch u64
 
-void Engine::Parts::handle_forget(Link& from, ByteView bytes) {
+void Engine::Parts::handle_forget(Link& from, ByteView bytes, Instant now) {
     ByteReader reader(bytes);
     const auto id = reader.fixed<crypto::NodeId>();
     const std::uint64_t epoch = reader.u64();
     if (!reader.ok()) return core.count(Counter::refused_malformed_frames);
+    if (!follow_forget(id, epoch, from.mask()) && early_forgets.size() < kEarlyForgetsMax)
+        early_forgets[id] = {epoch, now + kEarlyForgetTime};
+}
+
+// False: it is not known here to be gone.
+bool Engine::Parts::follow_forget(const crypto::NodeId& id, std::uint64_t epoch,
+                                  LinkMask known_by) {
     const Member* member = membership.find(id);
-    if (member != nullptr && member->epoch <= epoch && !member->is_forgotten)
-        forget(id, from.mask());
+    return member != nullptr &&
+           (member->epoch > epoch || member->is_forgotten || forget(id, known_by));
+}
+
+// With the heartbeats, which make a turn anyway.
+void Engine::Parts::follow_early_forgets(Instant now) {
+    if (early_forgets.empty() || now < early_forgets_at) return;
+    early_forgets_at = now + core.config.link.heartbeat_interval;
+    std::erase_if(early_forgets, [&](const auto& early) {
+        return early.second.until <= now || follow_forget(early.first, early.second.epoch, 0);
+    });
 }
 
 bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {

@@ -37,7 +37,9 @@ struct Engine::Parts {
                           ByteView plaintext, Now now);
     void handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now);
     void handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now);
-    void handle_forget(Link& from, ByteView bytes);
+    void handle_forget(Link& from, ByteView bytes, Instant now);
+    bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
+    void follow_early_forgets(Instant now);
     bool forget(const crypto::NodeId& id, LinkMask known_by);
     static void tell_forgotten(Link& link, const Member& member);
     bool may_try(const crypto::NodeId& outcast) const;
@@ -106,6 +108,12 @@ struct Engine::Parts {
     bool is_due_now = false;          // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when
+    struct EarlyForget {
+        std::uint64_t epoch = 0;
+        Instant until;
+    };
+    std::map<crypto::NodeId, EarlyForget> early_forgets;  // of members not known here to be gone
+    Instant early_forgets_at;                             // are looked at again
 
     std::uint64_t decided = 0;  // the digest of the decisions that the other parts go by
     std::uint64_t last_epoch = 0;

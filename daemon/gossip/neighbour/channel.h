@@ -49,6 +49,7 @@ public:
     // Seals `plaintext` as a datagram into `out`; returns its size. `number` is the packet's.
     std::size_t seal(ByteView plaintext, MutableBytes out, std::uint64_t& number);
 
+    std::uint64_t next_number() const { return session_.next_counter(); }
     // Whether an ack names only numbers that packets have had.
     bool has_sent(const wire::Ack& ack) const {
         return ack.ranges.empty() || ack.ranges.front().last < session_.next_counter();

@@ -114,6 +114,7 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     if (!channel.has_sent(ack)) return core_.count(Counter::refused_bad_ack);
     touch();
     lost_.clear();
+    extras_.handle_ack(channel.facts().our_session, ack);
     path_.handle_ack(channel.facts().our_session, ack);
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
     handle_fates(channel.recovery(), now);
@@ -219,22 +220,21 @@ bool Link::queue_control(const wire::Frame& frame) {
     Bytes encoded(wire::kFrameSizeMax);
     encoded.resize(preferred().facts().codec->encode(frame, encoded));
     if (encoded.empty()) return false;
-    controls_.push_back({{}, std::move(encoded)});
+    controls_.push_back(std::move(encoded));
     touch();
     return true;
 }
 
 bool Link::queue_extra(wire::Extra extra, Bytes bytes) {
-    if (controls_.size() >= kControlsQueuedMax) return false;
-    controls_.push_back({extra, std::move(bytes)});
     touch();
-    return true;
+    return extras_.push(extra, std::move(bytes));
 }
 
 void Link::close_with(const wire::Close& close) {
     touch();
     chunks_.clear();
     controls_.clear();
+    extras_ = {};
     path_ = PathSize(wire::kDatagramSizeDefault);
     service_ = Service::all;  // this much everybody is told
     queue_control(close);
@@ -265,6 +265,7 @@ wire::Heartbeat Link::make_heartbeat(Now now, bool wants_reply) {
 void Link::handle_timeout(ChunkStore& store, Now now) {
     touch();
     path_.handle_timeout(now.monotonic);
+    extras_.handle_timeout(round_trip_, now.monotonic);
     watch_progress(store, now.monotonic);
     for (auto& channel : channels_) {
         lost_.clear();
@@ -291,6 +292,7 @@ Instant Link::find_deadline() const {
     const config::Link& timing = core_.config.link;
     Instant next = std::min(next_heartbeat_, rekey_at_);
     next = earliest(next, path_.next_deadline());
+    next = earliest(next, extras_.next_deadline(round_trip_));
     next = earliest(next, current().opened_at() + kKeyAgeMax);
     const Instant probing = std::max(last_received_ + timing.probe_after, next_asking_);
     next = earliest(next, std::min(probing, last_received_ + timing.dead_after));
@@ -358,7 +360,7 @@ bool Link::is_flush_due(Instant now) const {
     if (now - last_received_ >= core_.config.link.probe_after && next_asking_ <= now) return true;
     for (const auto& channel : channels_)
         if (const auto ack = channel->ack_deadline(); ack && *ack <= now) return true;
-    return may_send_chunks(now);
+    return may_send_extras() || may_send_chunks(now);
 }
 
 bool Link::may_send_chunks(Instant now) const {
@@ -422,8 +424,18 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
         next_asking_ = now.monotonic + kAskInterval;
         if (is_heartbeat_due(now.monotonic)) set_next_heartbeat(now.monotonic);
     }
-    while (!controls_.empty() && writer.add_extra(controls_.front().extra, controls_.front().bytes))
-        controls_.pop_front();
+    if (may_send_extras())
+        wants_ack_ |=
+            extras_.fill(writer, channel.facts().our_session, channel.next_number(), now.monotonic);
+    while (!controls_.empty() && writer.add_encoded(controls_.front())) controls_.pop_front();
+}
+
+// Hosts of every release acknowledge a packet with a chunk or padding, and those before it with it.
+void Link::elicit_ack(wire::PlaintextWriter& writer) {
+    const bool has_room = writer.size() + wire::kFrameHeaderSize <= wire::kPlaintextSizeDefault;
+    if (sending_.empty() && has_room) writer.pad(wire::kFrameHeaderSize);
+    wants_ack_ = sending_.empty() && !has_room;
+    reply_due_ |= wants_ack_ && !extras_.has_waiting();  // a packet more, which has room
 }
 
 void Link::fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEncodings& encodings,
@@ -504,6 +516,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
             fill_chunks(writer, store, encodings, now.monotonic);
         }
         if (writer.is_empty()) continue;
+        if (wants_ack_) elicit_ack(writer);
         const std::uint64_t number = send(channel, writer.written());
         if (sending_.empty()) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;

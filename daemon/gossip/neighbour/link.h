@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "daemon/gossip/neighbour/channel.h"
+#include "daemon/gossip/neighbour/extra_queue.h"
 #include "daemon/gossip/neighbour/pacer.h"
 #include "daemon/gossip/neighbour/path_size.h"
 #include "daemon/gossip/neighbour/send_queue.h"
@@ -88,7 +89,7 @@ public:
     // Small messages of one publisher alone. False: none waited.
     bool drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store);
     bool queue_control(const wire::Frame& frame);
-    // Precondition: reads_extras().
+    // It is sent until it has arrived: see ExtraQueue. Precondition: reads_extras().
     bool queue_extra(wire::Extra extra, Bytes bytes);
     // Goes with the next ack, which is sent at once if that is urgent; at most wire::kCreditsMax,
     // one for each publisher.
@@ -161,6 +162,8 @@ private:
     void watch_progress(ChunkStore& store, Instant now);
     bool is_flush_due(Instant now) const;
     bool may_send_chunks(Instant now) const;
+    // Before that the neighbour may not have the keys.
+    bool may_send_extras() const { return extras_.has_waiting() && preferred().is_confirmed(); }
     void set_next_heartbeat(Instant now);
     void add_heartbeat(wire::PlaintextWriter& writer, Now now, bool wants_reply);
     void fill_control(wire::PlaintextWriter& writer, Now now);
@@ -169,6 +172,7 @@ private:
     // False when the datagram is full.
     bool fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, ChunkStore& store,
                    ChunkEncodings& encodings, Instant now);
+    void elicit_ack(wire::PlaintextWriter& writer);
     void send_size_probe(Now now);
     // Returns the packet's number.
     std::uint64_t send(Channel& channel, ByteView plaintext);
@@ -187,11 +191,9 @@ private:
     Pacer pacer_;
 
     SendQueue chunks_;
-    struct Control {
-        wire::Extra extra{};  // none: a frame of the codec
-        Bytes bytes;
-    };
-    std::deque<Control> controls_;
+    std::deque<Bytes> controls_;  // encoded
+    ExtraQueue extras_;
+    bool wants_ack_ = false;             // extras have left, and nothing since that elicits one
     std::vector<wire::Credit> credits_;  // for the next ack
     Service service_ = Service::all;
     bool is_slow_ = false;
