@@ -39,10 +39,10 @@ def later_kinds(old: Build, new: Build) -> str:
         finally:
             peer.close()
     for host, grown in zip(hosts, seen):
-        expected = SHORT + (LONG if host.build is new else 0)
+        expected = SHORT + (LONG if host.build.knows_keepers else 0)
         assert grown["batches_verified"] == expected, f"{host.name}: {grown}"
         assert grown["links_lost"] == grown["refused_bad_signature"] == 0, f"{host.name}: {grown}"
-    return (f"{SHORT} batches of one chunk reached all hosts, {LONG} longer ones the new hosts; no link "
+    return (f"{SHORT} batches of one chunk reached all hosts, {LONG} longer ones all but 9dfde4d; no link "
             "was closed")
 
 
@@ -65,6 +65,8 @@ def publish(peer: Peer) -> None:
 
 def kept_network(old: Build, new: Build) -> str:
     """`a` keeps the network and puts `d` out; `old` knows nothing of it."""
+    if old.knows_keepers:
+        return "nothing to show: the release obeys a keeper, see roles_and_rules"
     with lan({"a": new, "b": new, "c": new, "d": new, "old": old}) as hosts:
         *kept, out, released = hosts
         join_all(hosts)
@@ -110,11 +112,11 @@ def neighbours(host: BuiltHost) -> set[str]:
 
 
 def questions(old: Build, new: Build) -> str:
-    """Questions, messages to some hosts and values: released hosts know none of them."""
+    """Questions, messages to some hosts and values: hosts of 9dfde4d know none of them."""
     with lan({"new1": new, "old1": old, "new2": new, "old2": old, "new3": new}) as hosts:
         join_all(hosts)
         asker, others = hosts[0], hosts[1:]
-        released = {host.name for host in hosts if host.build is old}
+        released = {host.name for host in hosts if not host.build.knows_keepers}
         listeners = [Listener(host.name, host.socket, ["*"]) for host in hosts]
         before = {host.name: losses(host) for host in hosts}
         texts = []
@@ -130,7 +132,7 @@ def questions(old: Build, new: Build) -> str:
                 assert missing == [], missing
             assert api.ask(op="set", key="k", value="v")["ok"]
         wait_until(lambda: all(host.ask(op="get")["values"] for host in others
-                               if host.build is new), 5, "the new hosts know the value")
+                               if host.build.knows_keepers), 5, "the others know the value")
         time.sleep(1)
         for listener in listeners:
             listener.receive()
@@ -143,7 +145,7 @@ def questions(old: Build, new: Build) -> str:
         for host in hosts:
             assert losses(host) == before[host.name], f"{host.name}: {losses(host)}"
             assert host.ask(op="status")["health"] == [], host.ask(op="status")["health"]
-        return (f"{ROUNDS} questions: all new hosts answered, the old ones were named; they got every "
+        return (f"{ROUNDS} questions: {len(released)} hosts were named as too old, all others answered; each got every "
                 "message for all, no other, without a gap, and no link was closed")
 
 

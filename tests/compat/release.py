@@ -11,13 +11,17 @@ TARGETS = ["hearsayd", "hearsay", "hearsay_shared"]
 
 
 class Build:
-    """Where the programs of one source tree are."""
+    """Where the programs of one source tree are. `commit`: of a release, as its golden files are named."""
 
-    def __init__(self, source, build):
+    def __init__(self, source, build, commit=None):
+        self.commit = commit
+        # And all that came with them: extras, letters, values, readers with a name, handlers.
+        self.knows_keepers = commit != "9dfde4d"
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"
         self.command = self.build / "client/hearsay"
+        self.handlers = self.build / "handlers/hearsay-handlers"
         self.library = self.build / "client/libhearsay.so"
         self.headers = self.source / "client"
         self.python = self.source / "client/python"
@@ -54,7 +58,7 @@ def release(commit):
         sys.exit("compat: releases are built from the git history; run this in a clone")
     require_history(commit)
     source = ROOT / "build/compat" / commit
-    built = Build(source, ROOT / f"build/compat-{commit}")
+    built = Build(source, ROOT / f"build/compat-{commit}", commit)
     if not (source / "CMakePresets.json").exists():
         shutil.rmtree(source, ignore_errors=True)
         run("git", "worktree", "prune")  # after `./dev clean` it is only gone, not forgotten
@@ -62,5 +66,6 @@ def release(commit):
     quicker = GOLDEN / commit / "build.cmake"
     run("cmake", "--preset", "dev", "-B", built.build, "-DHEARSAY_TESTS=OFF",
         *([f"-DCMAKE_PROJECT_INCLUDE={quicker}"] if quicker.exists() else []), cwd=source)
-    run("cmake", "--build", built.build, "--target", *TARGETS, cwd=source)
+    run("cmake", "--build", built.build, "--target", *TARGETS,
+        *(["hearsay-handlers"] if built.knows_keepers else []), cwd=source)
     return built

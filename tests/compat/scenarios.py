@@ -9,6 +9,7 @@ import tempfile
 
 import harness
 from api import Listener
+from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from cluster_test import publish_round, require_once_everywhere
 from conversation import broken_answers
 from lab import wait_until
@@ -73,7 +74,7 @@ def changing_the_secret(old: Build, new: Build) -> str:
 
 
 def commands(old: Build, new: Build) -> str:
-    recorded = json.loads((GOLDEN / old.source.name / "api.json").read_text())
+    recorded = json.loads((GOLDEN / old.commit / "api.json").read_text())
     for daemon, command, what in ((new, old, "the old command at the new daemon"),
                                   (old, new, "the new command at the old daemon")):
         harness.HEARSAYD, harness.HEARSAY = str(daemon.daemon), str(command.command)
@@ -93,7 +94,7 @@ def output_of(*words: object, **environment: object) -> str:
 
 def programs(old: Build, new: Build) -> str:
     """Programs in C, C++ and Python: as the release has compiled them, with either library."""
-    golden = GOLDEN / old.source.name
+    golden = GOLDEN / old.commit
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as place:
         folder = pathlib.Path(place)
         for build, name in ((old, "old"), (new, "new")):
@@ -119,4 +120,5 @@ def programs(old: Build, new: Build) -> str:
 
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, changing_the_secret, commands,
-             programs, upgrade, there_and_back]
+             programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
+             places_and_journal]

@@ -15,7 +15,7 @@ def is_network(daemon, told):
 class State(Promises):
     def opened(self, release):
         """A daemon on a copy of the folder, as the release has left it."""
-        daemon = self.daemon("beta")
+        daemon = self.daemon(f"beta-{release.name}")
         shutil.copytree(release / "state/files", daemon.state)
         daemon.state.chmod(0o700)
         for file in daemon.state.iterdir():

@@ -121,6 +121,7 @@ def upgrade(old: Build, new: Build) -> str:
         meet(hosts)
         assert kept_by(host) == before, f"was {before}, is {kept_by(host)}"
         lost = require_all_once(said, reader.seen, told, ended)
+        assert lost == 0 or old.commit == "9dfde4d", f"{lost} messages were lost as the daemon stopped"
         return (f"{len(said)} messages over an upgrade that took {ended - told:.2f} s to stop: none "
                 f"came twice, {lost} were lost by the old daemon as it stopped, none else; identity, "
                 "network and members are kept")
@@ -128,7 +129,7 @@ def upgrade(old: Build, new: Build) -> str:
 
 def there_and_back(old: Build, new: Build) -> str:
     """A host goes back to the release and forward again: each opens what the other has left, also the
-    file of readers with a name, of which the release knows nothing."""
+    file of readers with a name, of which 9dfde4d knows nothing."""
     with lan({"changed": new, "other": new}) as hosts:
         join_all(hosts)
         host, other = hosts
