@@ -220,6 +220,13 @@ class Conversation:
         return answer
 
 
+def beyond_every_bound(step):
+    """A raised bound is no break: what was too long a life is asked as one that no release allows."""
+    if step.get("answer") != "publish refused: bad_lifetime":
+        return step
+    return {**step, "ask": {**step["ask"], "lifetime": 31 * 86400}}
+
+
 def broken_answers(recorded):
     """What the daemon and command of the harness no longer answer of a recorded conversation."""
     found = []
@@ -231,6 +238,6 @@ def broken_answers(recorded):
                          + conversation.complaint * ("run" in step))
         else:
             found.extend(f"{name}: {what}" for what in broken(recorded["answers"][name], answer))
-    conversation = Conversation(recorded["steps"])
+    conversation = Conversation([beyond_every_bound(step) for step in recorded["steps"]])
     conversation.run(compare)
     return found

@@ -52,7 +52,7 @@ REFUSALS = [
     ask("alpha", "member.ping", member="nobody"),
     ask("alpha", "disconnect", member="nobody"),
     ask("alpha", "publish", "x", topic=""),
-    ask("alpha", "publish", "x", topic="deploy", lifetime=7200),
+    ask("alpha", "publish", "x", topic="deploy", lifetime=31 * 86400),
     ask("alpha", "publish", "x", times=(1 << 20) + 1, topic="deploy"),
     ask("alpha", "network.create", name="NO GOOD NAME"),
     ask("alpha", "network.join", token="hearsay1-no-token"),
