@@ -34,6 +34,7 @@ import heal  # noqa: E402
 import idle  # noqa: E402
 import idle_lan  # noqa: E402
 import join  # noqa: E402
+import join_closed  # noqa: E402
 import large_message  # noqa: E402
 import micro  # noqa: E402
 import page  # noqa: E402
@@ -48,7 +49,7 @@ from systems import Serf, version_of  # noqa: E402
 
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
               "ask": ask, "values": values, "detection": detection, "decisions": decisions,
-              "join": join, "heal": heal, "stalls": stalls, "idle_lan": idle_lan,
+              "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
