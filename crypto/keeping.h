@@ -13,6 +13,7 @@ namespace hearsay::crypto {
 inline constexpr Label kKeptNetworkLabel = label("hearsay/v1/kept-network");
 inline constexpr Label kInvitationLabel = label("hearsay/v1/invitation");
 inline constexpr Label kDecisionLabel = label("hearsay/v1/decision");
+inline constexpr Label kSecretPrintLabel = label("hearsay/v1/secret-print");
 
 // The id of a network made with its keeper, H(kKeptNetworkLabel | keeper): whoever knows the id can
 // check who keeps it, and no member can claim it.

@@ -14,7 +14,7 @@ LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 # What looks like a configuration key or section, but is an operation of the API, a member of its
 # status reply, a file or a tag of Catch2.
 NOT_KEYS = {"network.create", "network.join", "network.open", "network.token", "network.leave",
-            "network.show", "network.rotate", "network.ban",
+            "network.show", "network.rotate", "network.secret", "network.ban",
             "network.accept", "network.rules", "network.role", "network.allow", "network.invite",
             "api.lagged", "api.missed", "api.py", "[sim]"}
 FILE_ENDS = ["c", "cc", "fbs", "h", "hpp", "md", "proto", "py", "sh", "toml", "txt"]

@@ -12,9 +12,8 @@ namespace hearsay::wire {
 // Frames beside those of wire/frame.h: of one layout each, whatever the codec, so that what is
 // added later needs no new edition of codecs. Only for neighbours that set kFlagReadsExtras.
 enum class Extra : std::uint8_t {
-    reads = 1,  // u64: bit i says that its sender reads the extra i
-    digest =
-        2,  // of the decisions held (gossip::Keeping): keeper[32] | u64 | wants_answer u8
+    reads = 1,     // u64: bit i says that its sender reads the extra i
+    digest = 2,    // of the decisions held (gossip::Keeping): keeper[32] | u64 | wants_answer u8
     hashes = 3,    // the same in 64 parts, u64 each
     decision = 4,  // one of them
     forget = 5,    // a member that is gone for good: member[32] | epoch u64
@@ -26,6 +25,9 @@ enum class Extra : std::uint8_t {
     value_parts = 10,   // of one of them: bucket u8 | 64 parts, u64 each
     // Never sent: its bit says that pieces of large messages may come with short paths.
     short_paths = 11,
+    // A new secret of the network (gossip::Secrets):
+    secret_wanted = 16,  // its print[16] | u64, the digest of the decisions held
+    secret = 17,
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -34,7 +36,7 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::reads) | bit_of(Extra::digest) | bit_of(Extra::hashes) | bit_of(Extra::decision) |
     bit_of(Extra::forget) | bit_of(Extra::letters) | bit_of(Extra::value) |
     bit_of(Extra::value_digest) | bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) |
-    bit_of(Extra::short_paths);
+    bit_of(Extra::short_paths) | bit_of(Extra::secret_wanted) | bit_of(Extra::secret);
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;
@@ -42,6 +44,8 @@ inline constexpr std::uint16_t kFlagReadsExtras = 2;
 inline constexpr std::uint16_t kFlagObeysKeeper = 4;
 // Likewise: it knows Kind::letter.
 inline constexpr std::uint16_t kFlagReadsLetters = 8;
+// Likewise: the upper byte is a mark of the secrets that it has (gossip::Secrets).
+inline constexpr unsigned kSecretsMarkShift = 8;
 
 class PlaintextWriter {
 public:

@@ -5,6 +5,7 @@
 
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/session.h"
+#include "client/command/shared/token_input.h"
 #include "client/command/verbs.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
@@ -23,6 +24,7 @@ struct KeepingOptions {
     bool is_removed = false;
     bool is_for_everyone = false;
     bool is_sure = false;
+    bool is_recovery = false;
     std::string step;
     std::string key;
     bool is_json = false;
@@ -143,7 +145,9 @@ void show_rules(const Globals& globals, const KeepingOptions& options) {
 
 void keeper(const Globals& globals, const KeepingOptions& options) {
     Json request{{"step", options.step.empty() ? "show" : options.step}};
-    if (options.step == "import") {
+    if (options.is_recovery) {
+        request = {{"step", "recover"}, {"keeper", read_secret_line("", "Recovery line")}};
+    } else if (options.step == "import") {
         std::string key;
         std::getline(std::cin, key);
         request["keeper"] = key;
@@ -160,8 +164,8 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     if (options.step == "export") {
         std::printf("%s\n", printed(reply["token"]).c_str());
         std::fputs(
-            "Whoever has this line decides who belongs to the network. On the other host: "
-            "sudo hearsay network keeper import\n",
+            "Whoever has this line decides who belongs to the network. Put it into a safe as the "
+            "recovery line, or on another host: sudo hearsay network keeper import\n",
             stderr);
         return;
     }
@@ -172,6 +176,11 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     for (const Json& claim : reply["claims"])
         std::fprintf(stderr, "%zu of the neighbours follow %s\n", claim["by"].size(),
                      printed(claim["keeper"]).c_str());
+    if (options.is_recovery)
+        std::fputs(
+            "The line is right, and this host keeps the network. To put out a host that was "
+            "lost: sudo hearsay network ban HOST\n",
+            stderr);
     if (options.step == "create" && !reply["proven"].get<bool>())
         std::fputs(
             "This host keeps the network now. On each other host, once: sudo hearsay "
@@ -231,6 +240,10 @@ void add_keeping(CLI::App& network, Globals& globals) {
     key.app.add_option("STEP", key.options.step, "create, follow, export, import")
         ->check(CLI::IsMember({"create", "follow", "export", "import"}));
     key.app.add_option("KEY", key.options.key, "With follow: the key to follow");
+    key.app
+        .add_flag("--recover", key.options.is_recovery,
+                  "Keep the network here, by its recovery line")
+        ->excludes("STEP");
     add_json_flag(key.app, key.options.is_json);
 }
 

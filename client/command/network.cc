@@ -15,7 +15,6 @@ constexpr std::chrono::milliseconds kLeavingPause{50};
 
 struct NetworkOptions {
     std::string name;
-    std::string step;
     std::string file;  // with the token
     std::vector<std::string> roles;
     std::string expires;
@@ -35,6 +34,12 @@ void create(const Globals& globals, const NetworkOptions& options) {
     print_token(reply, options.is_json);
     std::fputs("Whoever has this token can join. On the other hosts: sudo hearsay network join\n",
                stderr);
+    if (!reply.contains("recovery") || options.is_json) return;
+    std::fprintf(
+        stderr,
+        "\nThe recovery line, for the day this host is lost. Print it or put it into a safe;\n"
+        "whoever has it decides who belongs (sudo hearsay network keeper --recover):\n  %s\n",
+        reply["recovery"].get<std::string>().c_str());
 }
 
 void open(const Globals& globals, const NetworkOptions& options) {
@@ -71,29 +76,6 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
     // Of two networks of one name. Daemons of the first releases do not tell it.
     if (network.contains("id"))
         std::printf("id       %s\n", printable(network["id"].get<std::string>()).c_str());
-}
-
-void rotate(const Globals& globals, const NetworkOptions& options) {
-    if (options.step.empty())
-        throw Stop{
-            kExitUsage,
-            "say which step: sudo hearsay network rotate add, then promote, then finish, each "
-            "brought to all hosts before the next"};
-    const Json reply = Session(globals).ask("network.rotate", {{"step", options.step}});
-    print_token(reply, options.is_json);
-    const char* next =
-        "Only the secret of this token is left, the first one this host had: the new one if it was "
-        "promoted, else the old one. On every other host, with this token: sudo hearsay network "
-        "join\n";
-    if (options.step == "add")
-        next =
-            "On every other host, with this token: sudo hearsay network join\n"
-            "Then here: sudo hearsay network rotate promote\n";
-    if (options.step == "promote")
-        next =
-            "On every other host, with this token: sudo hearsay network join\n"
-            "Three minutes later, here: sudo hearsay network rotate finish\n";
-    std::fputs(next, stderr);
 }
 
 using Run = void (*)(const Globals&, const NetworkOptions&);
@@ -187,10 +169,7 @@ void add_network(CLI::App& app, Globals& globals) {
         ->needs(fresh);
     add(parent, globals, "show", "The network of this host", show_network, &options, true);
     add(parent, globals, "leave", "Forget the network; the daemon stays", leave, &options, false);
-    add(parent, globals, "rotate", "Replace the secret, in three steps on all hosts", rotate,
-        &options, true)
-        .add_option("STEP", options->step, "add, promote, finish")
-        ->check(CLI::IsMember({"add", "promote", "finish"}));
+    add_rotate(parent, globals);
     add_keeping(parent, globals);
 }
 

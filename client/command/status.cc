@@ -105,6 +105,11 @@ void print_status(const Json& status, const Painter& paint) {
             "           This host talks to nobody yet. Either of these changes that:\n"
             "             sudo hearsay network create NAME   begins one and prints its token\n"
             "             sudo hearsay network join          joins one; asks for its token\n");
+    if (status.value("needs_recovery_line", false))
+        std::printf(
+            "           Only one host keeps it, and no recovery line is known to be put away. "
+            "There:\n"
+            "             sudo hearsay network keeper export   prints it, for a safe\n");
     std::string addresses;
     for (const Json& address : self["addresses"])
         addresses += (addresses.empty() ? "" : ", ") + address.get<std::string>();

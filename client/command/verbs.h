@@ -21,6 +21,7 @@ void add_values(CLI::App& app, Globals& globals);  // set, get, unset
 void add_network(CLI::App& app, Globals& globals);
 // To the verbs of `network`: ban, unban, accept, role, allow, rules, keeper.
 void add_keeping(CLI::App& network, Globals& globals);
+void add_rotate(CLI::App& network, Globals& globals);
 void add_config(CLI::App& app, Globals& globals);  // config, reload
 void add_tags(CLI::App& app, Globals& globals);
 void add_ping(CLI::App& app, Globals& globals);

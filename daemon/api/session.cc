@@ -77,6 +77,7 @@ ApiOperations ApiSession::operations() {
         {"network.token", administer, {}, answer_token},
         {"network.leave", administer, {}, answer_leave},
         {"network.rotate", administer, {"step"}, answer_rotate},
+        {"network.secret", administer, {"step"}, answer_secret},
         {"network.ban", administer, {"member"}, answer_ban},
         {"network.accept", administer, {"member"}, answer_accept},
         {"network.role", administer, {"member", "name"}, answer_role},

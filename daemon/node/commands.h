@@ -88,6 +88,8 @@ public:
     // The key as one line of text, so that another host can keep the network as well.
     virtual Result<std::string, Refusal> export_keeper() const = 0;
     virtual std::optional<Refusal> import_keeper(std::string_view key) = 0;
+    // The same with a key that was put away: only if it is known to keep this network.
+    virtual std::optional<Refusal> recover_keeper(std::string_view key) = 0;
     // Takes a member that has left or failed out of the lists, on every host.
     virtual std::optional<Refusal> forget(const crypto::NodeId& member) = 0;
 

@@ -174,9 +174,9 @@ std::optional<Refusal> Node::join_network(std::string_view token,
         return refusals::kCannotWriteState;
     // The token of the network it is in: how a rotated secret is brought to the other hosts.
     if (is_known && p.leaving == Parts::Leaving::no) {
-        if (!p.state.save_network(network)) return refusals::kCannotWriteState;
-        p.network = std::move(network);
-        p.engine->set_network(*p.network);
+        // A playbook still has the token from before `network rotate`.
+        if (!p.engine->is_outdated(network) && !p.set_secrets(std::move(network)))
+            return refusals::kCannotWriteState;
     } else if (const auto refused = p.enter(std::move(network))) {
         return refused;
     }
@@ -224,10 +224,7 @@ std::optional<Refusal> Node::rotate_network(Rotation step) {
             secrets.resize(1);
             break;
     }
-    if (!p.state.save_network(rotated)) return refusals::kCannotWriteState;
-    p.network = std::move(rotated);
-    p.engine->set_network(*p.network);
-    p.touch();
+    if (!p.set_secrets(std::move(rotated))) return refusals::kCannotWriteState;
     return std::nullopt;
 }
 
@@ -240,11 +237,16 @@ gossip::KeepingSnapshot Node::keeping() const {
 
 std::optional<Refusal> Node::decide(const gossip::Order& order) {
     Parts& p = *parts_;
+    if (std::holds_alternative<gossip::ChangeSecret>(order) && p.network) {
+        if (p.network->is_open) return refusals::kNetworkIsOpen;
+        if (!keeping().keeper) return refusals::kRotateByHand;
+    }
     if (const auto refused = p.refuse_deciding()) return refused;
     const auto* ban = std::get_if<gossip::BanHost>(&order);
     if (ban != nullptr && ban->host == p.signer.id() && !ban->is_sure) return refusals::kOwnBan;
     if (const auto error = p.engine->decide(order, Loop::both())) return *error;
     p.touch();
+    if (!p.follow_secrets()) return refusals::kCannotWriteState;
     return std::nullopt;
 }
 
@@ -252,9 +254,11 @@ Result<std::string, Refusal> Node::invite(const Invitation& invitation) {
     Parts& p = *parts_;
     if (const auto refused = p.refuse_deciding()) return *refused;
     const Now now = Loop::both();
-    crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, now.wall.ms);
+    // Its key follows from its time, and the oldest are forgotten: whatever the clock says.
+    const std::uint64_t made_ms = std::max(now.wall.ms, p.engine->keeping().invited_ms + 1);
+    crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, made_ms);
     gossip::Invite invite{crypto::Ed25519Signer(seed).id(), invitation.roles, 0,
-                          invitation.is_passing};
+                          invitation.is_passing, made_ms};
     if (invitation.ends_after)
         invite.until_ms = now.wall.ms + static_cast<std::uint64_t>(*invitation.ends_after /
                                                                    std::chrono::milliseconds(1));
@@ -306,6 +310,18 @@ std::optional<Refusal> Node::import_keeper(std::string_view key) {
     if (p.keeper && p.keeper->signer.id() == id) return std::nullopt;
     if (p.keeper || !p.engine->follow_keeper(id, Loop::both())) return refusals::kOtherKeeper;
     return p.keep_network(std::move(*seed));
+}
+
+std::optional<Refusal> Node::recover_keeper(std::string_view key) {
+    Parts& p = *parts_;
+    if (!p.network || !p.engine) return refusals::kJoinToRecover;
+    const auto seed = decode_keeper_key(key);
+    if (!seed) return refusals::kBadRecoveryLine;
+    const crypto::NodeId id = crypto::Ed25519Signer(*seed).id();
+    if (crypto::kept_network_id(id) != p.network->id && p.engine->keeping().keeper != id)
+        return refusals::kOtherKeeper;
+    if (const auto refused = import_keeper(key)) return refused;
+    return decide(gossip::NoteKeyPutAway{});
 }
 
 std::optional<Refusal> Node::forget(const crypto::NodeId& member) {

@@ -50,6 +50,7 @@ public:
     std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) override;
     Result<std::string, Refusal> export_keeper() const override;
     std::optional<Refusal> import_keeper(std::string_view key) override;
+    std::optional<Refusal> recover_keeper(std::string_view key) override;
     std::optional<Refusal> forget(const crypto::NodeId& member) override;
 
     std::optional<Refusal> set_value(const gossip::ValueOrder& order) override;

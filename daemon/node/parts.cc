@@ -163,6 +163,7 @@ bool Node::Parts::run_round() {
     next_due = engine->next_deadline();
     if (!next_due || *next_due > now.monotonic) return has_jobs;
     act(engine->handle_timeout(now));
+    follow_secrets();
     return true;
 }
 
@@ -285,6 +286,23 @@ std::optional<Refusal> Node::Parts::enter(crypto::Network entered) {
     network = std::move(entered);
     start_engine();
     return std::nullopt;
+}
+
+bool Node::Parts::set_secrets(crypto::Network changed) {
+    if (!state.save_network(changed)) return false;
+    network = std::move(changed);
+    engine->set_network(*network);
+    touch();
+    return true;
+}
+
+bool Node::Parts::follow_secrets() {
+    auto decided = engine->take_network();
+    if (!decided || !network) return true;
+    if (!set_secrets(std::move(*decided))) return false;
+    if (network->secrets.size() == 1)
+        log.info("secret", "the keeper has changed the secret of the network");
+    return true;
 }
 
 // Signs this host's key with that of the invitation, which is then forgotten: who steals the disk
@@ -486,6 +504,8 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info(cause, member() + " was let into the network");
         case EventKind::decided:
             return log.info(cause, "the keeper has decided" + why());
+        case EventKind::overruled:  // each one: only a keeper can cause it
+            return log.warning("", "keepers have decided apart about " + member() + why());
         case EventKind::slow_link:
             return log.warning(cause, "slow link with " + crypto::short_text(event.member) + why());
     }

@@ -49,6 +49,9 @@ struct Node::Parts {
 
     // Networks and tokens.
     std::optional<Refusal> enter(crypto::Network entered);
+    // Both false: they could not be stored, and nothing has changed.
+    bool set_secrets(crypto::Network changed);
+    bool follow_secrets();  // as the keeper has decided
     bool use_invitation(const crypto::Invitation& invitation, const crypto::NetworkId& id);
 
     // Who belongs.

@@ -115,9 +115,9 @@ _hearsay()
                     choices="--yes --remove $(hearsay complete hosts "${socket[@]}" 2>/dev/null)"
                     ;;
                 allow) choices="--everyone $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
-                keeper) choices="create follow export import --json" ;;
+                keeper) choices="create follow export import --recover --json" ;;
                 create | show | rules) choices="--json" ;;
-                rotate) choices="add promote finish --json" ;;
+                rotate) choices="add promote finish --wait --force --json" ;;
             esac
             ;;
         config)

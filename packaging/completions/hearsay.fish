@@ -149,6 +149,9 @@ complete -c hearsay -n '__hearsay_verb_is network token' -l passing -d 'Its host
 complete -c hearsay -n '__hearsay_verb_is network join' -l token-file -r -d 'Read it from there'
 complete -c hearsay -n '__hearsay_verb_is network join' -l seed -x -a '(__fish_print_hostnames)'
 complete -c hearsay -n '__hearsay_verb_is network rotate' -a 'add promote finish'
+complete -c hearsay -n '__hearsay_verb_is network rotate' -l wait -x -d 'So long for hosts that are away'
+complete -c hearsay -n '__hearsay_verb_is network rotate' -l force -d 'Also if hosts are cut off'
+complete -c hearsay -n '__hearsay_verb_is network keeper' -l recover -d 'Keep the network here, by its recovery line'
 for verb in create join token show rotate rules
     complete -c hearsay -n "__hearsay_verb_is network $verb" -l json -d 'JSON, for programs'
 end

@@ -99,10 +99,12 @@ class Mistakes(Case):
         self.assertEqual(shown[0], shown[1])
         self.assertNotEqual(shown[0], shown[2])
 
-    def test_rotate_without_a_step_names_them_in_their_order(self):
-        result = self.daemon("alpha").start().command("network", "rotate")
-        self.assertEqual(result.returncode, 2)
-        self.assertRegex(result.stderr, "add, then promote, then finish")
+    def test_rotate_without_a_keeper_names_the_steps_in_their_order(self):
+        alone = self.daemon("beta").start()  # so it has heard of none
+        alone.call("network.join", token=self.daemon("alpha").start().call("network.create", name="office")["token"])
+        result = alone.command("network", "rotate")
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, "add`, then promote, then finish")
 
 
 class Ping(Case):

@@ -72,8 +72,7 @@ std::string read_token_file(const std::string& file) {
 
 }  // namespace
 
-std::string read_token(const std::string& asked_file) {
-    const std::string file = asked_file.empty() ? credential_file() : asked_file;
+std::string read_secret_line(const std::string& file, const char* what) {
     std::string text;
     if (!file.empty() && file != "-") {
         text = read_token_file(file);
@@ -82,12 +81,17 @@ std::string read_token(const std::string& asked_file) {
         std::cin.read(text.data(), kTokenTextMax);
         text.resize(static_cast<std::size_t>(std::cin.gcount()));
     } else {
-        std::fputs("Token (what you paste is not shown): ", stderr);
+        std::fprintf(stderr, "%s (what you paste is not shown): ", what);
         text = SecretInput().read_all();
         std::fputc('\n', stderr);
     }
-    std::string token = config::text_of_file(text);
-    std::erase_if(token, [](char c) { return c == '\n' || c == '\r'; });
+    std::string line = config::text_of_file(text);
+    std::erase_if(line, [](char c) { return c == '\n' || c == '\r'; });
+    return line;
+}
+
+std::string read_token(const std::string& file) {
+    std::string token = read_secret_line(file.empty() ? credential_file() : file, "Token");
     if (token.find_first_not_of(" \t") == std::string::npos)
         throw Stop{kExitRefused,
                    "no token: paste it when asked, or give it on standard input. On a host that is "

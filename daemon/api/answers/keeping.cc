@@ -39,6 +39,20 @@ std::string_view name_of(gossip::DecidedBy by) {
     return "";
 }
 
+std::string_view name_of(gossip::HasSecret secret) {
+    switch (secret) {
+        case gossip::HasSecret::unknown:
+            return "unknown";
+        case gossip::HasSecret::no:
+            return "no";
+        case gossip::HasSecret::yes:
+            return "yes";
+        case gossip::HasSecret::same:
+            return "same";
+    }
+    return "";
+}
+
 void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts) {
     json.key(key).begin_array();
     for (const std::string& text : texts) json.text(text);
@@ -60,6 +74,7 @@ void write_host(JsonWriter& json, const KeepingSnapshot::Host& host) {
     json.key("standing").text(name_of(host.standing)).key("by").text(name_of(host.by));
     write_time(json, "since", host.since_ms);
     write_texts(json, "roles", host.roles);
+    json.key("secret").text(name_of(host.secret));
     json.key("keeps")
         .flag(host.is_keeper)
         .key("here")
@@ -135,6 +150,7 @@ public:
                               request_.lifetime, request_.passing}));
     }
     void keeper();
+    void secret();
     void forget() {
         const gossip::Snapshot known = target_.snapshot();
         crypto::NodeId id;
@@ -160,14 +176,22 @@ private:
     const ApiRequest& request_;
 };
 
-// With the names of those that do keep the network.
+// With the names of the hosts that it speaks of.
 void Answer::refuse(Refusal error) {
     ApiError refusal = error_of(error);
     std::string names;
+    bool is_any_here = false;
     if (error == refusals::kNotKeeper)
-        for (const auto& host : target_.keeping().hosts)
+        for (const auto& host : target_.keeping().hosts) {
             if (host.is_keeper) names += (names.empty() ? "" : ", ") + host.name;
+            is_any_here |= host.is_keeper && host.is_here;
+        }
+    if (error == refusals::kTooManyForOlder)
+        for (const auto& host : target_.keeping().hosts)
+            if (host.has_little_room) names += (names.empty() ? "" : ", ") + host.name;
     if (!names.empty()) refusal.message += ": " + names;
+    if (error == refusals::kNotKeeper && !is_any_here)
+        refusal.message += ". If that is lost for good: `sudo hearsay network keeper --recover`";
     refuse(refusal);
 }
 
@@ -181,9 +205,11 @@ std::optional<crypto::NodeId> Answer::host_named(std::optional<gossip::Standing>
     const KeepingSnapshot keeping = target_.keeping();
     gossip::Snapshot known = target_.snapshot();
     for (const auto& host : keeping.hosts) {
-        const bool is_member = std::ranges::any_of(
-            known.members, [&](const auto& member) { return member.id == host.id; });
-        if (is_member) continue;
+        const auto member = std::ranges::find(known.members, host.id, &gossip::MemberSnapshot::id);
+        if (member != known.members.end()) {
+            if (member->name.empty()) member->name = host.name;  // only its goodbye is known
+            continue;
+        }
         gossip::MemberSnapshot& gone = known.members.emplace_back();
         gone.id = host.id;
         gone.name = host.name;
@@ -215,23 +241,38 @@ std::optional<crypto::NodeId> Answer::keeper_named() const {
     return std::nullopt;
 }
 
+void Answer::secret() {
+    using Step = gossip::ChangeSecret::Step;
+    const std::pair<std::string_view, Step> steps[] = {
+        {"offer", Step::offer}, {"use", Step::use}, {"retire", Step::retire}};
+    for (const auto& [name, step] : steps)
+        if (name == *request_.step) return done(target_.decide(gossip::ChangeSecret{step}));
+    refuse({"bad_request", "\"step\" is \"offer\", \"use\" or \"retire\""});
+}
+
 void Answer::keeper() {
     const std::string step = request_.step.value_or("show");
-    const bool needs_key = step == "follow" || step == "import";
+    const bool needs_key = step == "follow" || step == "import" || step == "recover";
     if (needs_key && !request_.keeper)
         return refuse({"bad_request", "\"step\": \"" + step + "\" needs \"keeper\""});
-    if (step == "export") return token(target_.export_keeper());
+    if (step == "export") {
+        const auto refused = target_.decide(gossip::NoteKeyPutAway{});
+        return refused ? refuse(*refused) : token(target_.export_keeper());
+    }
     std::optional<Refusal> error;
     if (step == "create") {
         error = target_.create_keeper();
     } else if (step == "import") {
         error = target_.import_keeper(*request_.keeper);
+    } else if (step == "recover") {
+        error = target_.recover_keeper(*request_.keeper);
     } else if (step == "follow") {
         const auto keeper = keeper_named();
         error = keeper ? target_.follow_keeper(*keeper) : refusals::kOtherKeeper;
     } else if (step != "show") {
         return refuse({"bad_request",
-                       "\"step\" is \"show\", \"create\", \"follow\", \"export\" or \"import\""});
+                       "\"step\" is \"show\", \"create\", \"follow\", \"export\", \"import\" or "
+                       "\"recover\""});
     }
     if (error) return refuse(*error);
     ok([&](JsonWriter& json) { write_keeper(json, target_.keeping()); });
@@ -246,6 +287,7 @@ void answer_role(const ApiCall& to) { Answer(to).role(); }
 void answer_allow(const ApiCall& to) { Answer(to).allow(); }
 void answer_invite(const ApiCall& to) { Answer(to).invite(); }
 void answer_keeper(const ApiCall& to) { Answer(to).keeper(); }
+void answer_secret(const ApiCall& to) { Answer(to).secret(); }
 void answer_forget(const ApiCall& to) { Answer(to).forget(); }
 
 }  // namespace hearsay::host

@@ -12,6 +12,7 @@ void answer_role(const ApiCall& to);
 void answer_allow(const ApiCall& to);
 void answer_invite(const ApiCall& to);
 void answer_keeper(const ApiCall& to);
+void answer_secret(const ApiCall& to);
 void answer_forget(const ApiCall& to);
 
 }  // namespace hearsay::host

@@ -17,7 +17,8 @@ std::vector<Finding> findings_of(const ApiCall& to, const NodeFacts& facts) {
 }
 
 // With the token, where the sender is to hand it on.
-void answer_with_token(const ApiCall& to, std::optional<Refusal> error) {
+void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
+                       std::string_view recovery = {}) {
     if (error) return to.refuse(error_of(*error));
     const auto token = to.context.target.network_token();
     if (!token) return to.refuse(error_of(token.error()));
@@ -25,6 +26,7 @@ void answer_with_token(const ApiCall& to, std::optional<Refusal> error) {
     to.ok([&](JsonWriter& json) {
         json.key("token").text(*token);
         json.key("secrets").number(secrets);
+        if (!recovery.empty()) json.key("recovery").text(recovery);
     });
 }
 
@@ -66,6 +68,7 @@ void answer_status(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         write_status(
             json, {facts.status, facts.snapshot, to.context.rates, to.context.use, to.context.now});
+        json.key("needs_recovery_line").flag(facts.keeping.needs_recovery_line);
         json.key("kept_by").begin_array();
         for (const auto& host : facts.keeping.hosts)
             if (host.is_keeper) json.text(host.name);
@@ -145,7 +148,9 @@ void answer_network(const ApiCall& to) {
 }
 
 void answer_create(const ApiCall& to) {
-    answer_with_token(to, to.context.target.create_network(*to.request.name));
+    const auto error = to.context.target.create_network(*to.request.name);
+    const auto recovery = to.context.target.export_keeper();
+    answer_with_token(to, error, recovery ? *recovery : "");
 }
 
 void answer_open(const ApiCall& to) { to.done(to.context.target.open_network(*to.request.name)); }

@@ -211,6 +211,12 @@ void Engine::set_network(const crypto::Network& network) {
     parts_->is_due_now = true;
 }
 
+std::optional<crypto::Network> Engine::take_network() { return parts_->secrets.take_network(); }
+
+bool Engine::is_outdated(const crypto::Network& token) const {
+    return parts_->secrets.is_outdated(token);
+}
+
 bool Engine::disconnect(const crypto::NodeId& member) {
     if (parts_->links.find(member) == nullptr) return false;
     parts_->disconnects.push_back(member);
@@ -334,6 +340,8 @@ void Engine::check_invariants() const {
 
 std::optional<Refusal> Engine::decide(const Order& order, Now now) {
     parts_->is_due_now = true;
+    if (const auto* change = std::get_if<ChangeSecret>(&order))
+        return parts_->secrets.decide(*change, now);
     return parts_->keeping.decide(order, now);
 }
 
@@ -352,7 +360,12 @@ void Engine::set_pass(Bytes pass, Now now) {
     parts_->keeping.set_pass(std::move(pass), now);
 }
 
-KeepingSnapshot Engine::keeping() const { return parts_->keeping.snapshot(); }
+KeepingSnapshot Engine::keeping() const {
+    KeepingSnapshot snapshot = parts_->keeping.snapshot();
+    parts_->secrets.describe(snapshot);
+    return snapshot;
+}
+
 Bytes Engine::save_decisions() const { return parts_->keeping.save(); }
 bool Engine::take_decisions_changed() { return parts_->keeping.take_changed(); }
 

@@ -76,6 +76,10 @@ public:
     void set_name(std::string name);
     // New secrets of the same network; sessions under removed ones close.
     void set_network(const crypto::Network& network);
+    // With the secrets that the keeper has decided on, once: to be stored, and then set.
+    std::optional<crypto::Network> take_network();
+    // Whether the keeper has replaced the secrets of this token by those that are held here.
+    bool is_outdated(const crypto::Network& token) const;
     // False when no such member is linked. It is not dialled again for a minute.
     bool disconnect(const crypto::NodeId& member);
     // Asks a neighbour for an answer now. One pinged event with the ticket follows, at the latest

@@ -79,6 +79,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       pings(core, links),
       desk(core),
       keeping(core, links, membership, desk),
+      secrets(core, links, membership, keeping, now.monotonic),
       board(core, links, desk, keeping),
       tree(core, links),
       backpressure(core, links, tree),
@@ -178,6 +179,7 @@ void Engine::Parts::handle_timeout(Now now) {
     follow_early_forgets(now.monotonic);
     intake.handle_timeout(now.monotonic);
     keeping.handle_timeout(now);
+    secrets.handle_timeout(now.monotonic);
     board.handle_timeout(now);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
@@ -204,6 +206,7 @@ void Engine::Parts::run_commands(Now now) {
             links.close(*link, wire::CloseReason::asked, "an operator closed it", now);
         }
     if (std::exchange(secrets_changed, false)) {
+        secrets.handle_network_set(now.monotonic);
         links.for_each([&](Link& link) {
             if (link.uses_removed_secret())
                 links.close(link, wire::CloseReason::secret_removed,
@@ -275,6 +278,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, intake.next_deadline());
     next = earliest(next, pings.next_deadline());
     next = earliest(next, keeping.next_deadline());
+    next = earliest(next, secrets.next_deadline());
     next = earliest(next, board.next_deadline());
     for (const auto& [id, until] : trials) next = earliest(next, until);
     next = earliest(next, repair.next_deadline());
@@ -510,6 +514,8 @@ void Engine::Parts::watch_clock(Now now) {
 // ---- who belongs --------------------------------------------------------------------------------
 
 void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now) {
+    if (extra == wire::Extra::secret_wanted || extra == wire::Extra::secret)
+        return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);

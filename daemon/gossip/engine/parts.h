@@ -12,6 +12,7 @@
 #include "daemon/gossip/overlay/sweep.h"
 #include "daemon/gossip/statements/board.h"
 #include "daemon/gossip/statements/keeping.h"
+#include "daemon/gossip/statements/secrets.h"
 
 namespace hearsay::gossip {
 
@@ -77,6 +78,7 @@ struct Engine::Parts {
     Pings pings;
     VerifyDesk desk;
     Keeping keeping;
+    Secrets secrets;
     Board board;
     Tree tree;
     Backpressure backpressure;

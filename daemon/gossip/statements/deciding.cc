@@ -8,6 +8,15 @@
 namespace hearsay::gossip {
 namespace {
 
+// Of Decisions::kHostsKept the last 1,024 are for keepers that are apart, those before for bans.
+constexpr std::size_t kDecidedMax = Decisions::kHostsKept - 1024;
+constexpr std::size_t kListedMax = kDecidedMax - 1024;
+// Beyond it a role is decided by the list alone, so that each host has room for one.
+constexpr std::size_t kRoleChangesMax = Decisions::kHostsKept - 2 * Decisions::kHostsInMax;
+// What a host of 25bfaef keeps.
+constexpr std::size_t kReleasedTopicsKept = 512;
+constexpr std::size_t kReleasedInvitationsKept = 1024;
+
 std::optional<Refusal> put_in_order(std::vector<std::string>& roles) {
     std::sort(roles.begin(), roles.end());
     roles.erase(std::unique(roles.begin(), roles.end()), roles.end());
@@ -18,7 +27,6 @@ std::optional<Refusal> put_in_order(std::vector<std::string>& roles) {
 
 }  // namespace
 
-// The next one about that subject: above whatever was decided.
 Decision Deciding::about(About about, std::string subject) const {
     Decision decision;
     decision.about = about;
@@ -34,8 +42,7 @@ Decision Deciding::about(About about, std::string subject) const {
 
 void Deciding::close(std::vector<Decision>& decisions) const {
     if (decisions_.is_closed()) return;
-    std::size_t hosts = 0;
-    decisions_.for_each(About::host, [&](const SignedDecision&) { ++hosts; });
+    std::size_t hosts = decisions_.count(About::host);
     for (const Decision& decision : decisions)
         if (decision.about == About::host &&
             decisions_.find(About::host, decision.subject) == nullptr)
@@ -50,6 +57,7 @@ void Deciding::end_invitations(std::vector<Decision>& decisions) const {
         if (known.says.is_out) return;
         Decision end = about(About::invitation, known.says.subject);
         end.is_out = true;
+        end.decided_ms = std::max(now_ms_, known.says.decided_ms);
         decisions.push_back(std::move(end));
     });
 }
@@ -61,9 +69,29 @@ std::size_t Deciding::count_in() const {
     return count;
 }
 
+bool Deciding::has_room(About about, const crypto::NodeId& host, std::size_t most) const {
+    return decisions_.count(about) < most || decisions_.find(about, subject_of(host)) != nullptr;
+}
+
+std::size_t Deciding::room_for_hosts() const {
+    const std::size_t fullest =
+        std::max(decisions_.count(About::host), decisions_.count(About::roles));
+    return std::min(Decisions::kHostsInMax - std::min(Decisions::kHostsInMax, count_in()),
+                    kListedMax - std::min(kListedMax, fullest));
+}
+
+bool Deciding::fits_little_room(const std::vector<Decision>& decided) const {
+    return std::none_of(decided.begin(), decided.end(), [&](const Decision& next) {
+        const std::size_t count = decisions_.count(next.about);
+        const bool is_full = (next.about == About::topics && count >= kReleasedTopicsKept) ||
+                             (next.about == About::invitation && count >= kReleasedInvitationsKept);
+        return is_full && decisions_.find(next.about, next.subject) == nullptr;
+    });
+}
+
 std::vector<Decision> Deciding::list_seen() const {
     std::vector<Decision> listed;
-    std::size_t room = Decisions::kHostsInMax - std::min(Decisions::kHostsInMax, count_in());
+    std::size_t room = room_for_hosts();
     for (const SeenHost& host : seen_) {
         if (decisions_.find(About::host, subject_of(host.id)) != nullptr || room == 0) continue;
         Decision decision = about(About::host, subject_of(host.id));
@@ -91,6 +119,7 @@ void Deciding::list_roles(const SeenHost& host, std::vector<Decision>& decisions
 Deciding::Result Deciding::ban(const SeenHost& host) const {
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
     if (known != nullptr && known->says.is_out) return std::vector<Decision>{};
+    if (!has_room(About::host, host.id, kDecidedMax)) return refusals::kListFull;
     std::vector<Decision> decisions = list_seen();
     std::erase_if(decisions, [&](const Decision& listed) {
         return listed.about == About::host && listed.subject == subject_of(host.id);
@@ -109,36 +138,78 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
     if (known != nullptr && !known->says.is_out) return std::vector<Decision>{};
     if (count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
+    if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
     Decision in = about(About::host, subject_of(host.id));
     in.name = host.name;
-    return std::vector<Decision>{std::move(in)};
+    std::vector<Decision> decisions{std::move(in)};
+    list_roles(host, decisions);
+    return decisions;
 }
 
 Deciding::Result Deciding::invite(const Invite& invitation) const {
     std::vector<std::string> roles = invitation.roles;
     if (const auto problem = put_in_order(roles)) return *problem;
+    // Who is not listed is out with the end of the invitation before.
+    const auto unlisted = static_cast<std::size_t>(
+        std::count_if(seen_.begin(), seen_.end(), [&](const SeenHost& host) {
+            return decisions_.find(About::host, subject_of(host.id)) == nullptr;
+        }));
+    if (unlisted > room_for_hosts())
+        return count_in() + unlisted > Decisions::kHostsInMax ? refusals::kTooManyHosts
+                                                              : refusals::kListFull;
     std::vector<Decision> decisions = list_seen();
     close(decisions);
     end_invitations(decisions);
     Decision open = about(About::invitation, subject_of(invitation.invitation));
     open.roles = std::move(roles);
+    open.decided_ms = std::max(now_ms_, invitation.made_ms);
     open.limit = invitation.until_ms;
     open.is_passing = invitation.is_passing;
     decisions.push_back(std::move(open));
     return decisions;
 }
 
-Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& role,
-                                    bool has_it) const {
+// To take a role that is not had is a change all the same: another keeper may be giving it.
+Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& role, bool has_it,
+                                    const crypto::NodeId& keeping_host) const {
+    std::vector<Decision> decisions;
     std::vector<std::string> roles = decisions_.roles_of(host.id);
-    std::erase(roles, role);
-    if (has_it) roles.push_back(role);
-    if (const auto problem = put_in_order(roles)) return *problem;
-    if (decisions_.roles_of(host.id) == roles) return std::vector<Decision>{};
-    Decision decision = about(About::roles, subject_of(host.id));
-    decision.name = host.name;
-    decision.roles = std::move(roles);
-    return std::vector<Decision>{std::move(decision)};
+    const bool had_it = std::erase(roles, role) > 0;
+    if (has_it ? had_it : !is_valid_role(role)) return decisions;
+    if (has_it) {
+        roles.push_back(role);
+        if (const auto problem = put_in_order(roles)) return *problem;
+    }
+    if (!has_room(About::roles, host.id, has_it ? kListedMax : kDecidedMax))
+        return refusals::kListFull;
+    const HostRoles decided = decisions_.about_roles(subject_of(host.id));
+    Decision list = about(About::roles, subject_of(host.id));
+    list.name = host.name;
+    decided.fill_list(list, std::move(roles));
+    const bool is_news = had_it != has_it;
+    Decision change = decided.make_change(host.id, role, has_it, keeping_host,
+                                          is_news ? list.number : list.number - 1);
+    if (decisions_.count(About::roles) < kRoleChangesMax ||
+        decisions_.find(About::roles, change.subject) != nullptr)
+        decisions.push_back(std::move(change));
+    else
+        list.limit = 0;  // it replaces the changes
+    if (is_news) decisions.push_back(std::move(list));
+    return decisions;
+}
+
+std::vector<Decision> Deciding::merge_roles() const {
+    std::vector<Decision> lists;
+    decisions_.for_each(About::roles, [&](const SignedDecision& known) {
+        if (HostRoles::is_change(known.says) || known.says.is_out) return;
+        const std::vector<std::string>& held = decisions_.roles_of(key_of(known.says));
+        if (held == known.says.roles) return;
+        Decision list = about(About::roles, known.says.subject);
+        list.is_merged = true;
+        decisions_.about_roles(list.subject).fill_list(list, held);
+        if (list.roles != known.says.roles) lists.push_back(std::move(list));
+    });
+    return lists;
 }
 
 Deciding::Result Deciding::set_topics(const LimitTopics& rule) const {
@@ -153,6 +224,10 @@ Deciding::Result Deciding::set_topics(const LimitTopics& rule) const {
                         [&](const SignedDecision& each) { count += each.says.is_out ? 0U : 1U; });
     if (is_lifted && count >= Decisions::kTopicsMax) return refusals::kTooManyRules;
     Decision decision = about(About::topics, rule.pattern);
+    // Above all rules, so above one about this pattern that is forgotten here and not elsewhere.
+    decisions_.for_each(About::topics, [&](const SignedDecision& each) {
+        decision.number = std::max(decision.number, each.says.number + 1);
+    });
     decision.is_out = roles.empty();
     decision.roles = std::move(roles);
     return std::vector<Decision>{std::move(decision)};

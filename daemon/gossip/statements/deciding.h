@@ -25,20 +25,29 @@ public:
     Deciding(const Decisions& decisions, std::vector<SeenHost> seen, std::uint64_t now_ms)
         : decisions_(decisions), seen_(std::move(seen)), now_ms_(now_ms) {}
 
-    // Ends the open invitations too: whoever is put out may have kept one. Never lacks room.
+    // Ends the open invitations too: whoever is put out may have kept one. Never lacks room for
+    // a host that is listed.
     Result ban(const SeenHost& host) const;
     Result accept(const SeenHost& host) const;  // or takes a ban back
     // The ones before end.
     Result invite(const Invite& invitation) const;
-    Result set_role(const SeenHost& host, const std::string& role, bool has_it) const;
+    Result set_role(const SeenHost& host, const std::string& role, bool has_it,
+                    const crypto::NodeId& keeping_host = {}) const;
     // Only these roles publish where the pattern matches; none: everybody.
     Result set_topics(const LimitTopics& rule) const;
     // Who belongs and is not listed yet, as the daemon does it by itself; with the roles that its
     // invitation gave.
     std::vector<Decision> list_seen() const;
+    // Lists of roles anew, where they say something else than the changes (roles.h).
+    std::vector<Decision> merge_roles() const;
+    // The next one about that subject: above whatever was decided.
+    Decision about(About about, std::string subject) const;
+    // Whether a host of 25bfaef can hold these too: beyond that it drops what is in force.
+    bool fits_little_room(const std::vector<Decision>& decided) const;
 
 private:
-    Decision about(About about, std::string subject) const;
+    bool has_room(About about, const crypto::NodeId& host, std::size_t most) const;
+    std::size_t room_for_hosts() const;
     void close(std::vector<Decision>& decisions) const;
     void end_invitations(std::vector<Decision>& decisions) const;
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::uint8_t kFlagOut = 1;
 constexpr std::uint8_t kFlagPassing = 2;
+constexpr std::uint8_t kFlagDetail = 4;
+constexpr std::uint8_t kFlagMerged = 8;
 constexpr std::size_t kHostNameSizeMax = 63;  // as in a presence
 
 bool is_about_key(About about) {
@@ -21,7 +23,7 @@ bool is_about_key(About about) {
 bool is_subject_of(About about, std::string_view subject) {
     if (is_about_key(about)) return subject.size() == crypto::NodeId::kSize;
     if (about == About::admission) return subject.size() == 2 * crypto::NodeId::kSize;
-    if (about == About::closing) return subject == "network";
+    if (about == About::closing || about == About::secrets) return subject == "network";
     if (about == About::topics) return wire::is_valid_topic(subject);
     return !subject.empty();  // a later version's
 }
@@ -75,8 +77,9 @@ Bytes encode_decision(const Decision& decision) {
     Bytes body;
     ByteWriter writer(body);
     writer.u8(static_cast<std::uint8_t>(decision.about));
-    writer.u8(static_cast<std::uint8_t>((decision.is_out ? kFlagOut : 0) |
-                                        (decision.is_passing ? kFlagPassing : 0)));
+    writer.u8(static_cast<std::uint8_t>(
+        (decision.is_out ? kFlagOut : 0) | (decision.is_passing ? kFlagPassing : 0) |
+        (decision.detail.empty() ? 0 : kFlagDetail) | (decision.is_merged ? kFlagMerged : 0)));
     writer.u64(decision.number);
     writer.u64(decision.decided_ms);
     writer.u64(decision.limit);
@@ -84,6 +87,9 @@ Bytes encode_decision(const Decision& decision) {
     write_text(writer, decision.name);
     writer.u8(static_cast<std::uint8_t>(decision.roles.size()));
     for (const std::string& role : decision.roles) write_text(writer, role);
+    if (decision.detail.empty()) return body;
+    writer.u16(static_cast<std::uint16_t>(decision.detail.size()));
+    writer.bytes(decision.detail);
     return body;
 }
 
@@ -95,6 +101,7 @@ std::optional<Decision> parse_decision(ByteView body) {
     const std::uint8_t flags = reader.u8();
     decision.is_out = (flags & kFlagOut) != 0;
     decision.is_passing = (flags & kFlagPassing) != 0;
+    decision.is_merged = (flags & kFlagMerged) != 0;
     decision.number = reader.u64();
     decision.decided_ms = reader.u64();
     decision.limit = reader.u64();
@@ -103,6 +110,8 @@ std::optional<Decision> parse_decision(ByteView body) {
     const std::size_t count = reader.u8();
     if (count > kRolesMax || decision.name.size() > kHostNameSizeMax) return std::nullopt;
     for (std::size_t i = 0; i < count; ++i) decision.roles.push_back(read_text(reader));
+    const ByteView detail = reader.bytes((flags & kFlagDetail) != 0 ? reader.u16() : 0);
+    decision.detail.assign(detail.begin(), detail.end());
     if (!reader.ok() || !makes_sense(decision)) return std::nullopt;
     return decision;
 }

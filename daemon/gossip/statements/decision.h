@@ -18,13 +18,15 @@ enum class About : std::uint8_t {
     topics = 4,      // a pattern: which roles publish there, or that everybody does
     closing = 5,     // "network": whoever is not decided about belongs no more
     admission = 6,   // a host's id and an invitation's key, which has signed it: that host is in
-    keeper = 7,      // a host's id: it has the keeper key
+    keeper = 7,      // a host's id: it has the keeper key; with a number, a copy was put away
+    secrets = 8,     // "network": which secrets count (secrets.h)
 };
 
 struct Decision {
     About about = About::host;     // one of a later version is kept, passed on and ignored
     bool is_out = false;           // or ended, or lifted
     bool is_passing = false;       // of an invitation: who joins with it is not listed for good
+    bool is_merged = false;        // of roles: it lists what keepers that were apart have decided
     std::uint64_t number = 0;      // 0: listed by the keeper's daemon itself; a person's begin at 1
     std::uint64_t decided_ms = 0;  // Unix time, for people
     // When an invitation ends, Unix time, 0 for never; of a closing, how many hosts were decided
@@ -33,6 +35,7 @@ struct Decision {
     std::string subject;             // 32 or 64 bytes of keys, or a pattern
     std::string name;              // what the host called itself then: for people
     std::vector<std::string> roles;  // ascending
+    Bytes detail;                    // of secrets, and of a change of one role (roles.h)
 
     bool operator==(const Decision&) const = default;
 };
@@ -51,8 +54,9 @@ inline constexpr std::size_t kRoleSizeMax = 32;
 // 1 to 32 characters of a-z, 0-9 and '-'.
 bool is_valid_role(std::string_view role);
 
-//     about u8 | flags u8 (bit 0: out, 1: passing) | number u64 | decided_ms u64 | limit u64
+//     about u8 | flags u8 | number u64 | decided_ms u64 | limit u64
 //     | subject_size u8 | subject | name_size u8 | name | role_count u8 | (size u8 | role) x count
+//     | detail_size u16 | detail, if bit 2 of the flags is set (0: out, 1: passing, 3: merged)
 // and what later versions add behind it. Precondition: what parse_decision() asks for.
 Bytes encode_decision(const Decision& decision);
 // Nothing when it is cut, over a bound or no decision. Behind the last role anything may follow.

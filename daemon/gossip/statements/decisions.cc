@@ -9,15 +9,25 @@
 namespace hearsay::gossip {
 namespace {
 
-constexpr std::size_t kHostsKept = 2 * Decisions::kHostsMax;
-// Ended ones stay, or who missed the end would open them again: one is made a day for months.
-constexpr std::size_t kInvitationsKept = 1024;
-constexpr std::size_t kOthersKept = 2 * Decisions::kTopicsMax;
-
 std::size_t most_of(About about) {
-    if (about == About::host || about == About::roles) return kHostsKept;
+    if (about == About::host || about == About::roles) return Decisions::kHostsKept;
     if (about == About::admission) return Decisions::kAdmissionsMax;
-    return about == About::invitation ? kInvitationsKept : kOthersKept;
+    if (about == About::topics) return Decisions::kTopicsKept;
+    return about == About::invitation ? Decisions::kInvitationsKept : Decisions::kOthersKept;
+}
+
+// By what they say alone, so that all let go of the same. `later` is so by its subject. An
+// invitation ends those before it: one that is older than all that are kept is over.
+bool is_needed_less(const Decision& later, const Decision& other) {
+    if (later.about == About::admission || later.about == About::invitation)
+        return later.decided_ms < other.decided_ms;
+    if (later.about == About::topics)
+        return later.is_out != other.is_out ? later.is_out : later.number < other.number;
+    return !later.is_out || other.is_out;
+}
+
+std::uint64_t weight_of_standing(const Decision& says) {
+    return says.about == About::host ? 2 * says.number + (says.is_out ? 1 : 0) : 0;
 }
 
 std::uint64_t first_bytes(const crypto::Hash& hash) { return ByteReader(hash.view()).u64(); }
@@ -46,11 +56,14 @@ bool Decisions::add(SignedDecision decision) {
     const Decision& says = entry.decision.says;
     if (about == About::closing) closed_from_ = says.limit;
     if (about == About::invitation && says.is_out) forget_admissions_by(key_of(says));
-    if (count_of(about) <= most_of(about)) return true;
+    if (about == About::roles) find_roles(says.subject);
+    if (count(about) <= most_of(about)) return true;
     const auto least = least_needed(about);
     const bool is_kept = least != found;
     if (about == About::invitation) forget_admissions_by(key_of(least->second.decision.says));
+    const std::string dropped = least->first.second;
     erase(least);
+    if (about == About::roles) find_roles(dropped);
     return is_kept;
 }
 
@@ -69,47 +82,42 @@ void Decisions::forget_admissions_by(const crypto::NodeId& invitation) {
 void Decisions::put_in(const Entry& entry) {
     digest_ += entry.hash;
     hashes_[entry.bucket] += entry.hash;
-    ++count_of(entry.decision.says.about);
+    ++counts_[place_of(entry.decision.says.about)];
+    standings_ += weight_of_standing(entry.decision.says);
 }
 
 void Decisions::take_out(const Entry& entry) {
     digest_ -= entry.hash;
     hashes_[entry.bucket] -= entry.hash;
-    --count_of(entry.decision.says.about);
+    --counts_[place_of(entry.decision.says.about)];
+    standings_ -= weight_of_standing(entry.decision.says);
 }
 
-std::size_t& Decisions::count_of(About about) {
-    switch (about) {
-        case About::host:
-            return hosts_;
-        case About::roles:
-            return roles_;
-        case About::invitation:
-            return invitations_;
-        case About::admission:
-            return admissions_;
-        case About::topics:
-            return topics_;
-        case About::keeper:
-        case About::closing:
-            break;
-    }
-    return later_;
-}
-
-// By what they say alone, so that all let go of the same: the oldest admission; else the last one
-// that is not out, by subject; else the last.
 Decisions::Entries::iterator Decisions::least_needed(About about) {
-    const auto first = entries_.lower_bound(Subject{about, {}});
-    auto least = first;
-    for (auto it = first; it != entries_.end() && it->first.first == about; ++it) {
-        const Decision& says = it->second.decision.says;
-        const Decision& chosen = least->second.decision.says;
-        const bool is_less = about == About::admission ? says.decided_ms < chosen.decided_ms
-                                                       : !says.is_out || chosen.is_out;
-        if (is_less) least = it;
-    }
+    auto least = entries_.lower_bound(Subject{about, {}});
+    for (auto it = least; it != entries_.end() && it->first.first == about; ++it)
+        if (is_needed_less(it->second.decision.says, least->second.decision.says)) least = it;
     return least;
+}
+
+HostRoles Decisions::about_roles(std::string_view subject) const {
+    const std::string prefix(subject.substr(0, kRolesPrefixSize));
+    HostRoles roles;
+    for (auto it = entries_.lower_bound(Subject{About::roles, prefix});
+         it != entries_.end() && it->first.first == About::roles &&
+         it->first.second.starts_with(prefix);
+         ++it)
+        roles.add(it->second.decision.says);
+    return roles;
+}
+
+void Decisions::find_roles(std::string_view subject) {
+    const std::string prefix(subject.substr(0, kRolesPrefixSize));
+    const HostRoles decided = about_roles(prefix);
+    if (decided.list() == nullptr)
+        roles_.erase(prefix);
+    else
+        roles_[prefix] = decided.held();
 }
 
 const SignedDecision* Decisions::find(About about, std::string_view subject) const {
@@ -150,8 +158,8 @@ bool Decisions::is_open(const crypto::NodeId& invitation) const {
 
 const std::vector<std::string>& Decisions::roles_of(const crypto::NodeId& host) const {
     static const std::vector<std::string> kNone;
-    if (const SignedDecision* given = find(About::roles, subject_of(host)))
-        return given->says.is_out ? kNone : given->says.roles;
+    const auto given = roles_.find(text_of(host.view().first(kRolesPrefixSize)));
+    if (given != roles_.end()) return given->second;
     const SignedDecision* admission = admission_of(host);
     if (admission == nullptr || admission->says.about != About::admission) return kNone;
     return find(About::invitation, subject_of(invitation_of(admission->says)))->says.roles;
@@ -159,18 +167,16 @@ const std::vector<std::string>& Decisions::roles_of(const crypto::NodeId& host) 
 
 void Decisions::check_invariants() const {
     std::uint64_t digest = 0;
-    std::size_t hosts = 0;
+    decltype(counts_) counts{};
     for (const auto& [subject, entry] : entries_) {
         const Decision& says = entry.decision.says;
         INSIST(subject.first == says.about && subject.second == says.subject);
         INSIST(entry.bucket == bucket_of(says));
         digest += entry.hash;
-        hosts += says.about == About::host ? 1U : 0U;
+        ++counts[place_of(says.about)];
+        INSIST(count(says.about) <= most_of(says.about));
     }
-    INSIST(digest == digest_ && hosts == hosts_);
-    INSIST(hosts_ + roles_ + invitations_ + admissions_ + topics_ + later_ == entries_.size());
-    INSIST(hosts_ <= kHostsKept && invitations_ <= kInvitationsKept && topics_ <= kOthersKept);
-    INSIST(admissions_ <= kAdmissionsMax);
+    INSIST(digest == digest_ && counts == counts_);
 }
 
 }  // namespace hearsay::gossip

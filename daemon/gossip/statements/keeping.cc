@@ -25,6 +25,12 @@ DecidedBy by_whom(const SignedDecision* decided) {
     return decided->says.number == 0 ? DecidedBy::keeper : DecidedBy::person;
 }
 
+std::string roles_text(const std::vector<std::string>& roles) {
+    std::string text;
+    for (const std::string& role : roles) text += (text.empty() ? "" : ", ") + role;
+    return text.empty() ? "none" : text;
+}
+
 bool obeys_keeper(const Member& member) {
     return member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagObeysKeeper) != 0;
 }
@@ -217,10 +223,9 @@ bool Keeping::tell_digest(Link& link, bool wants_answer) {
     writer.u64(digest(link));
     writer.u8(wants_answer ? 1 : 0);
     if (!link.queue_extra(wire::Extra::digest, std::move(said))) return false;
-    if (!may_have_list(link)) {
-        show_own_pass(link);
-        show_why_not(link);  // it may have heard of no keeper until now
-    }
+    // It may have known no keeper until now, or not the invitation.
+    if (wants_answer) show_own_pass(link);
+    show_why_not(link);
     return true;
 }
 
@@ -287,7 +292,13 @@ void Keeping::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
 void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     const Bytes bytes = decision.encode();
     const Decision says = decision.says;
+    const RolesBefore before = roles_before(says);
     if (!decisions_.add(std::move(decision))) return;
+    if (says.about == About::roles) {
+        tell_overruled(says, before, now);
+        if (signer_ != nullptr && known_by != 0) merge_at_ = now.monotonic + kMergePause;
+    }
+    if (signer_ != nullptr && says.about == About::closing) look_at_ = now.monotonic;
     note_change(now.monotonic);
     if (says.about == About::host || says.about == About::admission)
         verdicts_.push_back({key_of(says), !says.is_out});
@@ -299,6 +310,32 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
         if ((known_by & link.mask()) == 0 && may_have_list(link))
             link.queue_extra(wire::Extra::decision, bytes);
     });
+}
+
+Keeping::RolesBefore Keeping::roles_before(const Decision& says) const {
+    if (says.about != About::roles) return {};
+    const HostRoles roles = decisions_.about_roles(says.subject);
+    if (roles.list() == nullptr) return {};
+    return {roles.list()->roles, roles.overruled()};
+}
+
+void Keeping::tell_overruled(const Decision& says, const RolesBefore& before, Now now) const {
+    const HostRoles roles = decisions_.about_roles(says.subject);
+    if (roles.list() == nullptr) return;
+    const auto tell_text = [&](std::string text) {
+        Event event;
+        event.kind = EventKind::overruled;
+        event.member = key_of(*roles.list());
+        event.name = roles.list()->name;
+        event.text = std::move(text);
+        core_.outbox.tell(std::move(event));
+    };
+    for (const std::string& role : roles.overruled())
+        if (std::ranges::count(before.overruled, role) == 0)
+            tell_text("giving the role " + role + " is overruled by taking it away");
+    if (says.is_merged && says.roles != before.listed && says.decided_ms + kNewsMs > now.wall.ms)
+        tell_text("its roles on one side (" + roles_text(before.listed) +
+                  ") are overruled, and it has " + roles_text(says.roles));
 }
 
 // What the keeper's daemon lists by itself is no news.
@@ -328,7 +365,12 @@ void Keeping::tell_event(const Decision& says, Now now) const {
 }
 
 void Keeping::handle_timeout(Now now) {
+    if (signer_ == nullptr) look_at_ = merge_at_ = std::nullopt;
     if (look_at_ && *look_at_ <= now.monotonic) look_who_has_come(now);
+    if (merge_at_ && *merge_at_ <= now.monotonic) {
+        merge_at_.reset();
+        sign(Deciding(decisions_, {}, now.wall.ms).merge_roles(), now);
+    }
     if (save_at_ && *save_at_ <= now.monotonic) {
         save_at_.reset();
         is_save_due_ = true;
@@ -337,7 +379,7 @@ void Keeping::handle_timeout(Now now) {
 }
 
 std::optional<Instant> Keeping::next_deadline() const {
-    return earliest(earliest(comparison_.next_deadline(), save_at_), look_at_);
+    return earliest(earliest(comparison_.next_deadline(), save_at_), earliest(look_at_, merge_at_));
 }
 
 // ---- deciding -----------------------------------------------------------------------------------
@@ -352,6 +394,7 @@ bool Keeping::is_passing(const Decision& admission) const {
 void Keeping::set_keeper(const crypto::Signer& keeper, Now now) {
     signer_ = &keeper;
     adopt(keeper.id(), now);
+    merge_at_ = now.monotonic + kMergePause;
     look_at_ = now.monotonic;
 }
 
@@ -403,20 +446,27 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now) {
     look_who_has_come(now);
     const Deciding deciding(decisions_, belonging(), now.wall.ms);
     const auto decided = std::visit(
-        [&]<typename Kind>(const Kind& what) {
+        [&]<typename Kind>(const Kind& what) -> Deciding::Result {
             if constexpr (std::is_same_v<Kind, BanHost>)
                 return deciding.ban(seen(what.host));
             else if constexpr (std::is_same_v<Kind, AcceptHost>)
                 return deciding.accept(seen(what.host));
             else if constexpr (std::is_same_v<Kind, SetRole>)
-                return deciding.set_role(seen(what.host), what.role, what.has_it);
+                return deciding.set_role(seen(what.host), what.role, what.has_it, core_.self_id);
             else if constexpr (std::is_same_v<Kind, LimitTopics>)
                 return deciding.set_topics(what);
-            else
+            else if constexpr (std::is_same_v<Kind, Invite>)
                 return deciding.invite(what);
+            else if constexpr (std::is_same_v<Kind, NoteKeyPutAway>)
+                return std::vector{deciding.about(About::keeper, subject_of(core_.self_id))};
+            else
+                return std::vector<Decision>{};  // ChangeSecret is for Secrets
         },
         order);
     if (!decided) return decided.error();
+    if (!deciding.fits_little_room(*decided))
+        for (const auto& [id, member] : membership_.all())
+            if (has_little_room(member)) return refusals::kTooManyForOlder;
     sign(*decided, now);
     return std::nullopt;
 }
@@ -426,21 +476,39 @@ void Keeping::sign(const std::vector<Decision>& decided, Now now) {
         take(SignedDecision::make(decision, *signer_, core_.network.id), 0, now);
 }
 
+bool Keeping::has_little_room(const Member& member) const {
+    return member.spoken != nullptr && obeys_keeper(member) && member.secrets_mark() == 0 &&
+           !is_hidden(member) && decisions_.standing_of(member.id) == Standing::in;
+}
+
+// Of those with a passing invitation, who is still here when half the table of admissions is newer.
+std::vector<SeenHost> Keeping::admitted_to_list() const {
+    std::vector<const Decision*> admissions;
+    decisions_.for_each(About::admission,
+                        [&](const SignedDecision& each) { admissions.push_back(&each.says); });
+    std::stable_sort(admissions.begin(), admissions.end(),
+                     [](const auto* a, const auto* b) { return a->decided_ms > b->decided_ms; });
+    std::vector<SeenHost> hosts;
+    for (std::size_t newer = 0; newer < admissions.size(); ++newer) {
+        const Decision& says = *admissions[newer];
+        const Member* member = membership_.find(key_of(says));
+        const bool stays =
+            newer >= Decisions::kAdmissionsMax / 2 && member != nullptr && !member->is_gone();
+        if (stays || !is_passing(says)) hosts.push_back({key_of(says), says.name, says.decided_ms});
+    }
+    return hosts;
+}
+
 // In an open network everybody who was ever here stays in when it is closed, also who is away then.
 // In a closed one whoever has come by an invitation is listed, so that it can end.
 void Keeping::look_who_has_come(Now now) {
     look_at_ = now.monotonic + kLookAgain;
     tell_who_keeps(now);
-    if (decisions_.is_closed()) {
-        std::vector<SeenHost> admitted;
-        decisions_.for_each(About::admission, [&](const SignedDecision& admission) {
-            if (!is_passing(admission.says))
-                admitted.push_back(
-                    {key_of(admission.says), admission.says.name, admission.says.decided_ms});
-        });
-        sign(Deciding(decisions_, std::move(admitted), now.wall.ms).list_seen(), now);
-        return;
-    }
+    // A new host with the recovery line: nobody else is left to let it in.
+    if (own_standing() == Standing::waiting)
+        sign(Deciding(decisions_, {seen(core_.self_id)}, now.wall.ms).list_seen(), now);
+    if (decisions_.is_closed())
+        return sign(Deciding(decisions_, admitted_to_list(), now.wall.ms).list_seen(), now);
     for (const auto& [id, member] : membership_.all()) {
         if (seen_.contains(id) || member.spoken == nullptr) continue;
         if (seen_.size() >= Decisions::kHostsInMax) return;
@@ -493,6 +561,7 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     host.roles = decisions_.roles_of(id);
     const Member* member = membership_.find(id);
     host.is_keeper = decisions_.find(About::keeper, subject_of(id)) != nullptr;
+    host.has_little_room = member != nullptr && has_little_room(*member);
     host.is_here = id == core_.self_id || (member != nullptr && !member->is_gone());
     host.is_too_old = member != nullptr && !obeys_keeper(*member);
     return host;
@@ -510,8 +579,16 @@ KeepingSnapshot Keeping::snapshot() const {
     for (const auto& [id, host] : seen_) hosts.insert(id);
     for (const auto& [id, member] : membership_.all())
         if (!is_hidden(member)) hosts.insert(id);
+    std::size_t keepers = 0;
+    bool is_put_away = false;
     decisions_.for_each([&](const SignedDecision& decision) {
         const Decision& says = decision.says;
+        if (says.about == About::keeper) {
+            keepers += is_out(key_of(says)) ? 0U : 1U;
+            is_put_away |= says.number > 0;
+        }
+        if (says.about == About::invitation)
+            result.invited_ms = std::max(result.invited_ms, says.decided_ms);
         if (says.about == About::host || (says.about == About::admission && !is_passing(says)))
             hosts.insert(key_of(says));
         if (says.about == About::topics && !says.is_out)
@@ -520,6 +597,7 @@ KeepingSnapshot Keeping::snapshot() const {
             result.invitations.push_back(
                 {key_of(says), says.roles, says.decided_ms, says.limit, says.is_passing});
     });
+    result.needs_recovery_line = keepers == 1 && !is_put_away;
     for (const crypto::NodeId& id : hosts) result.hosts.push_back(describe(id));
     std::stable_sort(result.hosts.begin(), result.hosts.end(),
                      [](const auto& a, const auto& b) { return a.name < b.name; });

@@ -38,15 +38,19 @@ public:
     // Many decisions that come together are saved together.
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kLookAgain = std::chrono::seconds(10);  // who has come: the keeper
+    // A change of a role and its list come together: so long a keeper waits before it compares
+    // them.
+    static constexpr Duration kMergePause = std::chrono::seconds(1);
     // Older news than this is history, and no event: who joins is told thousands of them.
     static constexpr std::uint64_t kNewsMs = 600'000;
 
     Keeping(Core& core, Links& links, Membership& membership, VerifyDesk& desk);
     void begin(KeepingSetup setup, Now now);
 
-    // Whether this host can decide. Precondition of decide().
+    // Whether this host can decide. Precondition of decide() and sign().
     bool is_keeper() const { return signer_ != nullptr; }
     std::optional<Refusal> decide(const Order& order, Now now);
+    void sign(const std::vector<Decision>& decided, Now now);
     void set_keeper(const crypto::Signer& keeper, Now now);
     // False: another key keeps this network.
     bool follow(const crypto::NodeId& keeper, Now now);
@@ -117,13 +121,20 @@ private:
     void adopt(const crypto::NodeId& keeper, Now now);
     void take(SignedDecision decision, LinkMask known_by, Now now);
     void tell_event(const Decision& says, Now now) const;
+    struct RolesBefore {
+        std::vector<std::string> listed;
+        std::vector<std::string> overruled;
+    };
+    RolesBefore roles_before(const Decision& says) const;
+    void tell_overruled(const Decision& says, const RolesBefore& before, Now now) const;
     void note_change(Instant now);
     void restore(ByteView saved, Now now);
     SeenHost seen(const crypto::NodeId& host) const;
     std::vector<SeenHost> belonging() const;
     void look_who_has_come(Now now);
     void tell_who_keeps(Now now);
-    void sign(const std::vector<Decision>& decided, Now now);
+    std::vector<SeenHost> admitted_to_list() const;
+    bool has_little_room(const Member& member) const;
     bool is_passing(const Decision& admission) const;
     KeepingSnapshot::Host describe(const crypto::NodeId& id) const;
 
@@ -146,6 +157,7 @@ private:
     std::optional<Instant> save_at_;
     bool is_save_due_ = false;
     std::optional<Instant> look_at_;  // a keeper's
+    std::optional<Instant> merge_at_;  // likewise
 };
 
 }  // namespace hearsay::gossip

@@ -1,10 +1,17 @@
 #include "daemon/gossip/statements/member.h"
 
+#include "wire/plaintext.h"
+
 namespace hearsay::gossip {
 
 const Presence& Member::presence() const {
     static const Presence kNone;
     return spoken != nullptr ? *spoken->presence : kNone;
+}
+
+std::uint8_t Member::secrets_mark() const {
+    if (spoken == nullptr) return 0;
+    return static_cast<std::uint8_t>(spoken->header.flags >> wire::kSecretsMarkShift);
 }
 
 void tell(Core& core, EventKind kind, const Member& member, const crypto::NodeId& other,

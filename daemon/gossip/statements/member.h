@@ -43,6 +43,7 @@ struct Member {
     std::unique_ptr<Suspicion> suspicion;  // null, as of nearly all: nothing there to keep
 
     const Presence& presence() const;
+    std::uint8_t secrets_mark() const;  // see Secrets; 0: it tells none
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     void become(MemberState next, Instant now) {
@@ -62,6 +63,7 @@ struct Publication {
     Bytes body;
     bool is_news = true;            // floods; a refresh spreads by record repair
     std::uint32_t lifetime_ms = 0;  // a presence not renewed for so long has lapsed
+    std::uint8_t secrets_mark = 0;  // of a presence
 };
 using Publications = std::vector<Publication>;
 

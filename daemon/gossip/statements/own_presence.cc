@@ -131,6 +131,14 @@ void OwnPresence::set_addresses(std::vector<Endpoint> addresses, Instant now) {
     publish(true, now);
 }
 
+// All hosts change it together, so each waits for its moment.
+void OwnPresence::set_secrets_mark(std::uint8_t mark, Instant now) {
+    if (std::exchange(secrets_mark_, mark) == mark || version_ == 0) return;
+    is_refresh_news_ = true;
+    const Duration spread = kFloodReturnsPause * static_cast<int>(members_.size() + 1);
+    refresh_at_ = std::min(refresh_at_, now + core_.random.between(0ms, spread));
+}
+
 void OwnPresence::leave() {
     has_left_ = true;
     publications_.push_back(
@@ -155,7 +163,8 @@ void OwnPresence::publish(bool is_news, Instant now) {
     const auto lapse_ms = std::chrono::duration_cast<std::chrono::milliseconds>(lapse).count();
     publications_.push_back(
         {wire::Kind::presence, core_.epoch, ++version_, encode_presence(presence_), is_news,
-         static_cast<std::uint32_t>(std::min<std::int64_t>(lapse_ms, wire::kLifetimeMsMax))});
+         static_cast<std::uint32_t>(std::min<std::int64_t>(lapse_ms, wire::kLifetimeMsMax)),
+         secrets_mark_});
 }
 
 // Once after the first presence: by up to the interval that the members known by now ask for, so

@@ -44,6 +44,8 @@ public:
     void set_tags(std::vector<config::Tag> tags, Instant now);
     void set_name(std::string name, Instant now);
     void set_addresses(std::vector<Endpoint> addresses, Instant now);
+    std::uint8_t secrets_mark() const { return secrets_mark_; }
+    void set_secrets_mark(std::uint8_t mark, Instant now);
     void leave();
     // We were out of reach for so long that others may have given us up.
     void assert_alive(Instant now) { publish(true, now); }
@@ -87,6 +89,7 @@ private:
     std::optional<Instant> epoch_bumped_at_;
     Instant clone_told_until_;
     Instant refute_again_at_;
+    std::uint8_t secrets_mark_ = 0;
     bool has_left_ = false;
 };
 

@@ -37,6 +37,14 @@ enum class DecidedBy : std::uint8_t {
     invitation,  // it joined with one that is open
 };
 
+// Whether a host has the secret that is on offer; if none is, the one that this host uses.
+enum class HasSecret : std::uint8_t {
+    unknown,  // it is of a release that does not tell, or has been gone for long
+    no,
+    yes,
+    same,  // and all others of this host, in the same order
+};
+
 struct KeepingSnapshot {
     struct Host {
         crypto::NodeId id;
@@ -48,6 +56,8 @@ struct KeepingSnapshot {
         bool is_keeper = false;   // it has the keeper key, and decides
         bool is_here = false;     // a living member
         bool is_too_old = false;  // its version refuses nobody
+        bool has_little_room = false;  // its version drops rules in force when its table is full
+        HasSecret secret{};
     };
     struct Rule {
         std::string pattern;             // of topics, with * and ?
@@ -70,6 +80,8 @@ struct KeepingSnapshot {
     bool is_proven = false;                // the network's id was made from its key
     bool is_keeper = false;                // this host has the key
     bool is_closed = false;                // else everybody belongs who knows the secret
+    bool needs_recovery_line = false;      // one host has the key, and no copy was put away
+    std::uint64_t invited_ms = 0;          // when an invitation was last made or ended
     Standing own = Standing::in;
     std::vector<Host> hosts;              // by name and id
     std::vector<Rule> rules;              // by pattern
@@ -101,7 +113,18 @@ struct Invite {
     std::vector<std::string> roles;
     std::uint64_t until_ms = 0;  // Unix time; 0: it does not end by itself
     bool is_passing = false;     // who joins with it is forgotten once it has gone
+    std::uint64_t made_ms = 0;   // Unix time, if that is later than now
 };
-using Order = std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite>;
+struct NoteKeyPutAway {};  // a person has a copy of the keeper key
+struct ChangeSecret {
+    enum class Step : std::uint8_t {
+        offer = 1,   // a new one goes to all who belong
+        use = 2,     // sessions are made under it
+        retire = 3,  // all others are dropped
+    };
+    Step step{};
+};
+using Order =
+    std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite, NoteKeyPutAway, ChangeSecret>;
 
 }  // namespace hearsay::gossip

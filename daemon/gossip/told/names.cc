@@ -42,6 +42,8 @@ std::string_view name_of(EventKind kind) {
             return "admitted";
         case EventKind::value_changed:
             return "value_changed";
+        case EventKind::overruled:
+            return "overruled";
         case EventKind::decided:
             return "decided";
     }

@@ -68,6 +68,7 @@ enum class EventKind : std::uint8_t {
     banned,         // `member` was put out of the network
     admitted,       // it was let in
     value_changed,  // of `member`, the key is `name`: set, changed or unset; for the host alone
+    overruled,      // keepers that were apart have decided about the roles of `member`: `text`
     decided,        // `text` says what else the keeper has: roles of `member`, a rule for topics
 };
 

@@ -108,6 +108,29 @@ inline constexpr Refusal kBadRole{"bad_role",
 inline constexpr Refusal kTooManyRules{"too_many_rules",
                                        "a network has at most 256 rules for topics: lift one first "
                                        "with `sudo hearsay network allow TOPIC --everyone`"};
+inline constexpr Refusal kListFull{
+    "too_many_hosts",
+    "the list of hosts that were ever let in, put out or given a role is full, and nothing was "
+    "changed: make a new network for more"};
+inline constexpr Refusal kTooManyForOlder{
+    "too_many_rules",
+    "a host with an older hearsay has no room for more rules or tokens, ended ones counted, and "
+    "would drop one in force: upgrade it first"};
+inline constexpr Refusal kJoinToRecover{
+    "no_network",
+    "this host is in no network yet: run `sudo hearsay network join` first, with what `sudo "
+    "hearsay network token` prints on any member"};
+inline constexpr Refusal kBadRecoveryLine{
+    "bad_keeper_key",
+    "that is no recovery line, or part of it is missing or changed: it begins with "
+    "hearsay-keeper1- and has 74 characters"};
+inline constexpr Refusal kRotateByHand{
+    "no_keeper",
+    "nobody keeps this network, so its secret is changed by hand: `sudo hearsay network rotate "
+    "add`, then promote, then finish, each brought to all hosts before the next"};
+inline constexpr Refusal kNoOffer{"no_offer",
+                                  "no new secret is on its way, or who belongs has changed since: "
+                                  "run `sudo hearsay network rotate` again"};
 inline constexpr Refusal kStillThere{"still_there",
                                      "only a host that has left or failed can be forgotten: put "
                                      "one that lives out with `sudo hearsay network ban`"};

@@ -72,6 +72,7 @@ public:
         if (error) return *error;
         return std::string("hearsay-keeper1-key");
     }
+    std::optional<Refusal> recover_keeper(std::string_view) override { return call("recover"); }
     std::optional<Refusal> import_keeper(std::string_view key) override {
         return call("import " + std::string(key));
     }

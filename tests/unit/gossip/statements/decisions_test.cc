@@ -1,6 +1,7 @@
 #include "daemon/gossip/statements/deciding.h"
 
 #include <random>
+#include <set>
 
 #include "crypto/ed25519.h"
 #include "daemon/gossip/statements/topic_rules.h"
@@ -53,6 +54,8 @@ Decision any_decision(std::mt19937& random) {
     decision.number = below(4);
     decision.is_out = below(2) == 0;
     decision.decided_ms = below(3);
+    decision.is_merged = below(2) == 0;
+    decision.detail.resize(below(3) * 12, static_cast<std::uint8_t>(below(3)));
     for (unsigned i = 0; i <= below(3); ++i) decision.roles.push_back("role" + std::to_string(i));
     return decision;
 }
@@ -284,22 +287,21 @@ TEST_CASE("whom the daemon lists by itself it never lets back in", "[decisions]"
     CHECK(two.deciding().list_seen().empty());
 }
 
-TEST_CASE("roles are given and taken one by one, and what is so already costs nothing",
-          "[decisions]") {
+TEST_CASE("roles are given and taken one by one", "[decisions]") {
     Keeper keeper;
     const auto set = [&](const std::string& role, bool has_it) {
         return keeper.deciding().set_role(seen(1), role, has_it);
     };
-    CHECK(keeper.sign(set("web", true)) == 1);
-    CHECK(keeper.sign(set("ops", true)) == 1);
+    CHECK(keeper.sign(set("web", true)) == 2);
+    CHECK(keeper.sign(set("ops", true)) == 2);
     CHECK(keeper.decisions.roles_of(host_of(1)) == std::vector<std::string>{"ops", "web"});
     CHECK(keeper.sign(set("web", true)) == 0);
-    CHECK(keeper.sign(set("web", false)) == 1);
-    CHECK(keeper.sign(set("web", false)) == 0);
+    CHECK(keeper.sign(set("web", false)) == 2);
+    CHECK(keeper.sign(set("web", false)) == 1);  // against a giving elsewhere
     CHECK(keeper.decisions.roles_of(host_of(1)) == std::vector<std::string>{"ops"});
     CHECK_FALSE(keeper.decisions.is_closed());
     CHECK(set("Not a role", true).error() == refusals::kBadRole);
-    for (char c = 'a'; c < 'a' + 7; ++c) CHECK(keeper.sign(set(std::string(1, c), true)) == 1);
+    for (char c = 'a'; c < 'a' + 7; ++c) CHECK(keeper.sign(set(std::string(1, c), true)) == 2);
     CHECK(set("one-more", true).error() == refusals::kTooManyRoles);
 }
 
@@ -335,6 +337,97 @@ TEST_CASE("rules for topics are set, changed, lifted and bounded", "[decisions]"
     for (std::size_t i = 0; i < Decisions::kTopicsMax; ++i)
         REQUIRE(keeper.sign(set("t" + std::to_string(i), {"ops"})) == 1);
     CHECK(set("one more", {"ops"}).error() == refusals::kTooManyRules);
+}
+
+// Beside the slow version: each keeper remembers every taking, and every giving what it knew of.
+TEST_CASE("a role is had if it was given in knowledge of every taking", "[decisions][property]") {
+    struct History {
+        std::set<int> takings;
+        std::set<std::set<int>> givings;
+    };
+    std::mt19937 random(Catch::rngSeed());
+    for (int round = 0; round < 50; ++round) {
+        std::array<Keeper, 3> keepers;
+        std::array<std::map<std::string, History>, 3> known;
+        for (int step = 0; step < 40; ++step) {
+            const auto at = static_cast<unsigned>(random() % 3);
+            Keeper& keeper = keepers[at];
+            if (random() % 3 == 0) {
+                const std::size_t other = (at + 1 + random() % 2) % 3;
+                meet(keeper.decisions, keepers[other].decisions);
+                if (random() % 2 == 0) keeper.sign(keeper.deciding().merge_roles());
+                for (auto [role, history] : known[other]) {
+                    known[at][role].takings.merge(history.takings);
+                    known[at][role].givings.merge(history.givings);
+                }
+            } else {
+                const std::string role = "r" + std::to_string(random() % 3);
+                const bool has_it = random() % 3 != 0;
+                keeper.sign(keeper.deciding().set_role(seen(1), role, has_it, host_of(10 + at)));
+                History& history = known[at][role];
+                if (has_it) history.givings.insert(history.takings);
+                if (!has_it) history.takings.insert(step);
+            }
+            std::vector<std::string> expected;
+            for (const auto& [role, history] : known[at])
+                if (history.givings.contains(history.takings)) expected.push_back(role);
+            REQUIRE(keeper.decisions.roles_of(host_of(1)) == expected);
+        }
+    }
+}
+
+TEST_CASE("lifted rules make room, and one that is made anew outweighs its forgotten end",
+          "[decisions]") {
+    Keeper keeper;
+    keeper.sign(keeper.deciding().set_topics({"zzz", {"ops"}}));
+    keeper.sign(keeper.deciding().set_topics({"again", {"ops"}}));
+    keeper.sign(keeper.deciding().set_topics({"again", {}}));
+    const Decisions away = keeper.decisions;
+    for (std::size_t i = 0; i < Decisions::kTopicsKept; ++i) {
+        Decision lifted = keeper.deciding().about(About::topics, "t" + std::to_string(i));
+        lifted.is_out = true;
+        lifted.number = 10 + i;
+        REQUIRE(keeper.decisions.add(SignedDecision::make(lifted, keeper.key, kNetwork)));
+    }
+    CHECK(keeper.decisions.find(About::topics, "zzz") != nullptr);
+    CHECK(keeper.decisions.find(About::topics, "again") == nullptr);
+    keeper.sign(keeper.deciding().set_topics({"again", {"ops"}}));
+    meet(keeper.decisions, away);
+    CHECK_FALSE(keeper.decisions.find(About::topics, "again")->says.is_out);
+}
+
+TEST_CASE("where a table is full the keeper refuses, but for the ban of a listed host",
+          "[decisions]") {
+    Keeper keeper;
+    const auto fill = [&](About about, std::size_t count, bool is_out) {
+        for (unsigned i = 100; keeper.decisions.count(about) < count; ++i) {
+            Decision decision = keeper.deciding().about(about, subject_of_host(i));
+            decision.is_out = is_out;
+            keeper.decisions.add(SignedDecision::make(decision, keeper.key, kNetwork));
+        }
+    };
+    fill(About{99}, Decisions::kOthersKept, false);  // they take no room from the closing
+    keeper.hosts = {seen(1)};
+    keeper.sign(keeper.deciding().ban(seen(2)));
+    fill(About::host, Decisions::kHostsInMax + 1, false);
+    keeper.hosts = {seen(3)};
+    CHECK(keeper.deciding().invite({host_of(50), {}}).error() == refusals::kTooManyHosts);
+    fill(About::host, Decisions::kHostsKept, true);
+    CHECK(keeper.deciding().accept(seen(3)).error() == refusals::kListFull);
+    CHECK(keeper.deciding().ban(seen(3)).error() == refusals::kListFull);
+    CHECK(keeper.sign(keeper.deciding().ban(seen(1))) == 1);
+    fill(About::roles, Decisions::kHostsKept, false);
+    CHECK(keeper.deciding().set_role(seen(3), "ops", true).error() == refusals::kListFull);
+}
+
+TEST_CASE("who is accepted keeps the roles of its invitation", "[decisions]") {
+    Keeper keeper;
+    const sim::CheapSigner invitation(7, 500);
+    keeper.sign(keeper.deciding().invite({invitation.id(), {"web"}, 0, true}));
+    keeper.decisions.add(
+        *SignedDecision::parse(make_pass(invitation, kNetwork, host_of(9), "", 5)));
+    keeper.sign(keeper.deciding().accept(seen(9)));
+    CHECK(keeper.decisions.roles_of(host_of(9)) == std::vector<std::string>{"web"});
 }
 
 }  // namespace

@@ -1,5 +1,9 @@
 #include "crypto/keeping.h"
 
+#include <random>
+
+#include "base/byte_io.h"
+#include "daemon/gossip/statements/decisions.h"
 #include "tests/catch.h"
 #include "tests/unit/gossip/lan.h"
 
@@ -28,6 +32,35 @@ struct KeptLan : Lan {
     void make_kept(unsigned count) {
         for (unsigned i = 1; i <= count; ++i) add_kept(i);
         REQUIRE(run_until([&] { return is_complete(); }));
+    }
+    void lose(unsigned percent, unsigned seed) {
+        loses = [percent, random = std::mt19937(seed)](unsigned, unsigned, ByteView) mutable {
+            return random() % 100 < percent;
+        };
+    }
+    void add_invited(unsigned number) {
+        KeepingSetup keeping;
+        keeping.followed = kKeeper.id();
+        keeping.pass = pass_of(number);
+        add_kept(number, std::move(keeping));
+    }
+    // Whether it becomes true of each of these in time; looked at seldom, as snapshots are dear.
+    bool all_come_to(unsigned first, unsigned last, Duration limit,
+                     const std::function<bool(unsigned)>& is_so) {
+        for (const Duration end = elapsed() + limit; first <= last && elapsed() < end;) {
+            run_for(50ms);
+            while (first <= last && is_so(first)) ++first;
+        }
+        return first > last;
+    }
+    bool is_let_in(unsigned number) {
+        return host_at(number, number)->by != DecidedBy::nobody &&
+               standing(1, number) == Standing::in;
+    }
+    // As the daemon does.
+    void store_secrets(unsigned last) {
+        for (unsigned i = 1; i <= last; ++i)
+            if (const auto network = engine(i).take_network()) engine(i).set_network(*network);
     }
     Bytes pass_of(unsigned number) {
         return make_pass(kInvitation, crypto::kept_network_id(kKeeper.id()), node_of(number),
@@ -359,6 +392,117 @@ TEST_CASE("a host that is gone for good leaves the lists everywhere", "[keeping]
     CHECK(lan.run_until([&] { return count(1) + count(2) + count(3) == 9; }, 1s));
     lan.add(4);
     CHECK(lan.run_until([&] { return count(2) == 4; }, 5s));
+}
+
+TEST_CASE("64 hosts join a closed network within five seconds though a tenth is lost",
+          "[keeping]") {
+    KeptLan lan;
+    lan.checks_invariants = false;
+    lan.lose(10, 1);
+    lan.add_kept(1);
+    lan.decide(Invite{kInvitation.id(), {}});
+    const unsigned together = GENERATE(1U, 64U);
+    for (unsigned first = 2; first <= 65; first += together) {
+        for (unsigned i = 0; i < together; ++i) lan.add_invited(first + i);
+        REQUIRE(lan.all_come_to(first, first + together - 1, 5s,
+                                [&](unsigned i) { return lan.is_let_in(i); }));
+    }
+}
+
+// Two hosts, so that nothing comes by another way.
+TEST_CASE("what neighbours say once arrives though three datagrams of ten are lost", "[keeping]") {
+    const unsigned seed = GENERATE(range(0U, 20U));
+    CAPTURE(seed);
+    KeptLan lan;
+    lan.make_kept(1);
+    lan.decide(Invite{kInvitation.id(), {}});
+    lan.lose(30, seed);
+    const auto comes = [&](const std::function<bool()>& is_so) {
+        return lan.all_come_to(2, 2, 20s, [&](unsigned) { return is_so(); });
+    };
+    const auto listed = [&] { return lan.engine(2).snapshot(lan.now()).members.size(); };
+    lan.add_invited(2);
+    REQUIRE(comes([&] { return lan.is_let_in(2); }));
+    lan.add_kept(3);
+    CHECK(comes([&] { return lan.engine(3).keeping().own == Standing::waiting && listed() == 3; }));
+    lan.remove(3);
+    REQUIRE(comes([&] { return lan.engine(1).forget(node_of(3), lan.now()); }));
+    CHECK(comes([&] { return listed() == 2; }));
+    ValueOrder value;
+    value.key = "k";
+    REQUIRE_FALSE(lan.engine(1).set_value(value, lan.now()));
+    CHECK(comes([&] { return lan.engine(2).values(lan.now()).size() == 1; }));
+    lan.decide(ChangeSecret{ChangeSecret::Step::offer});
+    CHECK(comes([&] { return lan.engine(2).take_network().has_value(); }));
+}
+
+TEST_CASE("a host that comes later does not list who was forgotten", "[keeping]") {
+    KeptLan lan;
+    REQUIRE(lan.make_complete(2));
+    lan.remove(2);
+    REQUIRE(lan.run_until([&] { return lan.engine(1).forget(node_of(2), lan.now()); }, 20s));
+    lan.add(3);
+    lan.run_for(40s);
+    CHECK(lan.engine(3).snapshot(lan.now()).members.size() == 2);
+}
+
+TEST_CASE("the secret changes without a link being lost", "[keeping]") {
+    using Step = ChangeSecret::Step;
+    KeptLan lan;
+    lan.make_kept(5);
+    lan.run_for(5s);
+    for (const Step step : {Step::offer, Step::use, Step::retire}) {
+        lan.decide(ChangeSecret{step});
+        lan.store_secrets(1);
+        CHECK(lan.host_at(1, 2)->secret != HasSecret::same);
+        REQUIRE(lan.all_come_to(1, 5, 2s, [&](unsigned i) {
+            lan.store_secrets(5);
+            return lan.host_at(1, i)->secret == HasSecret::same;
+        }));
+    }
+    lan.run_for(10s);
+    for (unsigned i = 1; i <= 5; ++i) CHECK(lan.counted(i, Counter::links_lost) == 0);
+}
+
+TEST_CASE("who does not belong is not given the new secret, though it knows all decisions",
+          "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(3);
+    lan.remove(2);
+    lan.remove(3);
+    lan.decide(BanHost{node_of(3)});
+    lan.decide(ChangeSecret{ChangeSecret::Step::offer});
+    lan.store_secrets(1);
+    KeepingSetup knowing;
+    knowing.saved = lan.engine(1).save_decisions();
+    for (unsigned i = 2; i <= 4; ++i) lan.add_kept(i, knowing);
+    lan.run_for(5s);
+    CHECK(lan.engine(2).take_network());
+    CHECK_FALSE(lan.engine(3).take_network());
+    CHECK_FALSE(lan.engine(4).take_network());
+}
+
+TEST_CASE("a passing host that stays is listed before newer ones push its admission out",
+          "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(1);
+    lan.decide(Invite{kInvitation.id(), {}, 0, true});
+    lan.add_invited(2);
+    lan.run_for(2s);
+    CHECK(lan.host_at(1, 2)->by == DecidedBy::invitation);
+    KeepingSetup later;
+    later.saved = lan.engine(1).save_decisions();
+    ByteWriter items(later.saved);
+    for (unsigned i = 0; i < Decisions::kAdmissionsMax / 2; ++i) {
+        const Bytes pass = lan.pass_of(1000 + i);
+        items.u8(2);  // a decision
+        items.u16(static_cast<std::uint16_t>(pass.size()));
+        items.bytes(pass);
+    }
+    lan.remove(1);
+    lan.add_kept(1, later);
+    lan.run_for(21s);
+    CHECK(lan.host_at(1, 2)->by == DecidedBy::keeper);
 }
 
 }  // namespace
