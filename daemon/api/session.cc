@@ -643,8 +643,12 @@ void ApiSession::get_values(const ApiRequest& request) {
         return put(scratch_);
     }
     const auto values = find_values(hub_.target(), wanted);
+    const bool is_clock_skewed = hub_.target().status().is_clock_skewed;
+    if (is_clock_skewed && values.empty() && !request.watch)
+        return put_result(request, refusals::kClockSkewedForReading);
     ApiReply reply(scratch_, request.id, true);
     JsonWriter& json = reply.json();
+    if (is_clock_skewed) json.key("clock_skewed").flag(true);
     json.key("values").begin_array();
     for (const gossip::Value* value : values) {
         const auto names = hub_.naming(value->host);

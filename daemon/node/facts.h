@@ -23,6 +23,7 @@ struct NodeStatus {
     bool network_is_open = false;
     std::uint32_t network_secrets = 0;
     bool is_leaving = false;  // a network: saying goodbye, and not ready for another
+    bool is_clock_skewed = false;
     Instant started;
     WallTime started_wall;
     std::uint64_t receive_buffer = 0;   // as the kernel granted it

@@ -199,6 +199,11 @@ std::optional<Refusal> Node::leave_network() {
     if (!p.network) return refusals::kNoNetwork;
     if (!p.state.forget_network()) return refusals::kCannotWriteState;
     p.log.info("", "leaving the network " + p.network->name);
+    // Or it would take them over from its neighbours, if it joins again.
+    std::vector<std::string> own_keys;
+    for (const gossip::Value* value : values())
+        if (value->host == p.signer.id()) own_keys.push_back(value->key);
+    for (const std::string& key : own_keys) unset_value(key);
     p.network.reset();
     p.joined_seeds.clear();
     p.begin_leaving(false);
@@ -412,6 +417,7 @@ NodeStatus Node::status() const {
         status.network_secrets = static_cast<std::uint32_t>(p.network->secrets.size());
     }
     status.is_leaving = p.leaving == Parts::Leaving::network;
+    status.is_clock_skewed = p.engine && p.engine->is_clock_skewed();
     status.started = p.started;
     status.started_wall = p.started_wall;
     status.receive_buffer = p.sockets.receive_buffer();

@@ -502,6 +502,11 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info(cause, member() + " was put out of the network");
         case EventKind::admitted:
             return log.info(cause, member() + " was let into the network");
+        case EventKind::value_restored:
+            return log.warning(cause,
+                               "the state folder is older than what this host has set (a backup?): "
+                               "the newer value of " +
+                                   event.text + " is taken over from its neighbours");
         case EventKind::decided:
             return log.info(cause, "the keeper has decided" + why());
         case EventKind::overruled:  // each one: only a keeper can cause it

@@ -71,7 +71,7 @@ constexpr Loss kLosses[] = {
     {"deliveries",
      "who comes back with `--since` is told of a gap, and gets again what neighbours still have"},
     {"decisions", "neighbours tell them again"},
-    {"values", "what was set here with `hearsay set` is gone; set it again"},
+    {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
     {"pass", "if this host is not let in, ask for a new token"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };

@@ -31,7 +31,7 @@ void check_value(ByteView bytes) {
     table.put(*value);
     require(table.find(value->says.host, value->says.key)->says == value->says);
     if (table.size() <= 1000) return;
-    table.erase_before(UINT64_MAX);
+    table.erase_if([](const Value&) { return true; });
     table = {};
 }
 

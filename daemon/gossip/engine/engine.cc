@@ -172,8 +172,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
     if (lifetime < wire::kLifetimeMsMin || lifetime > wire::kLifetimeMsMax)
         return refusals::kBadLifetime;
     if (parts.leave_asked) return refusals::kLeaving;
-    const auto offset = parts.links.clock_offset_ms();
-    if (offset && std::abs(*offset) > milliseconds(flood.clock_skew_max)) {
+    if (is_clock_skewed()) {
         parts.core.count(Counter::clock_refused_publish);
         return refusals::kClockSkewed;
     }
@@ -253,6 +252,9 @@ bool Engine::has_more(const ReplayPlace& place) const {
 }
 
 bool Engine::has_left() const { return parts_->has_left; }
+bool Engine::is_clock_skewed() const {
+    return gossip::is_clock_skewed(parts_->core, parts_->links);
+}
 std::size_t Engine::link_count() const { return parts_->links.size(); }
 std::size_t Engine::alive_count() const { return parts_->membership.alive_count(); }
 const Counters& Engine::counters() const { return parts_->core.counters; }
@@ -382,12 +384,14 @@ bool Engine::forget(const crypto::NodeId& member, Now now) {
 std::optional<Refusal> Engine::set_value(const ValueOrder& order, Now now) {
     if (parts_->leave_asked) return refusals::kLeaving;
     parts_->is_due_now = true;
+    parts_->watch_clock(now);  // or it would seem to be of the time before a step
     return parts_->board.set(order, now);
 }
 
 std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
     if (parts_->leave_asked) return refusals::kLeaving;
     parts_->is_due_now = true;
+    parts_->watch_clock(now);
     return parts_->board.unset(key, now);
 }
 

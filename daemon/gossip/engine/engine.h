@@ -120,6 +120,7 @@ public:
     Snapshot snapshot(Now now) const;
     DiscoverySnapshot discovery(Now now) const;
     // Cheap parts of the snapshot.
+    bool is_clock_skewed() const;  // further from the neighbours' than they accept
     std::size_t link_count() const;
     std::size_t alive_count() const;   // members alive, self included
     const Counters& counters() const;

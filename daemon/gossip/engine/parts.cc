@@ -167,6 +167,7 @@ void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now
 
 void Engine::Parts::handle_timeout(Now now) {
     is_due_now = false;
+    watch_clock(now);
     run_commands(now);
     for (const VerifyDesk::Claim& claim : desk.expire(now.monotonic)) {
         if (claim.purpose == VerifyDesk::Purpose::batch) intake.forget_check(claim.key);
@@ -191,7 +192,6 @@ void Engine::Parts::handle_timeout(Now now) {
         sweep.handle_timeout(now.monotonic);
     }
     rekey(now);
-    watch_clock(now);
     settle(now);
     backpressure.update(now.monotonic);
     links.flush(now);
@@ -499,15 +499,16 @@ void Engine::Parts::rekey(Now now) {
 
 void Engine::Parts::watch_clock(Now now) {
     constexpr Duration kAgainAfter = 1min;
-    const auto offset = links.clock_offset_ms();
-    const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(
-                           core.config.flood.clock_skew_max).count();
-    if (!offset || std::abs(*offset) <= limit || now.monotonic < clock_told_at) return;
+    const bool is_skewed = gossip::is_clock_skewed(core, links);
+    if (const auto step_ms = clock_watch.look(now, is_skewed)) {
+        board.handle_clock_change(*step_ms, now);
+    }
+    if (!is_skewed || now.monotonic < clock_told_at) return;
     clock_told_at = now.monotonic + kAgainAfter;
     Event event;
     event.kind = EventKind::clock_skew;
     event.member = core.self_id;
-    event.text = std::to_string(*offset) + " ms from the neighbours' median";
+    event.text = std::to_string(*links.clock_offset_ms()) + " ms from the neighbours' median";
     core.outbox.tell(std::move(event));
 }
 

@@ -11,6 +11,7 @@
 #include "daemon/gossip/overlay/scan.h"
 #include "daemon/gossip/overlay/sweep.h"
 #include "daemon/gossip/statements/board.h"
+#include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/secrets.h"
 
@@ -126,6 +127,7 @@ struct Engine::Parts {
     std::optional<Instant> deadline;
     std::optional<Instant> expected;  // when handle_timeout() is due
     Instant clock_told_at;
+    ClockWatch clock_watch;
 };
 
 }  // namespace hearsay::gossip

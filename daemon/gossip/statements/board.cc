@@ -3,13 +3,21 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "daemon/gossip/statements/clock.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
 namespace {
 
-constexpr std::uint64_t in_ms(Duration duration) {
-    return static_cast<std::uint64_t>(duration / std::chrono::milliseconds(1));
+// As if the clock had shown so much more when it was set.
+Value redated(Value value, std::int64_t step_ms) {
+    value.since_ms += static_cast<std::uint64_t>(step_ms);
+    if (value.until_ms != 0) value.until_ms += static_cast<std::uint64_t>(step_ms);
+    return value;
+}
+
+Value unsetting(const Value& value, WallTime now) {
+    return {value.host, value.key, "", 0, now.ms, 0, false, false};
 }
 
 }  // namespace
@@ -22,10 +30,11 @@ void Board::begin(ByteView saved, Now now) {
         const std::size_t size = reader.u16();
         auto value = SignedValue::parse(reader.bytes(size));
         if (!value || value->says.host != core_.self_id) continue;
-        table_.put(*value);
-        say(std::move(value->says), now);
+        if (value->says.is_set || !is_over(value->says, now.wall)) table_.put(std::move(*value));
     }
-    save_at_.reset();
+    if (table_.size() == 0) return;
+    sign_at_ = now.monotonic;
+    sweep_at_ = now.monotonic + kSweepPause;
 }
 
 Bytes Board::save() const {
@@ -33,7 +42,7 @@ Bytes Board::save() const {
     ByteWriter writer(saved);
     writer.bytes(core_.network.id.view());
     for (const SignedValue* value : table_.of(core_.self_id)) {
-        if (!value->says.is_set || value->says.is_held) continue;
+        if (value->says.is_held) continue;
         const Bytes bytes = value->encode();
         writer.u16(static_cast<std::uint16_t>(bytes.size()));
         writer.bytes(bytes);
@@ -45,6 +54,7 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
     if (!wire::is_valid_topic(order.key)) return refusals::kBadKey;
     if (!wire::is_utf8(order.text)) return refusals::kBadValue;
     if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
+    if (is_clock_skewed(core_, links_)) return refusals::kClockSkewedForValue;
     if (const auto refused = keeping_.refuse_own(order.key))
         return *refused == refusals::kNotIn ? refusals::kNotIn : refusals::kNoRoleForKey;
     const SignedValue* known = table_.find(core_.self_id, order.key);
@@ -55,6 +65,7 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
         if (static_cast<std::size_t>(set) >= kOwnMax) return refusals::kTooManyValues;
         if (known == nullptr && own.size() >= kRecordsMax) return refusals::kTooManyValues;
     }
+    ordered_.insert(order.key);
     say({core_.self_id, order.key, order.text, 0, now.wall.ms, order.until_ms, true, order.is_held},
         now);
     return std::nullopt;
@@ -63,19 +74,32 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
 std::optional<Refusal> Board::unset(const std::string& key, Now now) {
     const SignedValue* known = table_.find(core_.self_id, key);
     if (known == nullptr || !known->says.is_set) return refusals::kNotSet;
-    say({core_.self_id, key, "", 0, now.wall.ms, 0, false, false}, now);
+    // What a program held ends with it in any case.
+    if (!known->says.is_held && is_clock_skewed(core_, links_))
+        return refusals::kClockSkewedForValue;
+    ordered_.insert(key);
+    say(unsetting(known->says, now.wall), now);
     return std::nullopt;
 }
 
 // Its version is above whatever is known of it.
 void Board::say(Value value, Now now) {
     const SignedValue* known = table_.find(core_.self_id, value.key);
-    value.version = std::max(now.wall.ms, known == nullptr ? 0 : known->says.version + 1);
+    sign(std::move(value), std::max(now.wall.ms, known == nullptr ? 0 : known->says.version + 1),
+         now);
+}
+
+void Board::sign(Value value, std::uint64_t version, Now now) {
+    value.version = version;
     take(SignedValue::make(std::move(value), *core_.signer, core_.network.id), 0, now);
 }
 
 bool Board::is_over(const Value& value, WallTime now) const {
-    return value.version + in_ms(kLifetime) <= now.ms;
+    return value.version + whole_ms(kLifetime) <= now.ms;
+}
+
+bool Board::is_ahead(const Value& value, WallTime now) const {
+    return value.version > now.ms + whole_ms(core_.config.flood.clock_skew_max);
 }
 
 std::vector<const Value*> Board::list(Now now) const {
@@ -83,42 +107,107 @@ std::vector<const Value*> Board::list(Now now) const {
     for (const SignedValue* value : table_.all()) {
         const Value& says = value->says;
         const bool is_current = says.until_ms == 0 || says.until_ms > now.wall.ms;
-        if (says.is_set && is_current && !is_over(says, now.wall) && keeping_.is_heard(says.host))
+        const bool stands = says.host == core_.self_id || !is_over(says, now.wall);
+        if (says.is_set && is_current && stands && keeping_.is_heard(says.host))
             result.push_back(&says);
     }
     return result;
 }
 
-// Of what is said in this host's name, only what it knows stands.
-void Board::answer_for_us(const Value& said, Now now) {
-    const SignedValue* known = table_.find(core_.self_id, said.key);
-    const bool is_known = known != nullptr && known->says.is_set;
-    if (!is_known && !said.is_set) return;
-    Value ours = is_known ? known->says
-                          : Value{core_.self_id, said.key, "", 0, now.wall.ms, 0, false, false};
-    ours.version = std::max(now.wall.ms, said.version + 1);
-    take(SignedValue::make(std::move(ours), *core_.signer, core_.network.id), 0, now);
+// Newer than what this host knows of itself.
+void Board::answer_for_us(SignedValue said, Now now) {
+    const Value& says = said.says;
+    const SignedValue* known = table_.find(core_.self_id, says.key);
+    const std::uint64_t above = std::max(now.wall.ms, says.version + 1);
+    if (known != nullptr && ordered_.contains(says.key)) return sign(known->says, above, now);
+    if (says.is_held) return sign(unsetting(says, now.wall), above, now);
+    if (known == nullptr ? says.is_set : known->says.since_ms != says.since_ms) {
+        Event& event = news_.emplace_back();
+        event.kind = EventKind::value_restored;
+        event.member = core_.self_id;
+        event.text = says.key;
+    }
+    take(std::move(said), 0, now);
 }
 
-// Before anybody forgets it, or when its time is over.
+bool Board::can_listen() const {
+    bool has_neighbour = false;
+    links_.for_each([&](const Link& link) { has_neighbour |= is_compared_with(link); });
+    return has_neighbour && !is_clock_skewed(core_, links_);
+}
+
+// What ran out while this host was off stands again at once, with a version so old that it
+// outweighs nothing.
+void Board::begin_listening(Now now) {
+    constexpr std::uint64_t kAgeMs = whole_ms(kLifetime - kSweepPause);
+    if (has_listened_ || listen_until_ || !can_listen()) return;
+    listen_until_ = now.monotonic + kListen;
+    for (const SignedValue* value : table_.of(core_.self_id))
+        if (value->says.is_set && value->says.version + kAgeMs < now.wall.ms)
+            sign(value->says, now.wall.ms - kAgeMs, now);
+}
+
+void Board::end_listening(Now now) {
+    listen_until_.reset();
+    has_listened_ = can_listen();
+    sign_at_ = now.monotonic;
+}
+
+// Before anybody forgets it, when its time is over, or when its version is of a wrong clock.
 void Board::sign_again(Now now) {
     sign_at_.reset();
-    std::vector<Value> due;
+    const bool is_clock_right = can_listen();
     for (const SignedValue* value : table_.of(core_.self_id)) {
         const Value& says = value->says;
-        if (!says.is_set) continue;
-        const bool has_ended = says.until_ms != 0 && says.until_ms <= now.wall.ms;
-        const std::uint64_t again = says.version + in_ms(kSignAgain);
-        if (has_ended || again <= now.wall.ms) {
-            due.push_back(says);
-            if (has_ended) due.back() = {says.host, says.key, "", 0, now.wall.ms, 0, false, false};
+        if (is_clock_right && is_ahead(says, now.wall)) {
+            const auto ahead_ms = static_cast<std::int64_t>(says.since_ms - now.wall.ms);
+            sign(redated(says, -std::max<std::int64_t>(ahead_ms, 0)), now.wall.ms, now);
             continue;
         }
-        const std::uint64_t next = says.until_ms == 0 ? again : std::min(again, says.until_ms);
-        sign_at_ =
-            earliest(now.monotonic + std::chrono::milliseconds(next - now.wall.ms), sign_at_);
+        const bool is_sure = has_listened_ || ordered_.contains(says.key);
+        if (!says.is_set || (!is_sure && says.until_ms <= core_.started_wall.ms)) continue;
+        const std::uint64_t ends = says.until_ms == 0 ? UINT64_MAX : says.until_ms;
+        const std::uint64_t due =
+            is_sure ? std::min(says.version + whole_ms(kSignAgain), ends) : ends;
+        if (due <= now.wall.ms) {
+            say(ends <= now.wall.ms ? unsetting(says, now.wall) : says, now);
+        } else {
+            const std::chrono::milliseconds left(std::min(due - now.wall.ms, whole_ms(kSignAgain)));
+            sign_at_ = earliest(now.monotonic + left, sign_at_);
+        }
     }
-    for (Value& value : due) say(std::move(value), now);
+}
+
+// Until this host has listened, no neighbour has vouched for the clock that dated its orders.
+void Board::handle_clock_change(std::int64_t step_ms, Now now) {
+    const auto step = static_cast<std::uint64_t>(std::abs(step_ms));
+    if (!has_listened_ && step > whole_ms(core_.config.flood.clock_skew_max))
+        for (const SignedValue* value : table_.of(core_.self_id))
+            if (ordered_.contains(value->says.key))
+                sign(redated(value->says, step_ms), now.wall.ms, now);
+    if (can_listen())
+        table_.erase_if([&](const Value& value) {
+            return value.host != core_.self_id && is_ahead(value, now.wall);
+        });
+    sign_at_ = now.monotonic;
+    handle_decided(now);
+}
+
+void Board::handle_decided(Now now) {
+    comparison_.note_change(now.monotonic);
+    begin_listening(now);
+}
+
+void Board::sweep(Now now) {
+    table_.erase_if([&](const Value& value) {
+        return is_over(value, now.wall) && (value.host != core_.self_id || !value.is_set);
+    });
+    std::erase_if(ordered_, [&](const auto& key) { return !table_.find(core_.self_id, key); });
+    std::erase_if(rates_, [&](const auto& entry) {
+        return entry.second.can_take(kRecordsMax, now.monotonic);
+    });
+    sweep_at_.reset();
+    if (table_.size() > 0) sweep_at_ = now.monotonic + kSweepPause;
 }
 
 void Board::note_change(Now now) {
@@ -138,32 +227,28 @@ void Board::tell_event(const Value& value) {
 }
 
 void Board::handle_timeout(Now now) {
+    if (listen_until_ && *listen_until_ <= now.monotonic) end_listening(now);
     if (sign_at_ && *sign_at_ <= now.monotonic) sign_again(now);
     for (Event& event : std::exchange(news_, {})) core_.outbox.tell(std::move(event));
     if (save_at_ && *save_at_ <= now.monotonic) {
         save_at_.reset();
         is_save_due_ = true;
     }
-    if (sweep_at_ && *sweep_at_ <= now.monotonic) {
-        const std::uint64_t lifetime = in_ms(kLifetime);
-        if (now.wall.ms > lifetime) table_.erase_before(now.wall.ms - lifetime);
-        std::erase_if(rates_, [&](const auto& entry) {
-            return entry.second.can_take(kRecordsMax, now.monotonic);
-        });
-        sweep_at_.reset();
-        if (table_.size() > 0) sweep_at_ = now.monotonic + kSweepPause;
-    }
+    if (sweep_at_ && *sweep_at_ <= now.monotonic) sweep(now);
     comparison_.handle_timeout(now.monotonic);
 }
 
 std::optional<Instant> Board::next_deadline() const {
-    return earliest(earliest(comparison_.next_deadline(), save_at_), earliest(sign_at_, sweep_at_));
+    const auto own = earliest(earliest(sign_at_, listen_until_), save_at_);
+    return earliest(own, earliest(comparison_.next_deadline(), sweep_at_));
 }
 
 // ---- between neighbours -------------------------------------------------------------------------
 
 void Board::handle_link_up(const Link& link, Now now) {
     comparison_.handle_link_up(link, now.monotonic);
+    begin_listening(now);
+    if (table_.count_of(core_.self_id) > 0) sign_at_ = now.monotonic;
 }
 
 bool Board::is_compared_with(const Link& link) const {
@@ -204,9 +289,7 @@ void Board::handle_value(Link& from, ByteView bytes, Now now) {
     const Value& says = value->says;
     const SignedValue* known = table_.find(says.host, says.key);
     if (known != nullptr && known->says.version >= says.version) return;
-    const auto skew = core_.config.flood.clock_skew_max / std::chrono::milliseconds(1);
-    const bool is_ahead = says.version > now.wall.ms + static_cast<std::uint64_t>(skew);
-    if (is_ahead || is_over(says, now.wall) || !has_room_for(says))
+    if (is_ahead(says, now.wall) || is_over(says, now.wall) || !has_room_for(says))
         return core_.count(Counter::refused_values);
     if (const auto refused = keeping_.refusal(says.host, says.key)) return core_.count(*refused);
     const Version version = version_of(says);
@@ -222,10 +305,12 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     if (!checked) return;
     SignedValue& value = checked->statement;
     if (!is_valid) return core_.count(Counter::refused_values);
-    if (value.says.host == core_.self_id) return answer_for_us(value.says, now);
     const SignedValue* known = table_.find(value.says.host, value.says.key);
-    if (known == nullptr || known->says.version < value.says.version)
-        take(std::move(value), checked->known_by, now);
+    if (known != nullptr && known->says.version >= value.says.version) return;
+    if (listen_until_ && value.says.version < core_.started_wall.ms)
+        listen_until_ = now.monotonic + kListen;  // there may be more
+    if (value.says.host == core_.self_id) return answer_for_us(std::move(value), now);
+    take(std::move(value), checked->known_by, now);
 }
 
 // New, and checked or our own.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "daemon/gossip/statements/checks.h"
 #include "daemon/gossip/statements/comparison.h"
@@ -13,8 +14,11 @@ namespace hearsay::gossip {
 //
 // A host signs its own. Each version lives for kLifetime and is signed anew before that, so what a
 // host leaves behind that is gone for good goes by itself. What was unset is remembered as long, so
-// nobody who was apart brings it back; and a host unsets what is said in its name and it does not
-// know, as after the loss of its state folder.
+// nobody who was apart brings it back.
+//
+// A host that starts may have an old copy of its state folder, or none. So it listens before it
+// signs anew, and takes over what neighbours hold of it that is newer, unless it was told otherwise
+// since. What it has said under a wrong clock it says anew when that is right.
 //
 // What is new goes to every neighbour at once. What was missed is found by a Comparison.
 //
@@ -34,6 +38,7 @@ public:
                                               .buckets_together = 16,
                                               .tell_again = std::chrono::milliseconds(200),
                                               .tell_again_max = std::chrono::seconds(10)};
+    static constexpr Duration kListen = Comparison::kQuickRounds * kTerms.tell_again;
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kSweepPause = std::chrono::minutes(1);
 
@@ -43,7 +48,7 @@ public:
           keeping_(keeping),
           checks_(desk, VerifyDesk::Purpose::value, kCheckedMax) {}
 
-    // What save() returned: its own values are said anew.
+    // What save() returned.
     void begin(ByteView saved, Now now);
     std::optional<Refusal> set(const ValueOrder& order, Now now);
     std::optional<Refusal> unset(const std::string& key, Now now);
@@ -57,7 +62,8 @@ public:
 
     void handle_link_up(const Link& link, Now now);
     // Others may be served or heard than before.
-    void handle_decided(Now now) { comparison_.note_change(now.monotonic); }
+    void handle_decided(Now now);
+    void handle_clock_change(std::int64_t step_ms, Now now);
     void handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now);
     void handle_verdict(std::uint64_t key, bool is_valid, Now now);
     void forget_check(std::uint64_t key) { checks_.take(key); }
@@ -71,9 +77,15 @@ private:
     static Version version_of(const Value& value) { return {value.host, value.key, value.version}; }
     bool is_over(const Value& value, WallTime now) const;
     bool has_room_for(const Value& value) const;
+    bool is_ahead(const Value& value, WallTime now) const;
     void say(Value value, Now now);
+    void sign(Value value, std::uint64_t version, Now now);
+    bool can_listen() const;
+    void begin_listening(Now now);
+    void end_listening(Now now);
+    void sweep(Now now);
     void take(SignedValue value, LinkMask known_by, Now now);
-    void answer_for_us(const Value& said, Now now);
+    void answer_for_us(SignedValue said, Now now);
     void sign_again(Now now);
     void note_change(Now now);
     void tell_event(const Value& value);
@@ -95,6 +107,9 @@ private:
     std::optional<Instant> save_at_;
     std::optional<Instant> sign_at_;   // own values: again, or their time is over
     std::optional<Instant> sweep_at_;  // what nobody signs any more
+    std::set<std::string> ordered_;    // keys that were set or unset here since the start
+    bool has_listened_ = false;
+    std::optional<Instant> listen_until_;
     bool is_save_due_ = false;
     std::vector<Event> news_;  // of own values: a command has no outputs, the next call has
 };

@@ -119,9 +119,9 @@ ValueTable::Table::iterator ValueTable::erase(Table::iterator held) {
     return held_.erase(held);
 }
 
-void ValueTable::erase_before(std::uint64_t version) {
+void ValueTable::erase_if(const std::function<bool(const Value&)>& is_gone) {
     for (auto held = held_.begin(); held != held_.end();)
-        held = held->second.value.says.version < version ? erase(held) : std::next(held);
+        held = is_gone(held->second.value.says) ? erase(held) : std::next(held);
 }
 
 std::size_t ValueTable::count_of(const crypto::NodeId& host) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -31,7 +32,7 @@ public:
     const SignedValue* find(const crypto::NodeId& host, const std::string& key) const;
     // Precondition: it is newer than what is known.
     void put(SignedValue value);
-    void erase_before(std::uint64_t version);
+    void erase_if(const std::function<bool(const Value&)>& is_gone);
 
     std::size_t size() const { return held_.size(); }
     std::size_t bytes() const { return bytes_; }

@@ -44,6 +44,8 @@ std::string_view name_of(EventKind kind) {
             return "value_changed";
         case EventKind::overruled:
             return "overruled";
+        case EventKind::value_restored:
+            return "value_restored";
         case EventKind::decided:
             return "decided";
     }

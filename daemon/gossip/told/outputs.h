@@ -65,11 +65,12 @@ enum class EventKind : std::uint8_t {
     pinged,              // ticket, round_trip: what Engine::ping() asked
     duplicate_name,      // `member` and `other` live under one name, `text`; told by the host
     slow_link,
-    banned,         // `member` was put out of the network
-    admitted,       // it was let in
-    value_changed,  // of `member`, the key is `name`: set, changed or unset; for the host alone
-    overruled,      // keepers that were apart have decided about the roles of `member`: `text`
-    decided,        // `text` says what else the keeper has: roles of `member`, a rule for topics
+    banned,          // `member` was put out of the network
+    admitted,        // it was let in
+    overruled,       // keepers that were apart have decided about the roles of `member`: `text`
+    value_changed,   // of `member`, the key is `name`: set, changed or unset; for the host alone
+    value_restored,  // neighbours held a newer one of this host than its disk; the key is `text`
+    decided,         // `text` says what else the keeper has: roles of `member`, a rule for topics
 };
 
 std::string_view name_of(EventKind kind);

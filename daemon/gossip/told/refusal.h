@@ -44,6 +44,12 @@ inline constexpr Refusal kTooManyValues{
     "too_many_values", "this host has set 256 keys already, or set and unset 1,024 within an hour"};
 inline constexpr Refusal kNotSet{
     "no_such_value", "this host has not set that key; whoever has can unset it: see `hearsay get`"};
+inline constexpr Refusal kClockSkewedForValue{"clock_skewed",
+                                              "this host's clock is too far from its neighbours': "
+                                              "they would refuse the change; see `hearsay status`"};
+inline constexpr Refusal kClockSkewedForReading{"clock_skewed",
+                                                "this host's clock is too far from its neighbours' "
+                                                "to know what they have set; see `hearsay status`"};
 inline constexpr Refusal kNoRoleForKey{
     "no_role", "a rule of the network keeps this key for others: see `hearsay network rules`"};
 

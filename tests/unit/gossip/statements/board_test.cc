@@ -115,7 +115,7 @@ TEST_CASE("a value stays for hours while its host lives", "[board]") {
     }
 }
 
-TEST_CASE("a host that has lost its state unsets what is said in its name", "[board]") {
+TEST_CASE("a host that has lost its state takes over what is said in its name", "[board]") {
     BoardLan lan(3);
     lan.set(1, "kept", "1");
     lan.set(3, "lost", "1");
@@ -125,6 +125,10 @@ TEST_CASE("a host that has lost its state unsets what is said in its name", "[bo
     lan.run_for(5s);
     CHECK(lan.seen(1) == "kept=1 lost=1 ");
     lan.add(3, [](EngineSetup& setup) { setup.epoch += 1'000'000; });
+    CHECK(lan.all_see("kept=1 lost=1 ", 3));
+    lan.run_for(5s);
+    CHECK(lan.put(3).count(EventKind::value_restored) == 1);
+    CHECK_FALSE(lan.engine(3).unset_value("lost", lan.now()));
     CHECK(lan.all_see("kept=1 ", 3));
 }
 
