@@ -1,5 +1,7 @@
 #include "crypto/ids.h"
 
+#include <sodium.h>
+
 namespace hearsay::crypto {
 
 namespace {
@@ -66,6 +68,14 @@ std::optional<Bytes> from_base32(std::string_view text) {
     // Two texts for one value would let one node go by two names.
     if ((bits & ((1U << count) - 1)) != 0) return std::nullopt;
     return bytes;
+}
+
+std::string base64(ByteView bytes) {
+    constexpr int kVariant = sodium_base64_VARIANT_ORIGINAL;
+    std::string text(sodium_base64_encoded_len(bytes.size(), kVariant), '\0');
+    sodium_bin2base64(text.data(), text.size(), bytes.data(), bytes.size(), kVariant);
+    text.pop_back();  // its terminator
+    return text;
 }
 
 std::string to_text(const NodeId& id) { return base32(id.view()); }

@@ -23,6 +23,9 @@ std::string base32(ByteView bytes);
 // is ignored.
 std::optional<Bytes> from_base32(std::string_view text);
 
+// RFC 4648, padded.
+std::string base64(ByteView bytes);
+
 std::string to_text(const NodeId& id);
 // The first 16 characters: what people read. 80 bits, so two in one network are no accident.
 std::string short_text(const NodeId& id);

@@ -107,6 +107,7 @@ void respect_memory_limit(config::Config& config, Log& log) {
 int start(int count, char** words) {
     std::set_new_handler(end_without_memory);
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
+    signal(SIGXFSZ, SIG_IGN);  // a limit on files is as a full disk
     raise_descriptor_limit();
     prepare_heap();
     Arguments arguments;

@@ -28,6 +28,13 @@ enum class Extra : std::uint8_t {
     // A new secret of the network (gossip::Secrets):
     secret_wanted = 16,  // its print[16] | u64, the digest of the decisions held
     secret = 17,
+    // Kept messages (gossip::Kept). The bit of the first stands for all six.
+    kept_digest = 24,   // u64 | wants_answer u8
+    kept_buckets = 25,  // as those of values
+    kept_parts = 26,
+    kept_offers = 27,  // gossip::Courier
+    kept_wants = 28,
+    kept_piece = 29,
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -36,7 +43,8 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::reads) | bit_of(Extra::digest) | bit_of(Extra::hashes) | bit_of(Extra::decision) |
     bit_of(Extra::forget) | bit_of(Extra::letters) | bit_of(Extra::value) |
     bit_of(Extra::value_digest) | bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) |
-    bit_of(Extra::short_paths) | bit_of(Extra::secret_wanted) | bit_of(Extra::secret);
+    bit_of(Extra::short_paths) | bit_of(Extra::secret_wanted) | bit_of(Extra::secret) |
+    bit_of(Extra::kept_digest);
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;
@@ -46,6 +54,8 @@ inline constexpr std::uint16_t kFlagObeysKeeper = 4;
 inline constexpr std::uint16_t kFlagReadsLetters = 8;
 // Likewise: the upper byte is a mark of the secrets that it has (gossip::Secrets).
 inline constexpr unsigned kSecretsMarkShift = 8;
+// Likewise: it keeps messages that live for more than an hour.
+inline constexpr std::uint16_t kFlagKeepsMessages = 64;
 
 class PlaintextWriter {
 public:

@@ -185,7 +185,10 @@ void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
 const ApiMessage& ApiHub::written(const gossip::Delivery& delivery) {
     if (std::exchange(is_written_, true)) return message_;
     const Names& publisher = names_of(delivery.publisher);
-    write_message(delivery, publisher.name, publisher.label, message_);
+    if (publisher.name.empty())
+        write_message(delivery, delivery.publisher_name, delivery.publisher_name, message_);
+    else
+        write_message(delivery, publisher.name, publisher.label, message_);
     return message_;
 }
 
@@ -229,6 +232,8 @@ void ApiHub::handle_event(const gossip::Event& event) {
     json.key("by_label").text(event.other.is_zero() ? "" : names_of(event.other).label);
     json.key("address");
     event.at.is_dialable() ? json.text(config::to_text(event.at)) : json.null();
+    if (event.kind == gossip::EventKind::withdrawn)
+        json.key("message").text(message_id_text(event.id));
     json.key("text").text(event.text).end_object();
     line_ += '\n';
     for (ApiSession* const session : sessions_) session->tell(line_);

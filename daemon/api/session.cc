@@ -49,6 +49,8 @@ ApiOperations ApiSession::operations() {
         {"set", publish, {"value", "key"}, &ApiSession::set_value},
         {"unset", publish, {"key"}, &ApiSession::unset_value},
         {"get", read, {}, &ApiSession::get_values},
+        {"kept", read, {}, answer_kept},
+        {"withdraw", publish, {"message"}, &ApiSession::withdraw},
 
         {"ping", read, {}, answer_ping},
         {"version", read, {}, answer_version},
@@ -398,7 +400,9 @@ void ApiSession::answer_if_complete(const ApiPublish& publish) {
         const std::string_view key = publish.kind == Kind::question ? "question" : "message";
         if (publish.ids[0]) reply.json().key(key).text(message_id_text(*publish.ids[0]));
     }
-    if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
+    if (publish.kept && publish.refused == 0)
+        publish.kept->write(reply.json());
+    else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
         write_meant(reply.json(), publish.meant);
     if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
     reply.end();
@@ -406,6 +410,12 @@ void ApiSession::answer_if_complete(const ApiPublish& publish) {
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = hub_.now().monotonic;
     hub_.asked().begin(*publish.ids[0], *this, publish.meant, now, now + *publish.timeout);
+}
+
+void ApiSession::withdraw(const ApiRequest& request) {
+    scratch_.clear();
+    answer_withdraw({hub_.context(), request, scratch_}, hub_.allows(peer_, ApiRight::administer));
+    put(scratch_);
 }
 
 // ---- following ----------------------------------------------------------------------------------
@@ -450,8 +460,7 @@ gossip::ReplayPlace ApiSession::find_place(const ApiRequest& request,
         saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
     if (is_new) return hub_.target().begin_replay(start);
     gossip::ReplayStart again{saved.last, std::nullopt, request.ordered};
-    if (!saved.last)
-        again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
+    again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
     gossip::ReplayPlace found = hub_.target().begin_replay(again);
     // Its own id it cannot have made up.
     if (found.gap == gossip::ReplayGap::unknown_id) found.gap = gossip::ReplayGap::restarted;
@@ -564,6 +573,10 @@ std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
         if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
         publish_->lifetime = letter_lifetime(answer->until - hub_.now().monotonic);
         return std::nullopt;
+    }
+    if (publish_->kind == Kind::message && gossip::is_kept(request.lifetime)) {
+        publish_->letter.emplace().to = request.to.value_or(std::vector<std::string>());
+        return address_kept(hub_.target(), publish_->letter->to, publish_->kept.emplace());
     }
     if (publish_->kind == Kind::message && !request.to) return std::nullopt;
     gossip::Letter letter;

@@ -7,6 +7,7 @@
 
 #include "daemon/api/access.h"
 #include "daemon/api/answers/addressing.h"
+#include "daemon/api/answers/kept.h"
 #include "daemon/api/hub.h"
 #include "daemon/api/lines/glob.h"
 #include "daemon/api/lines/message.h"
@@ -29,6 +30,7 @@ struct ApiPublish {
     std::optional<Duration> timeout;       // of a question
     Instant until{};                       // of an answer
     std::vector<MeantHost> meant;          // of a message to some hosts and of a question
+    std::optional<KeptReach> kept;         // in its place, of a kept message
     std::optional<ApiError> refusal;       // of the whole request
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;      // payloads that have not come yet
@@ -136,6 +138,7 @@ private:
     void leave(const ApiRequest& request);
     void set_value(const ApiRequest& request);
     void unset_value(const ApiRequest& request);
+    void withdraw(const ApiRequest& request);
     void get_values(const ApiRequest& request);
     // False: no room, to be tried again.
     bool publish_payload();

@@ -98,6 +98,13 @@ public:
     virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
     virtual std::vector<const gossip::Value*> values() const = 0;
 
+    // Messages that live for more than an hour: see Engine.
+    virtual std::vector<gossip::ListedKept> kept() const = 0;
+    virtual gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const = 0;
+    virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
+    // By name: the living members, and as failed those that were seen lately enough to come back.
+    virtual gossip::Snapshot expected_hosts() const = 0;
+
     // Of this host. What set_tags() gives lasts until the daemon ends, or reloads a configuration
     // whose own tags have changed. Precondition: they keep the rules of [node] tags.
     virtual const std::vector<config::Tag>& tags() const = 0;

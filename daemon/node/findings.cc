@@ -53,6 +53,7 @@ public:
             beacons();
             seeds();
             nobody();
+            kept();
             find_member_problems(facts_.snapshot, findings_);
             find_keeping_problems(facts_, findings_);
         } else {
@@ -248,6 +249,16 @@ private:
                 (ways.beacon ? "" : ", and discovery.beacon is off"),
             {"sudo hearsay doctor         # here and on another host: looks for what is in the way",
              "sudo hearsay connect HOST   # a host on another subnet"});
+    }
+
+    void kept() {
+        const gossip::KeptUse& use = facts_.snapshot.kept;
+        if (use.is_short_of_room)
+            error(
+                "kept_room",
+                "kept messages need more than the " + config::format_size(use.bytes_max) +
+                    " that this host has for them: it holds the newest, and may have missed others",
+                {"hearsay kept", "hearsay withdraw ID   # where it was published"});
     }
 
     void host() {

@@ -72,7 +72,13 @@ std::optional<Refusal> Node::publish(std::string_view topic, ByteView payload,
     Parts& p = *parts_;
     INSIST(!p.is_acting);
     if (!p.engine || !p.network) return refusals::kNoNetwork;
+    const bool is_kept = gossip::is_kept(options.lifetime);
+    if (is_kept) p.write_kept();  // what is not of this message
     const auto accepted = p.engine->publish(topic, payload, options, Loop::both());
+    if (accepted && is_kept && !p.kept_file->try_append(p.engine->take_kept_records())) {
+        p.engine->take_back_kept();
+        return refusals::kCannotWriteState;
+    }
     if (accepted) {
         p.touch();
         ticket = *accepted;
@@ -104,6 +110,30 @@ std::optional<Refusal> Node::unset_value(const std::string& key) {
 std::vector<const gossip::Value*> Node::values() const {
     if (!parts_->engine) return {};
     return parts_->engine->values(Loop::both());
+}
+
+std::vector<gossip::ListedKept> Node::kept() const {
+    if (!parts_->engine) return {};
+    return parts_->engine->kept(Loop::both());
+}
+
+gossip::KeptReceipt Node::receipt_of(const crypto::NodeId& host) const {
+    if (!parts_->engine) return {};
+    return parts_->engine->receipt_of(host);
+}
+
+std::optional<Refusal> Node::withdraw(const crypto::Uid& kept) {
+    Parts& p = *parts_;
+    INSIST(!p.is_acting);
+    if (!p.engine || !p.network) return refusals::kNoNetwork;
+    const auto refusal = p.engine->withdraw(kept, Loop::both());
+    p.write_kept();
+    p.touch();
+    return refusal;
+}
+
+gossip::Snapshot Node::expected_hosts() const {
+    return parts_->engine ? parts_->call_roll() : snapshot();
 }
 
 // Without a network a reader waits for one.
@@ -205,6 +235,7 @@ std::optional<Refusal> Node::leave_network() {
         if (value->host == p.signer.id()) own_keys.push_back(value->key);
     for (const std::string& key : own_keys) unset_value(key);
     p.network.reset();
+    p.kept_file.reset();
     p.joined_seeds.clear();
     p.begin_leaving(false);
     return std::nullopt;
@@ -464,6 +495,7 @@ NodeFacts Node::facts() const {
     facts.beacon_problem = p.sockets.beacon_problem();
     facts.missing_interfaces = missing_interfaces(p.config.discovery);
     facts.disk_problem = p.state.problem();
+    if (facts.disk_problem.empty() && p.kept_file) facts.disk_problem = p.kept_file->problem();
     // A secret that everybody can work out needs no hiding.
     if (p.network && !p.network->is_open && p.state.is_network_exposed())
         facts.exposed_network_file = p.state.network_file();

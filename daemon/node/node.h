@@ -57,6 +57,11 @@ public:
     std::optional<Refusal> unset_value(const std::string& key) override;
     std::vector<const gossip::Value*> values() const override;
 
+    std::vector<gossip::ListedKept> kept() const override;
+    gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const override;
+    std::optional<Refusal> withdraw(const crypto::Uid& kept) override;
+    gossip::Snapshot expected_hosts() const override;
+
     const std::vector<config::Tag>& tags() const override;
     std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override;
     std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) override;

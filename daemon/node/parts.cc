@@ -44,6 +44,7 @@ constexpr int kRoundsMax = 2;
 constexpr Duration kLeaveTime = 700ms;
 constexpr Duration kHouseInterval = 5s;
 constexpr Duration kMembersSavedEvery = 30s;
+constexpr Duration kRollSavedEvery = 1h;  // and with the members; only if it has changed
 
 bool is_same(const gossip::Interface& a, const gossip::Interface& b) {
     return std::tie(a.index, a.name, a.address, a.prefix_size, a.is_multicast) ==
@@ -116,6 +117,7 @@ void Node::Parts::handle_due() {
 void Node::Parts::act(const gossip::Outputs& outputs) {
     INSIST(!is_acting);
     is_acting = true;
+    if (!outputs.deliveries.empty()) write_kept();  // that they were delivered, before they are
     for (const auto& transmit : outputs.transmits) sockets.send(transmit);
     for (auto& job : outputs.verifications) jobs.push_back(std::move(job));
     if (node.on_delivery)
@@ -151,6 +153,7 @@ void Node::Parts::run_engine() {
     if (engine->take_decisions_changed() && network)
         state.save_decisions(engine->save_decisions(),
                              keeper ? Durability::synced : Durability::lazy);
+    write_kept();
     if (engine->take_values_changed() && network) state.save_values(engine->save_values());
     if (leaving != Leaving::no && engine->has_left()) leave_timer.start_at(Instant{});
 }
@@ -193,6 +196,12 @@ void Node::Parts::start_engine() {
                      crypto::node_id_from_text(config.network.keeper), state.pass(),
                      state.decisions()};
     setup.values = state.values();
+    kept_file = std::make_unique<KeptFile>(loop, log, state.kept_file(), network->id);
+    KeptFile::Found found = kept_file->read();
+    setup.kept = std::move(found.records);
+    setup.has_lost_kept = found.is_damaged;
+    saved_roll = state.hosts();
+    roll = Roll(saved_roll);
     name = node_name(config);
     setup.self = {name, tags, software_name(), sockets.port()};
     setup.saved = std::move(saved.bytes);
@@ -237,7 +246,10 @@ void Node::Parts::finish_leaving() {
         state.save_members(engine->save_members(now));
         state.save_decisions(engine->save_decisions(), Durability::synced);
         state.save_values(engine->save_values());
+        write_kept();
+        save_roll();
     }
+    kept_file.reset();
     engine_timer.stop();
     jobs.clear();
     pool.reset();
@@ -252,6 +264,26 @@ void Node::Parts::save_members() {
     are_members_dirty = false;
     members_saved = Loop::now();
     state.save_members(engine->save_members(Loop::both()));
+    save_roll();
+}
+
+void Node::Parts::write_kept() {
+    const gossip::KeptRecords records = engine->take_kept_records();
+    if (!records.empty() && kept_file) kept_file->append(records);
+}
+
+gossip::Snapshot Node::Parts::call_roll() {
+    gossip::Snapshot members = engine->snapshot(Loop::both());
+    roll.note(
+        members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall());
+    return roll.with_absent(std::move(members));
+}
+
+void Node::Parts::save_roll() {
+    roll_saved = Loop::now();
+    call_roll();
+    Bytes bytes = roll.encode();
+    if (bytes != saved_roll && state.save_hosts(bytes)) saved_roll = std::move(bytes);
 }
 
 void Node::Parts::keep_house() {
@@ -263,6 +295,10 @@ void Node::Parts::keep_house() {
     if (engine && are_members_dirty && leaving == Leaving::no &&
         now - members_saved >= kMembersSavedEvery)
         save_members();
+    if (kept_file) {
+        kept_file->keep_house(engine->kept_record_bytes(), [&] { return engine->kept_records(); });
+        if (now - roll_saved >= kRollSavedEvery) save_roll();
+    }
 
     const std::uint64_t drops = sockets.counts().receive_dropped;
     if (drops > drops_known) {
@@ -507,6 +543,9 @@ void Node::Parts::handle_event(const gossip::Event& event) {
                                "the state folder is older than what this host has set (a backup?): "
                                "the newer value of " +
                                    event.text + " is taken over from its neighbours");
+        case EventKind::withdrawn:
+            return log.info(cause, "the kept message " + crypto::to_hex(event.id.uid.view()) +
+                                       " of " + member() + " has ended early");
         case EventKind::decided:
             return log.info(cause, "the keeper has decided" + why());
         case EventKind::overruled:  // each one: only a keeper can cause it

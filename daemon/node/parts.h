@@ -17,7 +17,9 @@
 #include "daemon/net/seeds.h"
 #include "daemon/net/sockets.h"
 #include "daemon/node/node.h"
+#include "daemon/node/roll.h"
 #include "daemon/node/verify_pool.h"
+#include "daemon/state/kept_file.h"
 #include "daemon/state/state_folder.h"
 
 // What the sources of Node share; nobody else includes it.
@@ -46,6 +48,9 @@ struct Node::Parts {
     void finish_leaving();
     void save_members();
     void keep_house();
+    void write_kept();
+    gossip::Snapshot call_roll();
+    void save_roll();
 
     // Networks and tokens.
     std::optional<Refusal> enter(crypto::Network entered);
@@ -111,6 +116,10 @@ struct Node::Parts {
     // Together: verdicts still under way belong to the engine whose tickets they carry.
     std::unique_ptr<gossip::Engine> engine;
     std::unique_ptr<VerifyPool> pool;
+    std::unique_ptr<KeptFile> kept_file;  // while there is a network too
+    Roll roll;
+    Bytes saved_roll;
+    Instant roll_saved{};
     std::vector<gossip::VerifyJob> jobs;  // collected in this turn
 
     enum class Leaving { no, network, for_good };

@@ -34,13 +34,6 @@ bool write_all(int fd, ByteView content) {
     return true;
 }
 
-void sync_folder_of(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    const std::string folder = slash == path.npos ? "." : path.substr(0, slash + 1);
-    const FileDescriptor fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (fd.is_open()) fsync(fd.get());
-}
-
 // Errno, 0 for success.
 int write_new(const std::string& path, ByteView content, Durability durability) {
     unlink(path.c_str());  // what a crash may have left
@@ -67,6 +60,13 @@ StateFileError error_of(int error) {
 }
 
 }  // namespace
+
+void sync_folder_of(const std::string& path) {
+    const std::size_t slash = path.rfind('/');
+    const std::string folder = slash == path.npos ? "." : path.substr(0, slash + 1);
+    const FileDescriptor fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (fd.is_open()) fsync(fd.get());
+}
 
 std::string replace_file(const std::string& path, ByteView content, Durability durability) {
     const std::string temporary = path + ".new";

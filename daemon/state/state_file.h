@@ -37,6 +37,8 @@ std::string_view explain(StateFileError error);
 // Replaces the file: written under another name in the same folder (0600), renamed. Returns why
 // not, in words ("No space left on device"); empty: done. The old file is then still there.
 std::string replace_file(const std::string& path, ByteView content, Durability durability);
+// So that the name of a file is on disk as well.
+void sync_folder_of(const std::string& path);
 Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t size_max);
 
 // The same with the first line in front. `kind` keeps one file from being taken for another.

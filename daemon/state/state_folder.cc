@@ -72,6 +72,7 @@ constexpr Loss kLosses[] = {
      "who comes back with `--since` is told of a gap, and gets again what neighbours still have"},
     {"decisions", "neighbours tell them again"},
     {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
+    {"hosts", "`hearsay kept` does not name the hosts that are off now"},
     {"pass", "if this host is not let in, ask for a new token"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };
@@ -173,8 +174,8 @@ bool StateFolder::save_network(const crypto::Network& network) {
 }
 
 bool StateFolder::forget_network() {
-    for (const char* name :
-         {"members", "settled", "deliveries", "seeds", "decisions", "pass", "values"})
+    for (const char* name : {"members", "settled", "deliveries", "seeds", "decisions", "pass",
+                             "values", "kept", "hosts"})
         unlink(path(name).c_str());
     if (unlink(network_file_.c_str()) == 0 || errno == ENOENT) return true;
     return note(network_file_, std::strerror(errno));
@@ -268,6 +269,12 @@ Bytes StateFolder::values() { return read("values", kSavedMax).value_or(Bytes{})
 
 bool StateFolder::save_values(ByteView saved) {
     return note(path("values"), write_state(path("values"), "values", saved, Durability::synced));
+}
+
+Bytes StateFolder::hosts() { return read("hosts", kSavedMax).value_or(Bytes{}); }
+
+bool StateFolder::save_hosts(ByteView saved) {
+    return note(path("hosts"), write_state(path("hosts"), "hosts", saved, Durability::lazy));
 }
 
 Bytes StateFolder::pass() { return read("pass", kSmallFileMax).value_or(Bytes{}); }

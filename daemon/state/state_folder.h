@@ -24,6 +24,8 @@ namespace hearsay::host {
 //     readers    the places of programs that read under a name: daemon/api/readers has it
 //     decisions  who belongs to the network, as its keeper has signed it
 //     values     what this host says about keys
+//     kept       messages that live for more than an hour: KeptFile has it
+//     hosts      those that they may wait for
 //     pass       what lets this host in by its invitation
 //     keeper-ID  the key of a network that this host keeps, by the start of the network's id; who
 //                leaves the network keeps it, and keeps the network again once it has joined
@@ -70,6 +72,9 @@ public:
     bool save_decisions(ByteView saved, Durability durability);
     Bytes values();
     bool save_values(ByteView saved);
+    std::string kept_file() const { return path("kept"); }
+    Bytes hosts();
+    bool save_hosts(ByteView saved);
     // Of the invitation this host joined with; empty: none.
     Bytes pass();
     bool save_pass(ByteView pass);

@@ -69,6 +69,16 @@ void write_tables(JsonWriter& json, const ApiStatusParts& parts) {
     json.end_object();
 }
 
+void write_kept_use(JsonWriter& json, const gossip::KeptUse& use) {
+    json.key("kept").begin_object().key("messages").number(use.messages);
+    json.key("bytes").number(use.bytes).key("bytes_max").number(use.bytes_max);
+    json.key("own_messages").number(use.own_messages);
+    json.key("own_messages_max").number(gossip::KeptUse::kShareMessages);
+    json.key("own_bytes").number(use.own_bytes);
+    json.key("own_bytes_max").number(gossip::KeptUse::kShareBytes);
+    json.key("payload_max").number(gossip::KeptMessage::kPayloadSizeMax).end_object();
+}
+
 void write_sockets(JsonWriter& json, const NodeStatus& node) {
     const UdpSocketCounts& counts = node.sockets;
     json.key("sockets").begin_object();
@@ -105,6 +115,7 @@ void write_member(JsonWriter& json, const gossip::MemberSnapshot& member, const 
     json.end_array();
     write_tags(json.key("tags"), member.tags);
     json.key("version").text(member.software).key("epoch").number(member.epoch);
+    json.key("keeps_messages").flag(member.keeps_messages);
     json.key("age").seconds(member.age).key("last_heard").seconds(member.last_heard);
     json.key("rtt");
     json.seconds_or_null(member.rtt);
@@ -206,6 +217,7 @@ void write_status(JsonWriter& json, const ApiStatusParts& parts) {
     parts.rates.write(json, parts.snapshot.counters, parts.now);
     write_counters(json, parts.snapshot.counters);
     write_tables(json, parts);
+    write_kept_use(json, parts.snapshot.kept);
     write_sockets(json, parts.node);
     json.key("api").begin_object().key("clients").number(parts.use.clients);
     json.key("subscribers").number(parts.use.subscribers);

@@ -61,6 +61,8 @@ struct ApiRequest {
     bool failed = false;
     bool while_connected = false;
     bool watch = false;
+    bool payloads = false;
+    bool brief = false;
     std::optional<std::string> topic;
     std::optional<std::vector<std::string>> topics;
     std::optional<std::string> address;
@@ -126,6 +128,8 @@ inline constexpr ApiKey kApiKeys[] = {
     {"value", &ApiRequest::value},
     {"to", &ApiRequest::to},
     {"keys", &ApiRequest::keys},
+    {"payloads", &ApiRequest::payloads},
+    {"brief", &ApiRequest::brief},
 };
 
 // Why a line is refused. `code` is one of docs/API.md.

@@ -68,21 +68,21 @@ bool NamedReader::wants(const gossip::ReplayBatch& batch, bool is_topic_wanted) 
 }
 
 bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
-    if (delivery.may_repeat && delivery.created < saved_.began) return true;
+    if (delivery.kept_number == 0 && delivery.may_repeat && delivery.created < saved_.began)
+        return true;
     return saved_.begun && delivery.id.uid == saved_.begun->uid &&
            delivery.id.index <= saved_.begun->index;
 }
 
 void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
                             bool is_end_of_batch) {
+    const bool is_kept = delivery.kept_number != 0;  // numbered as in gossip::ReplayBatch
     sent_.push_back({delivery.id,
-                     {delivery.publisher, delivery.epoch},
-                     delivery.seq,
-                     delivery.created.ms + delivery.lifetime_ms,
-                     place.number,
-                     place.index,
-                     delivery.payload.size(),
-                     false});
+                     is_kept ? StreamName{{}, delivery.kept_epoch}
+                             : StreamName{delivery.publisher, delivery.epoch},
+                     is_kept ? delivery.kept_number : delivery.seq,
+                     delivery.created.ms + delivery.lifetime_ms, place.number, place.index,
+                     delivery.payload.size(), false});
     sent_bytes_ += delivery.payload.size();
     newest_sent_ = delivery.id;
     for (auto sent = sent_.rbegin();

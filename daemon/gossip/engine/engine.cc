@@ -24,6 +24,8 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.software = member.presence().software;
     result.reads_letters =
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagReadsLetters) != 0;
+    result.keeps_messages =
+        member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
     result.epoch = member.epoch;
     result.version = member.version;
     result.age = now - member.since;
@@ -56,9 +58,13 @@ Engine::Engine(EngineSetup setup, Now now) {
     const std::uint64_t last_epoch = setup.last_epoch;
     KeepingSetup keeping = std::move(setup.keeping);
     const Bytes values = std::move(setup.values);
+    KeptRecords kept_before = std::move(setup.kept);
+    const bool has_lost_kept = setup.has_lost_kept;
     parts_ = std::make_unique<Parts>(std::move(setup), now);
     parts_->keeping.begin(std::move(keeping), now);
     parts_->board.begin(values, now);
+    parts_->kept.begin(std::move(kept_before), now);
+    if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
     if (last_epoch > 0) parts_->saved_epoch = last_epoch;
     parts_->restore(saved, deliveries, is_first_start, now);
 }
@@ -169,7 +175,9 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
     if (payload.size() > wire::kPayloadSizeMax) return refusals::kPayloadTooLarge;
     const bool needs_topic = !options.letter || options.letter->kind < Letter::Kind::answer;
     if (needs_topic && !wire::is_valid_topic(topic)) return refusals::kBadTopic;
-    if (lifetime < wire::kLifetimeMsMin || lifetime > wire::kLifetimeMsMax)
+    const bool may_be_kept = !options.letter || options.letter->kind == Letter::Kind::message;
+    if (lifetime < wire::kLifetimeMsMin ||
+        lifetime > (may_be_kept ? KeptMessage::kLifetimeMsMax : wire::kLifetimeMsMax))
         return refusals::kBadLifetime;
     if (parts.leave_asked) return refusals::kLeaving;
     if (is_clock_skewed()) {
@@ -177,9 +185,16 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         return refusals::kClockSkewed;
     }
     if (const auto refused = parts.keeping.refuse_own(topic)) return *refused;
-    if (!parts.publishes.has_room(payload.size())) return refusals::kBusy;
-    parts.publishes.push(topic, payload, static_cast<std::uint32_t>(lifetime), ++parts.last_ticket,
-                         now, options.letter ? encode_letter(*options.letter) : Bytes());
+    if (is_kept(options.lifetime)) {
+        if (const auto refused =
+                parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
+            return *refused;
+    } else {
+        if (!parts.publishes.has_room(payload.size())) return refusals::kBusy;
+        parts.publishes.push(topic, payload, static_cast<std::uint32_t>(lifetime),
+                             ++parts.last_ticket, now,
+                             options.letter ? encode_letter(*options.letter) : Bytes());
+    }
     parts.is_due_now = true;
     parts.last_call = std::max(parts.last_call, now.monotonic);
     return PublishTicket{parts.last_ticket};
@@ -272,6 +287,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.verifications_pending = parts.desk.pending();
     result.clock_offset_ms = parts.links.clock_offset_ms();
     result.candidates = parts.overlay.snapshot(now.monotonic);
+    result.kept = parts.kept.use(now);
     result.scan = parts.scan.snapshot(now.monotonic);
 
     Ways ways(parts.membership);
@@ -284,6 +300,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.tags = parts.membership.own().says().tags;
     self.software = parts.membership.own().says().software;
     self.reads_letters = true;
+    self.keeps_messages = true;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
     self.age = now.monotonic - parts.membership.own().started();
@@ -408,6 +425,30 @@ std::vector<const Value*> Engine::values(Now now) const {
 
 Bytes Engine::save_values() const { return parts_->board.save(); }
 bool Engine::take_values_changed() { return parts_->board.take_changed(); }
+
+// ---- kept messages ------------------------------------------------------------------------------
+
+KeptRecords Engine::take_kept_records() { return parts_->kept.take_new_records(); }
+void Engine::take_back_kept() { parts_->kept.take_back(); }
+KeptRecords Engine::kept_records() const { return parts_->kept.shelf().records(); }
+std::size_t Engine::kept_record_bytes() const { return parts_->kept.shelf().record_bytes(); }
+std::vector<ListedKept> Engine::kept(Now now) const { return parts_->kept.list(now); }
+
+KeptReceipt Engine::receipt_of(const crypto::NodeId& host) const {
+    return parts_->kept.receipt_of(host);
+}
+
+std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {
+    if (parts_->leave_asked) return refusals::kLeaving;
+    parts_->is_due_now = true;
+    return parts_->kept.withdraw(kept, now);
+}
+
+bool Engine::is_unlisted(const crypto::NodeId& host) const {
+    const Member* member = parts_->membership.find(host);
+    return parts_->keeping.is_out(host) ||
+           (member != nullptr && parts_->keeping.is_hidden(*member));
+}
 
 // ---- over a restart -----------------------------------------------------------------------------
 

@@ -33,6 +33,8 @@ struct EngineSetup {
     std::uint64_t epoch = 0;           // above any used before with this key
     std::uint64_t last_epoch = 0;      // of the run that has saved; 0: not known
     Bytes values;                      // what save_values() returned; or empty
+    KeptRecords kept;                  // all that take_kept_records() returned
+    bool has_lost_kept = false;        // or only some
     Bytes saved;                       // what save() returned before a clean stop; or empty
     Bytes saved_deliveries;            // likewise
     bool is_first_start = false;       // nothing was ever delivered with this state
@@ -104,6 +106,19 @@ public:
     Bytes save_values() const;
     // True once after what it returns has changed.
     bool take_values_changed();
+    // Kept messages are published like others. The host writes their records before it acts on
+    // outputs, and after publish(); if that fails there, it takes the message back at once.
+    KeptRecords take_kept_records();
+    void take_back_kept();
+    // Those that still count, and their size.
+    KeptRecords kept_records() const;
+    std::size_t kept_record_bytes() const;
+    std::optional<Refusal> withdraw(const crypto::Uid& kept, Now now);
+    // Both are good until the next input.
+    std::vector<ListedKept> kept(Now now) const;
+    KeptReceipt receipt_of(const crypto::NodeId& host) const;
+    // It was put out or forgotten, or was only passing: nothing waits for it.
+    bool is_unlisted(const crypto::NodeId& host) const;
     // Takes a member out of the lists, everywhere. False: it is alive, or not known.
     bool forget(const crypto::NodeId& member, Now now);
     // Says goodbye; publishes nothing afterwards. Finished when has_left().

@@ -81,10 +81,11 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       keeping(core, links, membership, desk),
       secrets(core, links, membership, keeping, now.monotonic),
       board(core, links, desk, keeping),
+      kept(core, links, membership, desk, keeping),
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      deliverer(core, store, streams, membership, keeping),
+      deliverer(core, store, streams, membership, keeping, kept),
       spread(links, store, tree, fetch, deliverer.history()),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
@@ -160,6 +161,8 @@ void Engine::Parts::apply(const VerifyDesk::Claim& claim, bool is_valid, Now now
             return handshakes.handle_verdict(claim.key, is_valid);
         case VerifyDesk::Purpose::decision:
             return keeping.handle_verdict(claim.key, is_valid, now);
+        case VerifyDesk::Purpose::kept:
+            return kept.handle_verdict(claim.key, is_valid, now);
         case VerifyDesk::Purpose::value:
             return board.handle_verdict(claim.key, is_valid, now);
     }
@@ -173,6 +176,7 @@ void Engine::Parts::handle_timeout(Now now) {
         if (claim.purpose == VerifyDesk::Purpose::batch) intake.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::decision) keeping.forget_check(claim.key);
         if (claim.purpose == VerifyDesk::Purpose::value) board.forget_check(claim.key);
+        if (claim.purpose == VerifyDesk::Purpose::kept) kept.forget_check(claim.key);
     }
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
@@ -182,6 +186,8 @@ void Engine::Parts::handle_timeout(Now now) {
     keeping.handle_timeout(now);
     secrets.handle_timeout(now.monotonic);
     board.handle_timeout(now);
+    kept.handle_timeout(now);
+    deliverer.deliver_kept(now);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
     handshakes.handle_timeout(now.monotonic);
@@ -198,6 +204,7 @@ void Engine::Parts::handle_timeout(Now now) {
 }
 
 void Engine::Parts::run_commands(Now now) {
+    if (tags) kept.judge_again(now);
     if (tags) membership.own().set_tags(*std::exchange(tags, {}), now.monotonic);
     if (name) membership.own().set_name(*std::exchange(name, {}), now.monotonic);
     for (const crypto::NodeId& id : std::exchange(disconnects, {}))
@@ -244,6 +251,7 @@ void Engine::Parts::settle(Now now) {
     if (decided != keeping.decisions().digest()) {
         decided = keeping.decisions().digest();
         board.handle_decided(now);
+        kept.judge_again(now);
     }
     handle_closed(now.monotonic);
     for (std::size_t i = membership.take_suspicions(); i > 0; --i)
@@ -280,6 +288,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, keeping.next_deadline());
     next = earliest(next, secrets.next_deadline());
     next = earliest(next, board.next_deadline());
+    next = earliest(next, kept.next_deadline());
     for (const auto& [id, until] : trials) next = earliest(next, until);
     next = earliest(next, repair.next_deadline());
     next = earliest(next, fetch.next_deadline());
@@ -422,6 +431,7 @@ void Engine::Parts::handle_closed(Instant now) {
         tree.handle_link_down(closed.slot);
         backpressure.handle_link_down(closed.slot);
         fetch.handle_link_down(closed.slot);
+        kept.handle_link_down(closed.slot, now);
         membership.handle_link_down(closed.id, closed.slot, closed.is_silent, now);
         if (!closed.is_silent) sweep.handle_close(now);
         const Member* member = membership.find(closed.id);
@@ -502,6 +512,7 @@ void Engine::Parts::watch_clock(Now now) {
     const bool is_skewed = gossip::is_clock_skewed(core, links);
     if (const auto step_ms = clock_watch.look(now, is_skewed)) {
         board.handle_clock_change(*step_ms, now);
+        kept.handle_clock_change(now);
     }
     if (!is_skewed || now.monotonic < clock_told_at) return;
     clock_told_at = now.monotonic + kAgainAfter;
@@ -518,6 +529,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     if (extra == wire::Extra::secret_wanted || extra == wire::Extra::secret)
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
+    if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
     if (bytes.size() != sizeof(std::uint64_t)) return core.count(Counter::refused_malformed_frames);
@@ -527,6 +539,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     if (read_letters || !link.reads(wire::Extra::letters)) return;
     link.told = {};  // of those as well
     board.handle_link_up(link, now);
+    kept.handle_link_up(link, now);
 }
 
 bool Engine::Parts::may_try(const crypto::NodeId& outcast) const {
@@ -630,6 +643,7 @@ void Engine::Parts::restore(ByteView saved, ByteView saved_deliveries, bool is_f
                             Now now) {
     const auto state = decode_state(saved);
     const auto past = state ? decode_deliveries(saved_deliveries, saved) : std::nullopt;
+    deliverer.history().restore_kept(past.value_or(PastDeliveries{}), now);
     if (past)
         deliverer.history().restore(*past, has_others(*past, *state, core.self_id), now);
     else if (!is_first_start)
@@ -662,6 +676,7 @@ void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
     if (!saved_epoch || known_epoch <= *saved_epoch || known_epoch >= first_epoch) return;
     saved_epoch.reset();
     expect_repeats(now);
+    deliverer.expect_kept_repeats(now.wall);
 }
 
 void Engine::Parts::restore_streams(const SavedState& state, Instant now) {

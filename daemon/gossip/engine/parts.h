@@ -81,6 +81,7 @@ struct Engine::Parts {
     Keeping keeping;
     Secrets secrets;
     Board board;
+    Kept kept;
     Tree tree;
     Backpressure backpressure;
     Fetch fetch;

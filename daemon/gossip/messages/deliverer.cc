@@ -45,11 +45,26 @@ std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
     return std::nullopt;
 }
 
+void Deliverer::deliver_kept(Now now) {
+    for (const KeptMessage* message : kept_.take_due(now)) {
+        core_.outbox.deliver(delivery_of(*message));
+        core_.count(Counter::messages_delivered);
+        deliveries_.add_kept(message->uid, now.monotonic);
+    }
+}
+
 ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) {
     ReplayStep step;
     replayed_.clear();
-    const StoredBatch* const batch = deliveries_.next(place, wants, looks, step);
-    if (batch == nullptr) return step;
+    const DeliveryLog::Entry* const entry = deliveries_.next(place, wants, looks, step);
+    if (entry == nullptr) return step;
+    if (entry->is_kept) {
+        replayed_.push_back(delivery_of(*kept_.find_delivered(entry->uid)));
+        replayed_.back().may_repeat |= entry->is_displaced;
+        step.messages = replayed_;
+        return step;
+    }
+    const StoredBatch* const batch = deliveries_.batch_of(*entry);
     INSIST(open_body(*batch));  // or it would not have been delivered
     Delivery delivery = delivery_of(*batch);
     for (std::size_t i = place.index; i < payloads_.size(); ++i) {
@@ -74,6 +89,7 @@ void Deliverer::follow_clock(Now now) {
 // Into `body_`, views of it into `payloads_`, and into `letter_` what came beside them.
 bool Deliverer::open_body(const StoredBatch& batch) {
     body_.clear();
+    body_.reserve(batch.byte_count);  // growing by doubling would touch twice the memory
     for (const StoredChunk& chunk : batch.chunks)
         body_.insert(body_.end(), chunk.bytes.begin(), chunk.bytes.end());
     letter_.reset();
@@ -109,6 +125,24 @@ Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
     delivery.hops = batch.hops;
     delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;
     return delivery;
+}
+
+Delivery Deliverer::delivery_of(const KeptMessage& message) const {
+    const Shelf::Mark& mark = *kept_.shelf().mark_of(message.uid);
+    return {.id = {message.uid, 0},
+            .publisher = message.publisher,
+            .epoch = message.epoch,
+            .seq = message.seq,
+            .topic = message.topic,
+            .payload = message.payload,
+            .created = {message.created_ms},
+            .lifetime_ms = message.lifetime_ms,
+            .letter = &message.letter,
+            .hops = static_cast<std::uint8_t>(message.publisher == core_.self_id ? 0 : 1),
+            .may_repeat = message.created_ms < kept_repeats_until_.ms,
+            .publisher_name = message.name,
+            .kept_epoch = mark.epoch,
+            .kept_number = mark.number};
 }
 
 // Whether it may have been delivered before a crash: it is older than the start, or comes with what

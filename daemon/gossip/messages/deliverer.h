@@ -12,16 +12,19 @@ namespace hearsay::gossip {
 class Deliverer {
 public:
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
-              Keeping& keeping)
+              Keeping& keeping, Kept& kept)
         : core_(core),
           membership_(membership),
           keeping_(keeping),
-          deliveries_(core, store, streams) {}
+          kept_(kept),
+          deliveries_(core, store, streams, kept) {}
 
     // Precondition: its number is settled in `stream`.
     void deliver(const StoredBatch& batch, Stream& stream, Instant now);
     // Returns the question if another host has asked it: the answer has to go on.
     std::optional<MessageId> deliver_answer(const StoredBatch& batch);
+    // Those that are due. Nothing may change Kept until the outputs have been used.
+    void deliver_kept(Now now);
     // See Engine.
     ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks);
     Deliveries& history() { return deliveries_; }
@@ -36,18 +39,23 @@ public:
         started_after_crash_ = start;
     }
     std::uint64_t repeats_until_ms() const { return repeats_until_ms_; }
+    // This host may have forgotten that it delivered kept messages that are older.
+    void expect_kept_repeats(WallTime now) { kept_repeats_until_ = now; }
     void follow_clock(Now now);
 
 private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
     bool open_body(const StoredBatch& batch);
     Delivery delivery_of(const StoredBatch& batch) const;
+    Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
 
     Core& core_;
     Membership& membership_;
     Keeping& keeping_;
+    Kept& kept_;
     Deliveries deliveries_;
+    WallTime kept_repeats_until_;
     std::uint64_t repeats_until_ms_ = 0;
     std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by
 

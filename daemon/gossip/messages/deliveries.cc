@@ -24,11 +24,27 @@ std::uint64_t unix_ms(Instant at, Now now) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0));
 }
 
-// Of a time that a file gives: at most an hour from now, whatever it says and the clock did.
+// Of a time that a file gives: at most a lifetime from now, whatever it says and the clock did.
 Instant instant_of(std::uint64_t wall_ms, Now now) {
     constexpr std::int64_t kFar = wire::kLifetimeMsMax;
+    constexpr std::int64_t kLongAgo = KeptMessage::kLifetimeMsMax;
     const auto ms = static_cast<std::int64_t>(wall_ms - now.wall.ms);
-    return now.monotonic + std::chrono::milliseconds(std::clamp<std::int64_t>(ms, -kFar, kFar));
+    return now.monotonic + std::chrono::milliseconds(std::clamp<std::int64_t>(ms, -kLongAgo, kFar));
+}
+
+// Its deadline has passed: who finds it gone has missed nothing.
+DeliveryLog::Entry entry_of_kept(const crypto::Uid& uid, Instant at) {
+    DeliveryLog::Entry entry;
+    entry.uid = uid;
+    entry.slot = DeliveryLog::kNoSlot;
+    entry.message_count = 1;
+    entry.at = entry.deadline = at;
+    entry.is_kept = true;
+    return entry;
+}
+
+Instant last_added_to(const DeliveryLog& log) {
+    return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
 
 }  // namespace
@@ -46,6 +62,11 @@ void Deliveries::add(const StoredBatch& batch, std::size_t message_count, Stream
     order_.add(stream, batch.header.seq, entry, now);
 }
 
+void Deliveries::add_kept(const crypto::Uid& uid, Instant now) {
+    arrived_.add(entry_of_kept(uid, now), now);
+    ordered_.add(entry_of_kept(uid, now), now);
+}
+
 ReplayPlace Deliveries::begin(const ReplayStart& start, Instant now) const {
     constexpr Duration kLifetimeMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
     const DeliveryLog& log = log_of(start.in_order);
@@ -57,12 +78,17 @@ ReplayPlace Deliveries::begin(const ReplayStart& start, Instant now) const {
     if (start.after) {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
-        const bool is_known = entry != nullptr && !entry->is_displaced;
+        const bool is_known = entry != nullptr && (entry->is_kept || !entry->is_displaced);
         place.number = is_known ? entry->number : 0;
-        if (!is_known)
-            place.gap = ReplayGap::unknown_id;
-        else  // whatever number was given, it is read no second time
+        if (is_known) {  // whatever number was given, it is read no second time
             place.index = std::min(start.after->index, entry->message_count - 1) + 1;
+            if (entry->is_displaced) place.gap = ReplayGap::restarted;
+        } else {
+            place.gap = ReplayGap::unknown_id;
+            // The wall clock, by which `since` may be reckoned, may be behind after a start.
+            place.kept_from =
+                start.since ? std::min(now - *start.since, started_) : now - kLifetimeMax;
+        }
     } else if (start.since) {
         const Instant since = now - *start.since;
         place.number = log.first_since(since);
@@ -82,8 +108,21 @@ bool Deliveries::has_more(const ReplayPlace& place) const {
     return entry == nullptr || !is_waited_for(*entry);
 }
 
-const StoredBatch* Deliveries::next(ReplayPlace& place, const ReplayFilter& wants,
-                                    std::size_t& looks, ReplayStep& step) const {
+bool Deliveries::wants_kept(const DeliveryLog::Entry& entry, const ReplayFilter& wants) const {
+    const KeptMessage* const message = kept_.find_delivered(entry.uid);
+    const Shelf::Mark* const mark = kept_.shelf().mark_of(entry.uid);
+    if (message == nullptr) return false;
+    wire::BatchHeader header;
+    header.epoch = mark->epoch;
+    header.seq = mark->number;
+    header.created_ms = message->created_ms;
+    header.lifetime_ms = message->lifetime_ms;
+    header.topic = message->topic;
+    return wants({header, entry.uid});
+}
+
+const DeliveryLog::Entry* Deliveries::next(ReplayPlace& place, const ReplayFilter& wants,
+                                           std::size_t& looks, ReplayStep& step) const {
     const DeliveryLog& log = log_of(place.in_order);
     if (place.log != id_) {
         // Of a network that this node has left, or of none: then nothing is missing.
@@ -91,7 +130,7 @@ const StoredBatch* Deliveries::next(ReplayPlace& place, const ReplayFilter& want
         place.log = id_;
         place.number = place.index = 0;
     }
-    const StoredBatch* found = nullptr;
+    const DeliveryLog::Entry* found = nullptr;
     for (; found == nullptr; --looks) {
         if (looks == 0) return nullptr;
         const DeliveryLog::Entry* const entry = log.at_or_after(place.number);
@@ -105,13 +144,15 @@ const StoredBatch* Deliveries::next(ReplayPlace& place, const ReplayFilter& want
         const StoredBatch* const batch = log.batch_of(*entry);
         const bool has_unread = place.index < entry->message_count;
         if (has_unread && is_waited_for(*entry)) break;
-        if (has_unread && batch == nullptr && entry->deadline > place.began)
+        if (has_unread && batch == nullptr && !entry->is_kept && entry->deadline > place.began)
             note_missed(
                 place,
                 entry->slot == DeliveryLog::kNoSlot ? ReplayGap::restarted : ReplayGap::dropped,
                 entry->message_count - place.index);
-        if (has_unread && batch != nullptr && wants({batch->header, batch->uid}))
-            found = batch;
+        if (has_unread &&
+            (entry->is_kept ? entry->at >= place.kept_from && wants_kept(*entry, wants)
+                            : batch != nullptr && wants({batch->header, batch->uid})))
+            found = entry;
         else
             pass(place);
     }
@@ -179,11 +220,29 @@ PastDeliveries Deliveries::save(Now now) const {
     return past;
 }
 
+void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
+    started_ = now.monotonic;
+    std::map<std::pair<std::uint64_t, std::uint64_t>, const Shelf::Mark*> in_order;
+    for (const auto& [uid, mark] : kept_.shelf().marks())
+        if (kept_.shelf().find(uid) != nullptr) in_order[{mark.epoch, mark.number}] = &mark;
+    for (const PastDeliveries::Batch& batch : past.arrived)
+        if (const Shelf::Mark* const mark = kept_.shelf().mark_of(batch.uid))
+            in_order.erase({mark->epoch, mark->number});
+    for (const auto& [number, mark] : in_order) {
+        const Instant at = instant_of(mark->delivered_ms, now);
+        DeliveryLog::Entry entry =
+            entry_of_kept(mark->uid, std::clamp(at, last_added_to(arrived_), now.monotonic));
+        entry.is_displaced = true;
+        arrived_.restore(entry);
+        ordered_.restore(entry);
+    }
+}
+
 void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now now) {
     if (past.restarted_ms != 0)
         restarted_at_ = std::min(instant_of(past.restarted_ms, now), now.monotonic);
     std::vector<DeliveryLog::Entry> entries;
-    Instant last = Instant::min();
+    Instant last = last_added_to(arrived_);
     for (const PastDeliveries::Batch& batch : past.arrived) {
         DeliveryLog::Entry& entry = entries.emplace_back();
         entry.uid = batch.uid;
@@ -193,13 +252,14 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.at = last;
         entry.deadline = instant_of(batch.ends_ms, now);
         entry.is_displaced = batch.is_displaced;
+        entry.is_kept = kept_.shelf().mark_of(batch.uid) != nullptr;
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
         const std::uint64_t number = arrived_.restore(entry);
         if (!entry.is_awaited) continue;
         awaited_[batch.uid] = {batch.stream, batch.seq, number, 0};
         awaited_until_ = std::max(awaited_until_, entry.deadline);
     }
-    last = Instant::min();
+    last = last_added_to(ordered_);
     for (const std::uint32_t place : past.ordered) {
         DeliveryLog::Entry entry = entries[place];
         last = std::max(last, entry.at);

@@ -4,6 +4,7 @@
 
 #include "daemon/gossip/messages/past_deliveries.h"
 #include "daemon/gossip/messages/publisher_order.h"
+#include "daemon/gossip/statements/kept.h"
 #include "daemon/gossip/told/replay.h"
 
 namespace hearsay::gossip {
@@ -15,14 +16,18 @@ namespace hearsay::gossip {
 // bring it as they bring whatever is missing here. It takes its old places and is handed to no
 // subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
 // none has come; then it is told what is missing.
+//
+// Kept messages stand among the others for as long as they live, also after a crash.
 class Deliveries {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(5);
 
-    Deliveries(Core& core, ChunkStore& store, Streams& streams)
+    Deliveries(Core& core, ChunkStore& store, Streams& streams, const Kept& kept)
         : id_(core.epoch),
-          arrived_(store),
-          ordered_(store),
+          kept_(kept),
+          arrived_(store,
+                   [&kept](const crypto::Uid& uid) { return kept.shelf().find(uid) != nullptr; }),
+          ordered_(arrived_),
           order_(core, streams, ordered_),
           awaited_(16, KeyedHash{core.hash_key}) {}
 
@@ -35,8 +40,11 @@ public:
     // A batch was delivered. Precondition: its number is settled in `stream`.
     void add(const StoredBatch& batch, std::size_t message_count, Stream& stream, bool is_displaced,
              Instant now);
+    void add_kept(const crypto::Uid& uid, Instant now);
     void note_skipped() { order_.note_skipped(); }
 
+    // First, at every start: the kept messages that were delivered and are not in `past`.
+    void restore_kept(const PastDeliveries& past, Now now);
     // What save() returned before a clean stop. Without neighbours to ask nothing is awaited.
     void restore(const PastDeliveries& past, bool has_neighbours, Now now);
     PastDeliveries save(Now now) const;
@@ -53,8 +61,11 @@ public:
     // The next batch that is wanted, with its first unread message at `place.index`; nullptr: none,
     // or `looks` batches have been looked at, which is counted down. Fills in what `step` has to
     // say of gaps; while a gap is to be told first, there is no batch.
-    const StoredBatch* next(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks,
-                            ReplayStep& step) const;
+    const DeliveryLog::Entry* next(ReplayPlace& place, const ReplayFilter& wants,
+                                   std::size_t& looks, ReplayStep& step) const;
+    const StoredBatch* batch_of(const DeliveryLog::Entry& entry) const {
+        return arrived_.batch_of(entry);
+    }
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const {
@@ -71,11 +82,14 @@ private:
     };
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
+    bool wants_kept(const DeliveryLog::Entry& entry, const ReplayFilter& wants) const;
     bool is_waited_for(const DeliveryLog::Entry& entry) const {
         return entry.is_awaited && patient_until_;
     }
 
     std::uint64_t id_;
+    const Kept& kept_;
+    Instant started_{};
     DeliveryLog arrived_;
     DeliveryLog ordered_;
     PublisherOrder order_;

@@ -12,10 +12,11 @@ void DeliveryLog::add(Entry entry, Instant now) {
     entries_.push_back(entry);
     while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
     // One that lives long keeps those behind it from being forgotten above.
-    if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kRemembered)) return;
+    if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
     const std::uint64_t kept_from = end_ - std::min<std::uint64_t>(kRemembered, end_);
     std::erase_if(entries_,
                   [&](const Entry& old) { return old.number < kept_from && forget(old, now); });
+    kept_count_ = static_cast<std::size_t>(std::ranges::count_if(entries_, &Entry::is_kept));
 }
 
 std::uint64_t DeliveryLog::restore(Entry entry) {
@@ -38,6 +39,7 @@ void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
 
 // Whether it may go; notes what is lost with it.
 bool DeliveryLog::forget(const Entry& entry, Instant now) {
+    if (entry.is_kept) return !is_held_(entry.uid);
     if (batch_of(entry) != nullptr) return false;
     if (entry.is_awaited && entry.deadline > now) return false;
     if (entry.deadline > now) {

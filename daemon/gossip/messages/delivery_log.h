@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <optional>
 
 #include "daemon/gossip/store/chunk_store.h"
@@ -10,11 +11,11 @@ namespace hearsay::gossip {
 // The batches this node has delivered, numbered in some order, for those who read them later. It
 // holds names, the chunk store holds the batches.
 //
-// Remembered are all that are still stored, and the last kRemembered in any case, so that an
-// application that comes back can name the last message it has seen.
+// Remembered are all that are still stored or kept, and the last kRemembered in any case, so that
+// an application that comes back can name the last message it has seen.
 //
-// Bound, at 64 bytes each: twice as many as were stored or awaited when the last was added and
-// kRemembered together.
+// Bound, at 64 bytes each: twice as many as were stored, kept or awaited when the last was added
+// and kRemembered together.
 class DeliveryLog {
 public:
     static constexpr std::size_t kRemembered = 8192;
@@ -32,9 +33,12 @@ public:
         // It may have been delivered before a crash, then at another place than here.
         bool is_displaced = false;
         bool is_awaited = false;  // from the neighbours: restore()
+        bool is_kept = false;     // a kept message, which is not in the store
     };
 
-    explicit DeliveryLog(ChunkStore& store) : store_(store) {}
+    using IsHeld = std::function<bool(const crypto::Uid& kept)>;
+    explicit DeliveryLog(ChunkStore& store, IsHeld is_held = nullptr)
+        : store_(store), is_held_(std::move(is_held)) {}
 
     void add(Entry entry, Instant now);
     // To be called before the first add(), with `at` ascending. Returns its number.
@@ -69,9 +73,11 @@ private:
     bool forget(const Entry& entry, Instant now);
 
     ChunkStore& store_;
+    IsHeld is_held_;
     std::deque<Entry> entries_;  // numbers and times ascend
     std::uint64_t end_ = 1;
     std::size_t awaited_count_ = 0;
+    std::size_t kept_count_ = 0;  // that were held at the last look
     // Of those that left the store for lack of room and were then forgotten.
     std::uint64_t lost_to_ = 0;
     Instant lost_deadline_ = Instant::min();

@@ -539,7 +539,8 @@ void Intake::publish_record(const Publication& publication, Now now) {
     header.lifetime_ms = publication.lifetime_ms;
     header.kind = publication.kind;
     if (publication.kind == wire::Kind::presence)
-        header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters;
+        header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters |
+                       wire::kFlagKeepsMessages;
     header.flags |= static_cast<std::uint16_t>(publication.secrets_mark << wire::kSecretsMarkShift);
     if (!publication.is_news) header.flags |= wire::kFlagQuiet;
     header.body_size = static_cast<std::uint32_t>(built.body.size());

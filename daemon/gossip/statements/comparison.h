@@ -28,12 +28,12 @@ protected:
 // hears another digest than its own answers with the sums of 64 buckets; where there are many
 // statements it is then sent the sums of 64 parts for each bucket that differs. Who gets the finest
 // sums sends what it has where they differ, and the receiver takes what is newer than its own.
-// Nothing is acknowledged: a round that is cut off anywhere leaves digests that differ.
+// A round that is cut off anywhere leaves digests that differ.
 class Comparison {
 public:
-    // A round is up to four datagrams in a row. With 30% loss one in four gets through, and all of
-    // so many fail once in a hundred times. Who still differs then will for long, as it is not let
-    // in or has no room, and the pauses double.
+    // A round is up to four datagrams in a row, which released hosts send once. With 30% loss one
+    // in four gets through, and all of so many fail once in a hundred times. Who still differs then
+    // will for long, as it is not let in or has no room, and the pauses double.
     static constexpr unsigned kQuickRounds = 16;
 
     struct Terms {

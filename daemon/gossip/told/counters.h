@@ -54,6 +54,7 @@ enum class Counter : std::uint8_t {
     refused_admission,     // by an invitation that has ended
     refused_bad_decision,  // not signed by the keeper
     refused_values,        // not signed by their host, over, or beyond a bound
+    refused_kept,          // the same of kept messages, their withdrawals and receipts
     refused_bad_record,    // a record about somebody else, too old, too large
     refused_stale_record,
     refused_equivocation,  // a second batch at one seq
@@ -77,6 +78,7 @@ enum class Counter : std::uint8_t {
     pieces_early,      // came before those that their short paths lean on: asked for again
     // Bounds that bit.
     store_evicted,
+    kept_dropped,  // for newer ones
     dedup_evicted,
     streams_evicted,
     streams_given_up,  // sequence numbers no longer waited for

@@ -46,6 +46,8 @@ std::string_view name_of(EventKind kind) {
             return "overruled";
         case EventKind::value_restored:
             return "value_restored";
+        case EventKind::withdrawn:
+            return "withdrawn";
         case EventKind::decided:
             return "decided";
     }

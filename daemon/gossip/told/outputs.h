@@ -48,6 +48,11 @@ struct Delivery {
     const Letter* letter = nullptr;  // for some hosts, a question or an answer; null: none of them
     std::uint8_t hops = 0;        // links crossed; 0: published here
     bool may_repeat = false;      // the last stop was no clean one and this is older than the start
+    // Of a kept message: what its publisher was called, and which of the kept messages it is that
+    // this host has delivered, from 1 in each of its own epochs.
+    std::string_view publisher_name{};
+    std::uint64_t kept_epoch = 0;
+    std::uint64_t kept_number = 0;
 };
 
 enum class EventKind : std::uint8_t {
@@ -70,6 +75,7 @@ enum class EventKind : std::uint8_t {
     overruled,       // keepers that were apart have decided about the roles of `member`: `text`
     value_changed,   // of `member`, the key is `name`: set, changed or unset; for the host alone
     value_restored,  // neighbours held a newer one of this host than its disk; the key is `text`
+    withdrawn,       // the kept message `id` of `member` has ended early; the topic is `text`
     decided,         // `text` says what else the keeper has: roles of `member`, a rule for topics
 };
 

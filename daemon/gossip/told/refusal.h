@@ -18,7 +18,7 @@ inline constexpr Refusal kPayloadTooLarge{"payload_too_large",
                                           "the payload is larger than 1048576 bytes (1 MiB)"};
 inline constexpr Refusal kBadTopic{
     "bad_topic", "a topic has 1 to 255 bytes of UTF-8 without control characters"};
-inline constexpr Refusal kBadLifetime{"bad_lifetime", "a lifetime is from 1 second to 1 hour"};
+inline constexpr Refusal kBadLifetime{"bad_lifetime", "a lifetime is from 1 second to 30 days"};
 inline constexpr Refusal kBusy{"busy",
                                "no room for more messages now: the network takes them slower than "
                                "they are published; try again"};
@@ -31,6 +31,29 @@ inline constexpr Refusal kNotIn{"not_in",
                                 "the message: see `hearsay status`"};
 inline constexpr Refusal kNoRole{
     "no_role", "a rule of the network keeps this topic for others: see `hearsay network rules`"};
+
+// ---- kept messages
+inline constexpr Refusal kKeptTooLarge{
+    "payload_too_large",
+    "a message that lives for more than an hour has at most 65536 bytes (64 KiB): give it a "
+    "shorter lifetime, or say in it where the rest is"};
+inline constexpr Refusal kKeptShareFull{
+    "kept_share_full",
+    "this host has its share of messages that live for more than an hour, 1024 or 8 MiB: give a "
+    "shorter lifetime, or see `hearsay kept` and `hearsay withdraw`"};
+inline constexpr Refusal kKeptFull{
+    "kept_full",
+    "all room for messages that live for more than an hour is taken: give a shorter lifetime, or "
+    "see `hearsay kept` and `hearsay withdraw`"};
+inline constexpr Refusal kNoSuchKept{
+    "no_such_message",
+    "no kept message has an id that begins so (6 characters or more); see `hearsay kept`"};
+inline constexpr Refusal kSeveralKept{"no_such_message",
+                                      "the ids of several kept messages begin so: give more of it, "
+                                      "as `hearsay kept --json` shows it"};
+inline constexpr Refusal kNotYours{"not_yours",
+                                   "another host has published that: withdraw it there, or with "
+                                   "sudo on a host that keeps the network"};
 
 // ---- values
 inline constexpr Refusal kBadKey{"bad_topic",

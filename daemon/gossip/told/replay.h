@@ -12,6 +12,7 @@
 namespace hearsay::gossip {
 
 // Where a reader begins; with neither, behind everything delivered so far.
+// With both, `since` says which kept messages follow if `after` is not known: else an hour's.
 struct ReplayStart {
     std::optional<MessageId> after;  // behind this message
     std::optional<Duration> since;   // with what was delivered so long ago
@@ -36,6 +37,7 @@ struct ReplayPlace {
     Instant began{};                  // what had expired by then is missed by nobody
     ReplayGap gap = ReplayGap::none;  // to be told before the next message
     std::uint64_t missed = 0;         // messages, as far as they could be counted
+    Instant kept_from = Instant::min();  // kept messages that were delivered before are passed
 };
 
 struct ReplayStep {
@@ -47,7 +49,9 @@ struct ReplayStep {
     std::uint64_t missed = 0;
 };
 
-// A batch as its reader is asked whether it wants it.
+// A batch as its reader is asked whether it wants it. A kept message has no publisher here, and
+// Delivery::kept_epoch and kept_number as epoch and seq: those leave no gaps where others were
+// meant.
 struct ReplayBatch {
     const wire::BatchHeader& header;
     const crypto::Uid& uid;

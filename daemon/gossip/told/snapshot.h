@@ -9,6 +9,7 @@
 #include "config/values/config.h"
 #include "crypto/ids.h"
 #include "daemon/gossip/told/counters.h"
+#include "daemon/gossip/told/kept.h"
 
 // A copy of what the engine knows, for status, the API and tests. Costs time in its size: not
 // for the hot path.
@@ -35,6 +36,9 @@ struct MemberSnapshot {
     std::uint8_t presence_hops = 0;               // links that crossed; a hint
     std::optional<Duration> rtt;       // linked members
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
+    bool keeps_messages = false;                  // that live for more than an hour
+
+    bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };
 
 struct LinkSnapshot {
@@ -90,6 +94,7 @@ struct Snapshot {
     std::size_t dedup_entries = 0;
     std::size_t verifications_pending = 0;
     std::optional<std::int64_t> clock_offset_ms;  // neighbours' median minus ours
+    KeptUse kept;
 };
 
 }  // namespace hearsay::gossip

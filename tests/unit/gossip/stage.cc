@@ -14,7 +14,7 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       tree(core, links),
       backpressure(core, links, tree),
       fetch(core, store, links),
-      deliverer(core, store, streams, membership, keeping),
+      deliverer(core, store, streams, membership, keeping, kept),
       spread(links, store, tree, fetch, deliverer.history()),
       intake(core, parts(), spread, deliverer),
       repair(core, parts(), intake, spread) {}

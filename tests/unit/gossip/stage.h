@@ -45,6 +45,7 @@ struct Stage {
     Links links;
     VerifyDesk desk;
     Keeping keeping;
+    Kept kept{core, links, membership, desk, keeping};
     Tree tree;
     Backpressure backpressure;
     Fetch fetch;

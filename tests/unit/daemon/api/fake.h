@@ -95,6 +95,10 @@ public:
         if (own_values.erase(key) > 0) return std::nullopt;
         return refusals::kNotSet;
     }
+    std::vector<gossip::ListedKept> kept() const override { return {}; }
+    gossip::KeptReceipt receipt_of(const crypto::NodeId&) const override { return {}; }
+    std::optional<Refusal> withdraw(const crypto::Uid&) override { return refusals::kNoSuchKept; }
+    gossip::Snapshot expected_hosts() const override { return snapshot(); }
     std::vector<const gossip::Value*> values() const override {
         std::vector<const gossip::Value*> result;
         for (const auto& [key, value] : own_values) result.push_back(&value);

@@ -68,7 +68,7 @@ TEST_CASE("a publish that cannot be is refused with its reason", "[engine]") {
     CHECK(error("p", "\xff") == refusals::kBadTopic);
     CHECK(error("p", "a\nb") == refusals::kBadTopic);
     CHECK(error("p", "t", 999ms) == refusals::kBadLifetime);
-    CHECK(error("p", "t", 1h + 1ms) == refusals::kBadLifetime);
+    CHECK(error("p", "t", 30 * 24h + 1ms) == refusals::kBadLifetime);
     CHECK(error("p", "t", -1s) == refusals::kBadLifetime);
     CHECK(lan.engine(1).counters()[Counter::messages_published] == 0);
     CHECK(lan.try_publish(1, large.substr(1), "t"));

@@ -92,7 +92,7 @@ TEST_CASE("with 30% loss each value arrives, and then nothing more is said", "[b
         lan.run_for(1s);
         smallest = SIZE_MAX;
         lan.run_for(1s);
-        constexpr std::size_t kDigestAlone = wire::kSealedOverhead + wire::kFrameHeaderSize + 8;
+        constexpr std::size_t kDigestAlone = wire::kSealedOverhead + 2 * wire::kFrameHeaderSize + 8;
         CHECK(smallest > kDigestAlone);
     }
 }

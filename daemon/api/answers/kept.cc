@@ -1,0 +1,196 @@
+#include "daemon/api/answers/kept.h"
+
+#include <map>
+
+#include "config/text/typed.h"
+#include "daemon/api/answers/addressing.h"
+#include "daemon/api/answers/members.h"
+#include "daemon/api/lines/message.h"
+#include "daemon/node/labels.h"
+
+namespace hearsay::host {
+namespace {
+
+constexpr std::size_t kKeptDigitsMin = 6;
+constexpr std::size_t kBriefListMax = 50;
+constexpr std::size_t kWaitingListedMax = 64;                   // for each of many messages
+constexpr std::size_t kKeptPayloadsMax = std::size_t{4} << 20;  // in one reply
+
+void write_words(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts) {
+    json.key(key).begin_array();
+    for (const std::string& text : texts) json.text(text);
+    json.end_array();
+}
+
+// The hosts that live or may come back.
+class Expected {
+public:
+    struct Host {
+        const gossip::MemberSnapshot* member = nullptr;
+        std::string key;
+        std::string label;
+        std::vector<std::string> roles;
+        gossip::KeptReceipt has_got;
+    };
+
+    explicit Expected(const NodeCommands& target)
+        : snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
+        std::map<crypto::NodeId, std::vector<std::string>> roles;
+        for (auto& host : target.keeping().hosts) roles[host.id] = std::move(host.roles);
+        for (const gossip::MemberSnapshot& member : snapshot_.members)
+            hosts_.push_back({&member, crypto::to_text(member.id), label_of(member.id, ""),
+                              roles[member.id], target.receipt_of(member.id)});
+    }
+
+    const gossip::Snapshot& snapshot() const { return snapshot_; }
+
+    std::string label_of(const crypto::NodeId& id, std::string_view name) const {
+        const auto found = labels_.find(id);
+        if (found != labels_.end() && !found->second.empty()) return found->second;
+        return name.empty() ? crypto::short_text(id) : std::string(name);
+    }
+
+    // Thousands of messages are for the same few words.
+    const std::vector<const Host*>& meant_by(const std::vector<std::string>& words) {
+        const auto [found, is_new] = meant_.try_emplace(words);
+        if (!is_new) return found->second;
+        for (const Host& host : hosts_)
+            if (gossip::is_meant({host.member->id, host.member->tags, host.roles}, words))
+                found->second.push_back(&host);
+        return found->second;
+    }
+
+private:
+    gossip::Snapshot snapshot_;
+    std::map<crypto::NodeId, std::string> labels_;
+    std::vector<Host> hosts_;
+    std::map<std::vector<std::string>, std::vector<const Host*>> meant_;
+};
+
+// "UID/0", or how that begins.
+void keep_called(std::vector<gossip::ListedKept>& all, const std::string& typed) {
+    const std::string id = config::small_letters(typed);
+    std::erase_if(all, [&](const gossip::ListedKept& kept) {
+        return id.size() < kKeptDigitsMin ||
+               !message_id_text({kept.message->uid, 0}).starts_with(id);
+    });
+}
+
+void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expected& expected,
+                   std::size_t listed_max) {
+    std::vector<std::string> labels;
+    std::vector<std::string> keys;
+    std::vector<std::string> too_old;
+    std::size_t count = 0;
+    for (const Expected::Host* host : expected.meant_by(message.letter.to)) {
+        if (host->has_got(message)) continue;
+        if (!host->member->keeps_messages) {
+            if (too_old.size() < listed_max) too_old.push_back(host->label);
+        } else if (++count <= listed_max) {
+            labels.push_back(host->label);
+            keys.push_back(host->key);
+        }
+    }
+    write_words(json, "waiting", labels);
+    write_words(json, "waiting_ids", keys);
+    json.key("waiting_count").number(count);
+    write_words(json, "too_old", too_old);
+}
+
+void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected) {
+    const gossip::KeptMessage& message = *kept.message;
+    json.key("id").text(message_id_text({message.uid, 0})).key("topic").text(message.topic);
+    json.key("publisher").text(crypto::to_text(message.publisher)).key("name").text(message.name);
+    json.key("label").text(expected.label_of(message.publisher, message.name));
+    write_words(json, "to", message.letter.to);
+    json.key("created").time({message.created_ms}).key("until").time({message.ends_ms()});
+    json.key("bytes").number(message.payload.size());
+    json.key("for_here").flag(kept.is_for_here).key("held_back").flag(kept.is_held_back);
+}
+
+// Programs here read what they could have subscribed to, or have published.
+void write_kept_payload(JsonWriter& json, const gossip::ListedKept& kept,
+                        const crypto::NodeId& self, std::size_t& room) {
+    const ByteView payload = kept.message->payload;
+    const bool is_ours = kept.is_for_here || kept.message->publisher == self;
+    const bool is_given = is_ours && !kept.is_held_back && payload.size() <= room;
+    json.key("payload_base64");
+    is_given ? json.text(crypto::base64(payload)) : json.null();
+    if (is_given) room -= payload.size();
+}
+
+}  // namespace
+
+void KeptReach::write(JsonWriter& json) const {
+    json.key("hosts").number(living);
+    write_words(json, "too_old", too_old);
+    write_words(json, "away", away);
+    write_words(json, "away_ids", away_ids);
+}
+
+std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
+                                     KeptReach& reach) {
+    if (words.size() > gossip::Letter::kWordsMax) return resolve_words(target, words);
+    Expected expected(target);
+    for (std::string& word : words) {
+        std::vector<std::string> one{word};
+        const auto error = resolve_words(target, one);
+        auto id = crypto::node_id_from_text(word);
+        if (error && !id && (word.empty() || find_member(expected.snapshot(), word, id.emplace())))
+            return error;
+        word = id ? crypto::to_text(*id) : one.front();
+    }
+    for (const Expected::Host* host : expected.meant_by(words)) {
+        if (!host->member->keeps_messages) {
+            reach.too_old.push_back(host->label);
+        } else if (host->member->is_gone()) {
+            reach.away.push_back(host->label);
+            reach.away_ids.push_back(host->key);
+        } else {
+            ++reach.living;
+        }
+    }
+    return std::nullopt;
+}
+
+void answer_kept(const ApiCall& to) {
+    const ApiRequest& request = to.request;
+    TopicPatterns topics;
+    if (const auto error =
+            add_patterns(topics, request.topics.value_or(std::vector<std::string>())))
+        return to.refuse(*error);
+    std::vector<gossip::ListedKept> all = to.context.target.kept();
+    if (request.message) keep_called(all, *request.message);
+    std::erase_if(all, [&](const gossip::ListedKept& kept) {
+        return kept.is_withdrawn || (!topics.empty() && !topics.match(kept.message->topic));
+    });
+    const std::size_t listed = request.brief ? std::min(all.size(), kBriefListMax) : all.size();
+    Expected expected(to.context.target);
+    std::size_t room = kKeptPayloadsMax;
+    to.ok([&](JsonWriter& json) {
+        json.key("count").number(all.size()).key("kept").begin_array();
+        for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
+            write_kept(json.begin_object(), kept, expected);
+            write_waiting(json, *kept.message, expected,
+                          listed == 1 ? SIZE_MAX : kWaitingListedMax);
+            if (request.payloads) write_kept_payload(json, kept, expected.snapshot().self, room);
+            json.end_object();
+        }
+        json.end_array();
+    });
+}
+
+void answer_withdraw(const ApiCall& to, bool may_administer) {
+    NodeCommands& target = to.context.target;
+    std::vector<gossip::ListedKept> found = target.kept();
+    keep_called(found, *to.request.message);
+    if (found.size() != 1)
+        return to.done(found.empty() ? refusals::kNoSuchKept : refusals::kSeveralKept);
+    if (!may_administer && found.front().message->publisher != target.status().id)
+        return to.done(refusals::kNotYours);
+    const crypto::Uid uid = found.front().message->uid;
+    if (const auto refusal = target.withdraw(uid)) return to.done(refusal);
+    to.ok([&](JsonWriter& json) { json.key("message").text(message_id_text({uid, 0})); });
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,214 @@
+#include "daemon/state/kept_file.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "base/byte_io.h"
+#include "crypto/hash.h"
+#include "daemon/state/state_file.h"
+
+namespace hearsay::host {
+namespace {
+
+constexpr std::size_t kRecordSumSize = 8;
+constexpr std::size_t kRecordHeadSize = 4 + kRecordSumSize;
+constexpr std::size_t kRecordSizeMax = std::size_t{1} << 20;
+constexpr std::size_t kWrittenTogether = std::size_t{256} << 10;
+
+// Fewer where the file ends, or can't be read.
+Bytes read_at(int fd, std::size_t at, std::size_t size) {
+    Bytes bytes(size);
+    const ssize_t count = pread(fd, bytes.data(), size, static_cast<off_t>(at));
+    bytes.resize(static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
+    return bytes;
+}
+
+// These two move `at` on, and return errno or 0.
+int write_at(int fd, std::size_t& at, ByteView bytes) {
+    while (!bytes.empty()) {
+        const ssize_t count = pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(at));
+        if (count < 0 && errno == EINTR) continue;
+        if (count < 0) return errno;
+        at += static_cast<std::size_t>(count);
+        bytes = bytes.subspan(static_cast<std::size_t>(count));
+    }
+    return 0;
+}
+
+int write_records(int fd, std::size_t& at, std::string_view line,
+                  const KeptFile::Records& records) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    if (at == 0) writer.bytes(bytes_of(line));
+    for (const auto& record : records) {
+        writer.u32(static_cast<std::uint32_t>(record.size()));
+        writer.bytes(crypto::blake2b({record}).view().first(kRecordSumSize));
+        writer.bytes(record);
+        if (bytes.size() < kWrittenTogether) continue;
+        if (const int error = write_at(fd, at, bytes)) return error;
+        bytes.clear();
+    }
+    return write_at(fd, at, bytes);
+}
+
+std::size_t size_of_records(const KeptFile::Records& records) {
+    std::size_t size = 0;
+    for (const auto& record : records) size += record.size();
+    return size;
+}
+
+int open_for_records(const std::string& path) {
+    return open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+}
+
+}  // namespace
+
+KeptFile::KeptFile(Loop& loop, Log& log, std::string path, const crypto::NetworkId& network)
+    : log_(log),
+      path_(std::move(path)),
+      first_line_(std::string(kStateFamily) + std::to_string(kStateFileVersion) + " kept " +
+                  crypto::to_hex(network.view().first(8)) + "\n"),
+      sync_timer_(loop, [this] { sync(); }),
+      background_(loop) {}
+
+KeptFile::~KeptFile() {
+    if (since_rewrite_) unlink((path_ + ".new").c_str());
+    if (file_) fdatasync(file_->get());
+}
+
+KeptFile::Found KeptFile::read() {
+    Found found;
+    unlink((path_ + ".new").c_str());  // what a crash may have left
+    const FileDescriptor fd(open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    if (!fd.is_open() && errno == ENOENT) return found;
+    const Bytes line = read_at(fd.get(), 0, first_line_.size());
+    if (text_of(line) == first_line_) size_ = line.size();
+    is_damaged_ = size_ == 0 && (!fd.is_open() || !line.empty());
+    for (std::size_t at = size_; size_ > 0;) {
+        const Bytes head = read_at(fd.get(), at, kRecordHeadSize);
+        ByteReader reader(head);
+        const std::size_t size = reader.u32();
+        if (size == 0 || size > kRecordSizeMax) {
+            is_damaged_ |= !head.empty();
+            break;
+        }
+        Bytes record = read_at(fd.get(), at + kRecordHeadSize, size);
+        at += kRecordHeadSize + size;
+        const crypto::Hash sum = crypto::blake2b({record});
+        if (!std::ranges::equal(reader.rest(), sum.view().first(kRecordSumSize))) {
+            is_damaged_ = true;
+            continue;
+        }
+        found.records.push_back(std::move(record));
+        size_ = at;
+    }
+    if (is_damaged_)
+        log_.warning("", path_ +
+                             " is damaged: neighbours bring again the kept messages that are "
+                             "missing, and some may come once more, marked as repeats");
+    found.is_damaged = is_damaged_;
+    return found;
+}
+
+void KeptFile::append(const Records& records) {
+    if (since_rewrite_) std::ranges::copy(records, std::back_inserter(*since_rewrite_));
+    if (!unwritten_.empty() || !write(records))
+        std::ranges::copy(records, std::back_inserter(unwritten_));
+}
+
+bool KeptFile::try_append(const Records& records) {
+    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
+    if (!unwritten_.empty() || !write(records)) return false;
+    if (since_rewrite_) std::ranges::copy(records, std::back_inserter(*since_rewrite_));
+    return true;
+}
+
+// All or nothing.
+bool KeptFile::write(const Records& records) {
+    if (!file_) {
+        FileDescriptor opened(open_for_records(path_));
+        if (!opened.is_open() || ftruncate(opened.get(), static_cast<off_t>(size_)) != 0) {
+            note(errno);
+            return false;
+        }
+        file_ = std::make_shared<const FileDescriptor>(std::move(opened));
+    }
+    std::size_t end = size_;
+    const int error = write_records(file_->get(), end, first_line_, records);
+    note(error);
+    if (error != 0) {
+        if (ftruncate(file_->get(), static_cast<off_t>(size_)) != 0) is_damaged_ = true;
+        return false;
+    }
+    size_ = end;
+    if (!sync_timer_.due()) sync_timer_.start_at(sync_at_);
+    return true;
+}
+
+void KeptFile::note(int error) {
+    const std::string problem =
+        error == 0 ? "" : "cannot write " + path_ + ": " + std::strerror(error);
+    if (std::exchange(problem_, problem) != problem && error != 0) log_.warning("state", problem);
+}
+
+void KeptFile::sync() {
+    sync_at_ = Loop::now() + kSyncPause;
+    if (is_syncing_) return sync_timer_.start_at(sync_at_);
+    is_syncing_ = background_.run([this, file = file_, path = path_]() -> Background::Finish {
+        const int error = fdatasync(file->get()) == 0 ? 0 : errno;
+        sync_folder_of(path);
+        return [this, error] {
+            is_syncing_ = false;
+            is_damaged_ |= error != 0;
+            if (error != 0) note(error);
+        };
+    });
+}
+
+void KeptFile::keep_house(std::size_t needed_bytes, const std::function<Records()>& needed) {
+    const std::size_t size_max =
+        needed_bytes == 0 ? first_line_.size() : 2 * needed_bytes + kWasteMin;
+    if (size_of_records(unwritten_) > size_max) unwritten_ = needed();
+    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
+    if (unwritten_.empty() && !is_damaged_) problem_.clear();
+    if ((is_damaged_ || size_ > size_max) && !since_rewrite_ && Loop::now() >= rewrite_at_)
+        rewrite(needed());
+}
+
+// The old file is appended to until the new one is on disk.
+void KeptFile::rewrite(Records records) {
+    rewrite_at_ = Loop::now() + kRewritePause;
+    FileDescriptor opened(open_for_records(path_ + ".new"));
+    if (!opened.is_open()) return note(errno);
+    const File file = std::make_shared<const FileDescriptor>(std::move(opened));
+    const bool has_begun = background_.run(
+        [this, file, line = first_line_, all = std::move(records)]() -> Background::Finish {
+            std::size_t size = 0;
+            int error = write_records(file->get(), size, line, all);
+            if (error == 0 && fdatasync(file->get()) != 0) error = errno;
+            return [this, file, size, error] { replace_by(file, size, error); };
+        });
+    if (has_begun) since_rewrite_.emplace();
+}
+
+void KeptFile::replace_by(const File& file, std::size_t size, int error) {
+    const std::string written = path_ + ".new";
+    if (error == 0) error = write_records(file->get(), size, first_line_, *since_rewrite_);
+    if (error == 0 && rename(written.c_str(), path_.c_str()) != 0) error = errno;
+    since_rewrite_.reset();
+    note(error);
+    if (error != 0) {
+        unlink(written.c_str());
+        return;
+    }
+    file_ = file;
+    size_ = size;
+    is_damaged_ = false;
+    unwritten_.clear();
+    sync();
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "crypto/ids.h"
+#include "daemon/loop/background.h"
+#include "daemon/loop/file_descriptor.h"
+#include "daemon/loop/log.h"
+
+namespace hearsay::host {
+
+// The file `kept`: records that the engine gives, to which is only appended, as suits SD cards.
+//
+//     "hearsay-state-1 kept NETWORK\n" | (size u32 | first 8 bytes of H(record) | record)...
+//
+// What append() has taken survives a crash of the process at once, and one of the host within
+// kSyncPause. A record that is cut off or damaged takes no earlier one with it. When half of the
+// file is of no use any more it is written anew. Whatever waits for the disk runs on another
+// thread.
+class KeptFile {
+public:
+    using Records = std::vector<Bytes>;
+
+    static constexpr Duration kSyncPause = std::chrono::seconds(2);
+    static constexpr Duration kRewritePause = std::chrono::minutes(1);
+    static constexpr std::size_t kWasteMin = std::size_t{256} << 10;  // worth writing anew
+
+    // There is no file until something is written.
+    KeptFile(Loop& loop, Log& log, std::string path, const crypto::NetworkId& network);
+    ~KeptFile();
+
+    struct Found {
+        Records records;
+        bool is_damaged = false;
+    };
+    // Once, before anything else. Nothing of another network.
+    Found read();
+    // What can't be written now is by a later call.
+    void append(const Records& records);
+    // False: nothing of them is written, nor will be.
+    bool try_append(const Records& records);
+    // Every few seconds. `needed` gives all records that count, `needed_bytes` of them.
+    void keep_house(std::size_t needed_bytes, const std::function<Records()>& needed);
+    // Why something is not on disk, in words; empty: all is.
+    const std::string& problem() const { return problem_; }
+
+private:
+    using File = std::shared_ptr<const FileDescriptor>;  // a thread may hold it longer
+
+    bool write(const Records& records);
+    void note(int error);
+    void sync();
+    void rewrite(Records records);
+    void replace_by(const File& file, std::size_t size, int error);
+
+    Log& log_;
+    std::string path_;
+    std::string first_line_;
+    File file_;
+    std::size_t size_ = 0;  // up to the end of the last good record
+    bool is_damaged_ = false;
+    Records unwritten_;
+    std::optional<Records> since_rewrite_;  // while one is under way
+    Instant rewrite_at_{};                  // not before
+    Instant sync_at_{};
+    bool is_syncing_ = false;
+    std::string problem_;
+    Timer sync_timer_;
+    Background background_;
+};
+
+}  // namespace hearsay::host
