@@ -449,28 +449,50 @@ void Overlay::note_full(const crypto::NodeId& id, Instant now) {
 // ---- kin ----------------------------------------------------------------------------------------
 // Rule 5.
 
-std::size_t Overlay::kin_count() const {
+namespace {
+
+// Who has the first has the second too.
+constexpr std::array kKinships{wire::kFlagKeepsMessages, wire::kFlagReadsExtras};
+
+bool has_flag(const Member* member, std::uint16_t flag) {
+    return member != nullptr && member->spoken != nullptr &&
+           (member->spoken->header.flags & flag) != 0;
+}
+
+}  // namespace
+
+bool Overlay::is_kin(const Link& link, std::uint16_t flag) const {
+    if (flag == wire::kFlagReadsExtras) return link.reads_extras();
+    return link.reads(wire::Extra::kept_digest) || has_flag(membership_.find(link.id()), flag);
+}
+
+std::size_t Overlay::kin_count(std::uint16_t flag) const {
     std::size_t count = 0;
-    links_.for_each([&](const Link& link) { count += link.reads_extras() ? 1U : 0U; });
+    links_.for_each([&](const Link& link) { count += is_kin(link, flag) ? 1U : 0U; });
     return count;
 }
 
 bool Overlay::is_needed_kin(const Link& link) const {
-    return link.reads_extras() && kin_count() <= kKin;
+    return std::ranges::any_of(kKinships, [&](std::uint16_t flag) {
+        return is_kin(link, flag) && kin_count(flag) <= kKin;
+    });
 }
 
 // Only once rule 2 has what it wants: where all are kin it has found them already.
 void Overlay::choose_kin(Instant now) {
-    if (now < kin_at_ || wants_links(now) || kin_count() >= kKin) return;
-    kin_at_ = now + kKinInterval;
-    const auto is_kin = [&](const Member& member) {
-        return member.state == MemberState::alive && !member.is_linked &&
-               !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
-               member.spoken != nullptr &&
-               (member.spoken->header.flags & wire::kFlagReadsExtras) != 0;
-    };
-    for (const Member* member : membership_.draw(kKin - kin_count(), is_kin))
-        if (core_.outbox.has_room()) dial_member(*member, now);
+    if (now < kin_at_ || wants_links(now)) return;
+    for (const std::uint16_t flag : kKinships) {
+        if (kin_count(flag) >= kKin) return;
+        kin_at_ = now + kKinInterval;
+        const auto drawn = membership_.draw(kKin - kin_count(flag), [&](const Member& member) {
+            return member.state == MemberState::alive && !member.is_linked &&
+                   !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
+                   has_flag(&member, flag);
+        });
+        for (const Member* member : drawn)
+            if (core_.outbox.has_room()) dial_member(*member, now);
+        if (!drawn.empty()) return;
+    }
 }
 
 }  // namespace hearsay::gossip

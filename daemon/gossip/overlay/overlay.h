@@ -27,7 +27,7 @@ namespace hearsay::gossip {
 //      ever; and every kExploreInterval up to kExploreTogether nodes of the network dial a place
 //      that rules 1 and 2 do not ask for.
 //   5. Who reads extras (wire/plaintext.h) keeps links with kKin others that do, where there are
-//      any: what is for them alone has a way then.
+//      any: what is for them alone has a way then. Likewise who keeps messages.
 //
 // A candidate is a place that was named to us, with whoever named it: a seed for ever, a member's
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
@@ -126,7 +126,9 @@ private:
     void tend(Now now);
     void choose(Instant now);
     void choose_kin(Instant now);
-    std::size_t kin_count() const;
+    // `flag`, of a presence, says in what.
+    bool is_kin(const Link& link, std::uint16_t flag) const;
+    std::size_t kin_count(std::uint16_t flag) const;
     bool is_needed_kin(const Link& link) const;
     void dial_failed(Instant now);
     void explore(Instant now);
