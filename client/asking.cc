@@ -1,4 +1,4 @@
-// Questions, answers and values: the C side, thin as that in hearsay.cc.
+// Questions, answers, values and kept messages: the C side, thin as that in hearsay.cc.
 #include <algorithm>
 #include <cstring>
 
@@ -61,16 +61,29 @@ hearsay_code send_to(hearsay_client* handle, std::string request, const char* co
     request += R"(,"size":)" + std::to_string(size);
     handle->reached = 0;
     handle->too_old.clear();
+    handle->away.clear();
     const hearsay_code code = handle->ask_newer(request, {static_cast<const char*>(payload), size});
-    if (code != HEARSAY_OK) return code;
-    handle->reached = json_number(json_member(handle->reply, "hosts")).value_or(0);
-    hearsay::client::ListScanner labels(json_member(handle->reply, "too_old"));
-    for (std::string_view label; labels.next(label);)
-        handle->too_old += (handle->too_old.empty() ? "" : ", ") + json_text(label).value_or("");
+    if (code == HEARSAY_OK) hearsay::client::note_reach(handle);
     return code;
 }
 
+std::string labels_in(std::string_view reply, const char* member) {
+    std::string text;
+    hearsay::client::ListScanner labels(json_member(reply, member));
+    for (std::string_view label; labels.next(label);)
+        text += (text.empty() ? "" : ", ") + json_text(label).value_or("");
+    return text;
+}
+
 }  // namespace
+
+void hearsay::client::note_reach(hearsay_client* handle) {
+    const auto hosts = json_number(json_member(handle->reply, "hosts"));
+    if (!hosts) return;
+    handle->reached = *hosts;
+    handle->too_old = labels_in(handle->reply, "too_old");
+    handle->away = labels_in(handle->reply, "away");
+}
 
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, std::size_t count,
                                 const char* topic, const void* payload, std::size_t size,
@@ -87,6 +100,30 @@ hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, s
 std::size_t hearsay_reached(const hearsay_client* handle, const char** too_old) {
     if (too_old != nullptr) *too_old = handle->too_old.c_str();
     return handle->reached;
+}
+
+const char* hearsay_away(const hearsay_client* handle) { return handle->away.c_str(); }
+
+hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, std::size_t count,
+                          const char** list) {
+    return guarded(handle, [&] {
+        if (!are_texts(topics, count) || list == nullptr)
+            return handle->fail(HEARSAY_BAD_ARGUMENT,
+                                "topics of UTF-8 and a place for the list are needed");
+        const hearsay_code code =
+            handle->ask_newer(R"("op":"kept",)" + list_member("topics", topics, count));
+        handle->value = code == HEARSAY_OK ? json_member(handle->reply, "kept") : "[]";
+        *list = handle->value.c_str();
+        return code;
+    });
+}
+
+hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id) {
+    return guarded(handle, [&] {
+        if (!is_text(message_id))
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a message is needed");
+        return handle->ask_newer(R"("op":"withdraw")" + text_member("message", message_id));
+    });
 }
 
 hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, std::size_t count,

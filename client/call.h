@@ -55,6 +55,8 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
 hearsay_code refuse_topic(hearsay_client* handle);
+// Keeps what the reply says of the hosts that are meant, if it does.
+void note_reach(hearsay_client* handle);
 // The id that the reply has as `member`, for the program. `id` may be null.
 hearsay_code copy_id(hearsay_client* handle, const char* member, char* id);
 

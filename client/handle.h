@@ -75,6 +75,7 @@ struct hearsay_client {
     std::set<std::string> questions;      // whose end has not come
     std::size_t reached = 0;              // by the last one, or by a message to some hosts
     std::string too_old;                  // those it could not reach
+    std::string away;                     // those that a kept message waits for
     std::string error_text;
     std::string error_code;
     std::string reply;

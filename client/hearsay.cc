@@ -152,6 +152,9 @@ hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const vo
         const hearsay_bytes bytes{payload, size};
         const hearsay_code code = handle->ask(
             publish_request(topic, options) + R"(,"size":)" + std::to_string(size), view_of(bytes));
+        if (code == HEARSAY_OK && options != nullptr &&
+            options->lifetime_ms > HEARSAY_KEPT_ABOVE_MS)
+            hearsay::client::note_reach(handle);
         return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
     });
 }
@@ -173,6 +176,9 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
         while (count > 0) {
             const std::size_t taken = request_size(payloads, count);
             const hearsay_code code = publish_some(handle, head, payloads, taken);
+            if (code == HEARSAY_OK && options != nullptr &&
+                options->lifetime_ms > HEARSAY_KEPT_ABOVE_MS)
+                hearsay::client::note_reach(handle);
             if (code != HEARSAY_OK && code != HEARSAY_REFUSED) return code;
             if (code == HEARSAY_REFUSED) result = code;
             if (accepted != nullptr)

@@ -107,7 +107,7 @@ typedef struct hearsay_bytes {
 } hearsay_bytes;
 
 typedef struct hearsay_publish_options {
-    uint32_t lifetime_ms; /* 0: the daemon's default */
+    uint32_t lifetime_ms; /* 0: the daemon's default; at most 30 days */
     int no_wait;          /* refuse with "busy" at once when there is no room */
 } hearsay_publish_options;
 
@@ -134,6 +134,21 @@ hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, s
  * which may be NULL, gets the labels of those that run a hearsayd which cannot be reached so,
  * "web8, web9"; "": none. */
 size_t hearsay_reached(const hearsay_client* handle, const char** too_old);
+
+/* ---- kept messages ---------------------------------------------------------------------- */
+
+/* A message that lives longer has at most 64 KiB, and every host keeps it on disk for those that
+ * are off. hearsay_reached() tells of it, however it was published. */
+#define HEARSAY_KEPT_ABOVE_MS 3600000u
+
+/* Of the last one: the hosts that are off and get it when they are back, "bench7, bench12". */
+const char* hearsay_away(const hearsay_client* handle);
+/* What is kept of these topics, patterns as of hearsay_subscribe(), or with `count` 0 of all, and
+ * for whom it waits: the JSON array `kept` of docs/API.md, oldest first. */
+hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, size_t count,
+                          const char** list);
+/* Ends one early, on every host. Its publisher may, and a host that keeps the network. */
+hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
 
 /* ---- asking hosts, and answering -------------------------------------------------------- */
 

@@ -91,6 +91,16 @@ public:
         return hosts;
     }
 
+    // Messages that live for more than an hour: see hearsay_away() and what follows it.
+    std::string away() const { return hearsay_away(handle_.get()); }
+    std::string kept(const std::vector<std::string>& topics = {}) {
+        const std::vector<const char*> views = views_of(topics);
+        const char* list = "";
+        check(hearsay_kept(get(), views.data(), views.size(), &list));
+        return list;
+    }
+    void withdraw(const std::string& message) { check(hearsay_withdraw(get(), message.c_str())); }
+
     // Puts a question to all hosts, or to those of `to`; returns its id. The answers come from
     // next(): see hearsay_ask().
     //

@@ -102,6 +102,7 @@ Json state_of(client::Client& client, Links& links) {
     Json members = Json::array();
     for (const Json& member : known.at("members")) members.push_back(member_of(member));
     const Json& self = status.at("self");
+    const bool has_kept = status.value("kept", Json::object()).value("messages", 0) > 0;
     return {{"running", true},
             {"version", self.at("version")},
             {"uptime", self.at("uptime")},
@@ -110,6 +111,7 @@ Json state_of(client::Client& client, Links& links) {
             {"findings", status.value("findings", Json::array())},
             {"members", std::move(members)},
             {"topics", ask(R"({"op":"topics"})").at("topics")},
+            {"kept", has_kept ? ask(R"({"op":"kept","brief":true})") : Json()},
             {"links", links_of(known.at("members"), links.look())}};
 }
 

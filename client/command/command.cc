@@ -46,6 +46,7 @@ void build(CLI::App& app, Globals& globals) {
     add_top(app, globals);
     add_publish(app, globals);
     add_subscribe(app, globals);
+    add_kept(app, globals);
     add_ask(app, globals);
     add_answer(app, globals);
     add_values(app, globals);

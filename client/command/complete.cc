@@ -55,6 +55,8 @@ void complete(const Globals& globals, const CompleteOptions& options) {
         if (options.what == "members") print_members(session.ask("members")["members"]);
         if (options.what == "recipients") print_recipients(session.ask("members")["members"]);
         if (options.what == "keys") print_names(session.ask("get")["values"], "key");
+        if (options.what == "kept")
+            print_names(session.ask("kept", {{"brief", true}})["kept"], "id");
         if (options.what == "neighbours") print_members(session.ask("links")["links"]);
         if (options.what == "hosts") print_names(session.ask("network.rules")["hosts"], "name");
         if (options.what == "tags") {

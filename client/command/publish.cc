@@ -8,6 +8,7 @@
 #include <cstring>
 #include <optional>
 #include <span>
+#include <sstream>
 #include <thread>
 
 #include "client/command/shared/arguments.h"
@@ -53,8 +54,8 @@ std::string payload_of(const PublishOptions& options) {
 
 std::uint32_t lifetime_ms(const std::string& text) {
     const Milliseconds lifetime = duration_argument("--lifetime", text);
-    if (lifetime < Milliseconds(1000) || lifetime > std::chrono::hours(1))
-        throw CLI::ValidationError("--lifetime", text + " is out of bounds; 1s to 1h");
+    if (lifetime < Milliseconds(1000) || lifetime > std::chrono::days(30))
+        throw CLI::ValidationError("--lifetime", text + " is out of bounds; 1s to 30d");
     return static_cast<std::uint32_t>(lifetime.count());
 }
 
@@ -65,13 +66,27 @@ hearsay_publish_options publish_options(const PublishOptions& options) {
     return chosen;
 }
 
+void tell_away(const Client& client, Json& sent) {
+    std::vector<std::string> away;
+    std::istringstream labels(client.away());
+    for (std::string label; std::getline(labels >> std::ws, label, ',');) away.push_back(label);
+    sent["away"] = away;
+    if (!away.empty())
+        std::fprintf(stderr, "hearsay: off, will get it: %s\n", some_of(away).c_str());
+}
+
+bool is_to_be_kept(const PublishOptions& options) {
+    return publish_options(options).lifetime_ms > HEARSAY_KEPT_ABOVE_MS;
+}
+
 void tell_reach(const Client& client, const PublishOptions& options, Json& sent) {
-    if (options.to.empty()) return;
+    if (options.to.empty() && !is_to_be_kept(options)) return;
     const Reach reach = reach_of(client);
     sent["hosts"] = reach.hosts;
     sent["too_old"] = reach.too_old;
     tell_too_old(reach);
-    if (reach.hosts == 0 && reach.too_old.empty())
+    if (is_to_be_kept(options)) tell_away(client, sent);
+    if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty())
         std::fprintf(stderr,
                      "hearsay: no living host is meant by %s; who comes back in time gets it\n",
                      all_of(options.to).c_str());
@@ -182,7 +197,8 @@ void publish_lines(const Globals& globals, const PublishOptions& options) {
             if (accepted == some.size()) continue;
             // Nothing will be accepted until somebody does something.
             const std::string code = session.client().last_code();
-            is_end |= code == "no_network" || code == "no_such_member";
+            is_end |= code == "no_network" || code == "no_such_member" ||
+                      code == "kept_share_full" || code == "kept_full";
             if (is_first && !is_end)
                 std::fprintf(stderr, "hearsay: a line was refused: %s\n", reason.c_str());
         }
@@ -211,7 +227,8 @@ void add_publish(CLI::App& app, Globals& globals) {
             "One message for each line of standard input; a daemon that is restarted is waited for")
         ->excludes(payload);
     add_to_option(verb, options->to);
-    add_duration(verb, "--lifetime", options->lifetime, "How long it may travel: 1s to 1h");
+    add_duration(verb, "--lifetime", options->lifetime,
+                 "1s to 30d; over 1h every host keeps it on disk for those that are off");
     verb.add_flag("--no-wait", options->is_no_wait, "Be refused at once when there is no room");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {

@@ -72,6 +72,15 @@ void print_rates(const Json& rates) {
                                 count_text(rate("messages_published")) + "/s published");
 }
 
+void print_kept_use(const Json& kept) {
+    if (kept.value("messages", 0) == 0) return;
+    const auto size = [&](const char* name) { return bytes_text(kept[name].get<double>()); };
+    print_field("kept", kept["messages"].dump() + " in " + size("bytes") + " of " +
+                            size("bytes_max") + "; from this host " + kept["own_messages"].dump() +
+                            " of " + kept["own_messages_max"].dump() + " in " + size("own_bytes") +
+                            " of " + size("own_bytes_max"));
+}
+
 void print_health(const Json& status, const Painter& paint) {
     std::printf("\n%s\n", paint(Color::bold, "Health:").c_str());
     const std::vector<Finding> findings = findings_in(status);
@@ -119,6 +128,7 @@ void print_status(const Json& status, const Painter& paint) {
     if (status.contains("scan") && !status["scan"].is_null())
         print_field("scan", scan_words(status["scan"]));
     print_rates(status["rates"]);
+    print_kept_use(status.value("kept", Json::object()));
     print_health(status, paint);
 }
 

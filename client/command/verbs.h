@@ -18,6 +18,7 @@ void add_subscribe(CLI::App& app, Globals& globals);  // subscribe, events
 void add_ask(CLI::App& app, Globals& globals);
 void add_answer(CLI::App& app, Globals& globals);
 void add_values(CLI::App& app, Globals& globals);  // set, get, unset
+void add_kept(CLI::App& app, Globals& globals);    // kept, withdraw
 void add_network(CLI::App& app, Globals& globals);
 // To the verbs of `network`: ban, unban, accept, role, allow, rules, keeper.
 void add_keeping(CLI::App& network, Globals& globals);

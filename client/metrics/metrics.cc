@@ -124,6 +124,16 @@ void write_tables(Page& page, const Reply& status) {
          {"clock_offset", "clock_offset_seconds", "The neighbours' clocks minus this host's."},
          {"receive_dropped", "receive_dropped", "Datagrams that the kernel had no room for.",
           true}});
+    write_figures(
+        page, status.value("kept", Reply::object()),
+        {{"messages", "kept_messages", "Messages kept on disk for hosts that are off."},
+         {"bytes", "kept_bytes", "Room that they take."},
+         {"bytes_max", "kept_limit_bytes", "Room that there is for them."},
+         {"own_messages", "kept_own_messages", "Kept messages that this host has published."},
+         {"own_messages_max", "kept_own_limit_messages", "How many it may."},
+         {"own_bytes", "kept_own_bytes", "Room that this host's kept messages take."},
+         {"own_bytes_max", "kept_own_limit_bytes", "This host's share of the room."},
+         {"payload_max", "kept_payload_limit_bytes", "The largest payload that is kept."}});
     write_figures(page, status.value("sockets", Reply::object()),
                   {{"send_dropped", "send_dropped", "Datagrams the kernel did not take.", true},
                    {"send_failed", "send_failed", "Datagrams that could not be sent.", true}});

@@ -36,6 +36,7 @@ On a bad day:
 """
 from __future__ import annotations
 
+import base64
 import collections
 import contextlib
 import dataclasses
@@ -57,7 +58,7 @@ from types import MethodType, TracebackType
 from typing import Any, Generic, TypeVar, cast
 
 __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "Closed", "Error",
-           "Event", "Events", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
+           "Event", "Events", "Kept", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
            "SOCKET", "Subscription", "Value", "Values", "answer", "ask", "events", "events_async",
            "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch"]
 
@@ -204,6 +205,22 @@ class Value:
     until: datetime.datetime | None  # when it ends by itself
 
 
+@dataclasses.dataclass(frozen=True)
+class Kept:
+    """A message that every host keeps for those that are off. `publisher` is its host's id."""
+
+    id: str
+    topic: str
+    payload: bytes | None  # None: not asked for, or not for this host
+    publisher: str
+    label: str
+    to: list[str]
+    created: datetime.datetime
+    until: datetime.datetime
+    waiting: list[str]      # labels of the hosts that have not got it yet
+    fields: dict[str, Any]  # all that docs/API.md lists
+
+
 # ---- asking and publishing -------------------------------------------------------------------
 
 class Client:
@@ -256,7 +273,8 @@ class Client:
                 wait: bool = True, to: str | Iterable[str] | None = None) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
-        `lifetime` is in seconds, 1 to 3600; the daemon's default is 60. When there is no room,
+        `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
+        every host keeps the message, of at most 64 KiB, for those that are off. When there is no room,
         waits for up to 10 seconds, or not at all without `wait`, and raises Refused (`busy`).
 
         `to` sends it to some hosts only: up to 16 tags ("role=web"), names, keys or roles that the
@@ -265,9 +283,7 @@ class Client:
         data = _bytes_of(payload)
         keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
                 "wait": None if wait else False}
-        if to is None:
-            return str(self.ask("publish", data, **keys)["message"])
-        reply = self._ask_newer("publish", data, to=_words(to), **keys)
+        reply = self._ask_newer("publish", data, to=None if to is None else _words(to), **keys)
         _tell_too_old(reply)
         return str(reply["message"])
 
@@ -295,6 +311,20 @@ class Client:
         if refusal and not any(ids):
             _checked(refusal)
         return ids
+
+    def kept(self, *topics: str, message: str | None = None, payloads: bool = False) -> list[Kept]:
+        """The messages that live for more than an hour, oldest first: all, those of these topics
+        (patterns as for subscribe()), or the one with this id.
+
+        With `payloads` up to 4 MiB of them come too; ask for the others by their id.
+        """
+        reply = self._ask_newer("kept", topics=_words(topics) or None, message=message,
+                                payloads=payloads or None)
+        return [_kept_of(line) for line in reply["kept"]]
+
+    def withdraw(self, message: str) -> None:
+        """Ends a kept message early, on every host: its publisher may, and who keeps the network."""
+        self._ask_newer("withdraw", message=message)
 
     def set(self, key: str, value: str, *, lifetime: float | None = None) -> None:
         """This host says that `key` is `value`, and every host can get it, also one that comes later.
@@ -1434,7 +1464,7 @@ def _words(words: str | Iterable[str]) -> list[str]:
 
 
 def _tell_too_old(reply: dict[str, Any]) -> None:
-    if reply["too_old"]:
+    if reply.get("too_old"):
         _log.warning("too old for this, and left out: %s", ", ".join(reply["too_old"]))
 
 
@@ -1534,6 +1564,13 @@ def _values_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
     if line.get("event") == "value":
         return [_value_of(line)]
     return [line] if "ok" in line else []
+
+
+def _kept_of(line: dict[str, Any]) -> Kept:
+    payload = line.get("payload_base64")
+    return Kept(line["id"], line["topic"], None if payload is None else base64.b64decode(payload),
+                line["publisher"], line["label"], line["to"], _time_of(line["created"]),
+                _time_of(line["until"]), line["waiting"], line)
 
 
 def _value_of(line: dict[str, Any]) -> Value:

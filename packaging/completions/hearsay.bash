@@ -6,6 +6,7 @@ _hearsay()
     _init_completion -n := || return
 
     local verbs="status doctor members links ping tags connect disconnect forget publish subscribe events ask
+        kept withdraw
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
 
@@ -22,7 +23,11 @@ _hearsay()
             _known_hosts_real -- "$cur"
             return
             ;;
-        --timeout | --lifetime | --interval | --exec-timeout | --since | --for)
+        --lifetime)
+            mapfile -t COMPREPLY < <(compgen -W "10s 1min 1h 1d 7d 30d" -- "$cur")
+            return
+            ;;
+        --timeout | --interval | --exec-timeout | --since | --for)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -101,6 +106,8 @@ _hearsay()
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
         get) choices="--watch --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
+        kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
+        withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;
         unset) choices="--json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
         key)
             choices="--json"

@@ -50,6 +50,8 @@ complete -c hearsay -n __hearsay_verb_is -a connect -d 'Dial a host by its addre
 complete -c hearsay -n __hearsay_verb_is -a disconnect -d 'Close the link to a member'
 complete -c hearsay -n __hearsay_verb_is -a forget -d 'Take a member that is gone out of the lists'
 complete -c hearsay -n __hearsay_verb_is -a publish -d 'Send a message to every member, or to some'
+complete -c hearsay -n __hearsay_verb_is -a kept -d 'Messages that wait for hosts that are off'
+complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'End a kept message before its time'
 complete -c hearsay -n __hearsay_verb_is -a subscribe -d 'Show messages as they come'
 complete -c hearsay -n __hearsay_verb_is -a events -d 'Show joins, failures and links'
 complete -c hearsay -n __hearsay_verb_is -a ask -d 'Ask all hosts, or some'
@@ -69,7 +71,7 @@ complete -c hearsay -n __hearsay_verb_is -a reload -d 'Let the daemon read its f
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Of this command and of the daemon'
 
-for verb in status doctor handlers members links ping tags publish subscribe events ask set get unset top key reload version check
+for verb in status doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
@@ -85,8 +87,11 @@ complete -c hearsay -n '__hearsay_verb_is disconnect' -a '(__hearsay_ask neighbo
 complete -c hearsay -n '__hearsay_verb_is forget' -a '(__hearsay_ask members)'
 complete -c hearsay -n '__hearsay_verb_is publish' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is publish' -l lines -d 'One message for each line of input'
-complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -x -a '10s 1min 1h'
+complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -x -a '10s 1min 1h 1d 7d 30d'
 complete -c hearsay -n '__hearsay_verb_is publish' -l no-wait -d 'Be refused at once without room'
+complete -c hearsay -n '__hearsay_verb_is kept' -a '(__hearsay_ask topics)' -d Topic
+complete -c hearsay -n '__hearsay_verb_is withdraw' -a '(__hearsay_ask kept)' -d 'Kept message'
+complete -c hearsay -n '__hearsay_verb_is withdraw' -l topic -x -a '(__hearsay_ask topics)' -d 'All of this host there'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l raw -d 'Payloads as they are'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l lines -d 'Payloads, each ended by a newline'

@@ -35,6 +35,7 @@ import idle  # noqa: E402
 import idle_lan  # noqa: E402
 import join  # noqa: E402
 import join_closed  # noqa: E402
+import kept  # noqa: E402
 import large_message  # noqa: E402
 import micro  # noqa: E402
 import page  # noqa: E402
@@ -53,7 +54,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
-              "rolling": rolling, "follow": follow}
+              "rolling": rolling, "kept": kept, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"soak", "at_once", "rolling"}
 WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}

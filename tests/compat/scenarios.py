@@ -12,6 +12,7 @@ from api import Listener
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from cluster_test import publish_round, require_once_everywhere
 from conversation import broken_answers
+from kept_messages import kept_messages
 from lab import wait_until
 from later_kinds import kept_network, later_kinds, questions
 from mixed import BuiltHost, join_all, lan, require_agreement
@@ -121,4 +122,4 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal]
+             places_and_journal, kept_messages]

@@ -70,6 +70,19 @@ class Page(Viewed):
         self.assertEqual(self.browser.complaints(), [])
         web.stop()
 
+    def test_what_is_kept_and_for_whom_it_waits(self):
+        a, b = self.network_of("alpha", "bench7")
+        b.stop()
+        message = a.call("publish", b"v3", topic=SCRIPT, lifetime=86400)["message"]
+        web = self.web(a)
+        for width in WIDTHS:
+            self.browser.open(web.url, width)
+            eventually(lambda: "bench7" in self.browser.text("#kept"), "the host that is off")
+            self.assertIn(SCRIPT, self.browser.text("#kept"))
+            self.assert_fits()
+        a.call("withdraw", message=message)
+        eventually(lambda: self.browser.run("return document.getElementById('kept-section').hidden"), "it to go")
+
     def test_what_goes_away_comes_back_by_itself(self):
         a, = self.network_of("alpha")
         web = self.web(a)

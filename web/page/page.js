@@ -128,6 +128,22 @@ const topics = new Table(byId("topics"), "Topics by rate", [
     show: (cell, t) => cell.append(span(t.age)) },
 ], 1, true);
 
+const kept = new Table(byId("kept"), "Kept messages", [
+  { name: "Topic", value: (k) => k.topic },
+  { name: "From", value: (k) => k.label },
+  { name: "Waits for", value: (k) => k.waiting_count, show: (cell, k) => cell.append(waitsFor(k)) },
+  { name: "Id", wide: true, value: (k) => k.id.slice(0, 12) },
+  { name: "Until", number: true, value: (k) => Date.parse(k.until),
+    show: (cell, k) => cell.append(new Date(k.until).toLocaleString([], { dateStyle: "short", timeStyle: "short" })) },
+], 2, true);
+
+function waitsFor(message) {
+  if (message.held_back) return "held back by a rule for its topic";
+  const some = (names, all) => names.slice(0, 8).join(", ") + (all > 8 ? " and " + (all - 8) + " more" : "");
+  return (some(message.waiting, message.waiting_count) || "nobody") +
+    (message.too_old.length > 0 ? "; too old: " + some(message.too_old, message.too_old.length) : "");
+}
+
 // May be broken before the port.
 function showAddress(cell, member) {
   const colon = member.address.lastIndexOf(":");
@@ -237,6 +253,14 @@ function showTopics(state) {
     : rated.length > kTopicsMax ? "and " + (rated.length - kTopicsMax) + " more" : "";
 }
 
+function showKept(state) {
+  const newest = state.kept?.kept ?? [];
+  byId("kept-section").hidden = newest.length === 0;
+  kept.show(newest.map((k) => ({ ...k, key: k.id })));
+  byId("kept-note").textContent = state.kept?.count > newest.length
+    ? "The newest " + newest.length + " of " + state.kept.count + ". All of them: hearsay kept" : "";
+}
+
 // ---- asking
 
 let shown = null;
@@ -257,6 +281,7 @@ function show(state) {
   showPicture(state);
   showTopics(state);
   showChanges(state);
+  showKept(state);
   showMembers(state);
   tellNews(state);
   if (answers.length === 1)  // painted after this frame: what `./dev bench page` measures

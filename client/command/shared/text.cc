@@ -171,7 +171,7 @@ std::string bytes_text(double bytes) {
     return scaled(bytes, 1024, {"B", "KiB", "MiB", "GiB", "TiB"});
 }
 
-std::string clock_text(const std::string& time) {
+std::string clock_text(const std::string& time, const char* format) {
     std::tm parts{};
     if (std::sscanf(time.c_str(), "%d-%d-%dT%d:%d:%d", &parts.tm_year, &parts.tm_mon,
                     &parts.tm_mday, &parts.tm_hour, &parts.tm_min, &parts.tm_sec) != 6)
@@ -181,8 +181,8 @@ std::string clock_text(const std::string& time) {
     const std::time_t seconds = timegm(&parts);
     std::tm local{};
     localtime_r(&seconds, &local);
-    std::array<char, 16> buffer;
-    std::strftime(buffer.data(), buffer.size(), "%H:%M:%S", &local);
+    std::array<char, 32> buffer;
+    std::strftime(buffer.data(), buffer.size(), format, &local);
     return buffer.data();
 }
 

@@ -32,8 +32,8 @@ std::string bytes_text(double bytes);
 // Broken between words into lines of so many columns, those after the first begin with `indent`
 // spaces. What stands in `backticks` is a command and stays whole. 0 columns: as it is.
 std::string wrapped(std::string_view text, std::size_t indent, std::size_t columns);
-// HH:MM:SS of this host's time zone; the text itself when it is no RFC 3339 in UTC.
-std::string clock_text(const std::string& time);
+// In this host's time zone; the text itself when it is no RFC 3339 in UTC.
+std::string clock_text(const std::string& time, const char* format = "%H:%M:%S");
 
 enum class Color { none, bold, green, yellow, red, dim };
 

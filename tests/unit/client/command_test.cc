@@ -304,7 +304,7 @@ TEST_CASE("help is a verb, and half a verb is answered with what it has") {
 TEST_CASE("counts and times of nothing are refused") {
     for (const char* const words :
          {"subscribe t --count 0", "subscribe t --count -3", "wait --members 0",
-          "publish t x --lifetime 0s", "publish t x --lifetime 2h"})
+          "publish t x --lifetime 0s", "publish t x --lifetime 31d"})
         CHECK(run(words).exit_code == 2);
 }
 
