@@ -18,11 +18,13 @@ namespace {
 
 using Text = std::shared_ptr<const std::string>;
 
-// A browser has up to six connections, and 100 may look at once. Of memory each takes a page for
-// the request and what it has not read of an answer, which is shared.
+// A browser has up to six connections, and 100 may look at once. Of memory each takes
+// kConnectionMemory, 66 MiB for all, and what it has not read of an answer, which is shared.
 constexpr unsigned kConnectionsMax = 700;
-constexpr std::size_t kRequestMemory = 8 << 10;  // request line and headers; more is refused
-constexpr unsigned kIdleSeconds = 30;            // the page asks every two seconds
+// Browsers send the cookies of all services of a host, whatever their ports. For 32 KiB of them the
+// library needs room for the request, for a copy of the cookies, and for its list of them.
+constexpr std::size_t kConnectionMemory = 3 * (32 << 10);
+constexpr unsigned kIdleSeconds = 30;  // the page asks every two seconds
 
 constexpr const char* kHtml = "text/html; charset=utf-8";
 constexpr const char* kPlain = "text/plain; charset=utf-8";
@@ -70,7 +72,7 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
     MHD_add_response_header(response, "Content-Type", answer.type);
     for (const auto& [name, value] : kHeaders) MHD_add_response_header(response, name, value);
     if (answer.code == MHD_HTTP_METHOD_NOT_ALLOWED)
-        MHD_add_response_header(response, "Allow", "GET, HEAD");
+        MHD_add_response_header(response, "Allow", "GET, HEAD, OPTIONS");
     const MHD_Result result = MHD_queue_response(connection, answer.code, response);
     MHD_destroy_response(response);
     return result;
@@ -111,11 +113,14 @@ struct Server::Site {
 
     // What can be said before anything else of the request is read.
     std::optional<Answer> refuse(MHD_Connection* connection, std::string_view method) const {
-        if (method != "GET" && method != "HEAD")
+        // HAProxy's `option httpchk /healthz` asks with OPTIONS.
+        if (method != "GET" && method != "HEAD" && method != "OPTIONS")
             return refusal(MHD_HTTP_METHOD_NOT_ALLOWED, "hearsay-web is only read: GET or HEAD");
         if (has_body(connection))
             return refusal(MHD_HTTP_CONTENT_TOO_LARGE, "hearsay-web takes no data");
-        if (!is_known_host(header_of(connection, "Host"), names))
+        // Checks of health speak HTTP/1.0 and name no host; a browser always names one.
+        const char* const host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
+        if (host != nullptr && !is_known_host(host, names))
             return refusal(MHD_HTTP_FORBIDDEN,
                            "hearsay-web does not know this name for its host. Use an address, or "
                            "let it know the name: --name NAME in /etc/default/hearsay-web");
@@ -168,7 +173,7 @@ Server::Server(int listening, const std::string& socket, std::vector<std::string
     site_->http = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr,
                                    Site::handle, site_.get(), MHD_OPTION_LISTEN_SOCKET, listening,
                                    MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax,
-                                   MHD_OPTION_CONNECTION_MEMORY_LIMIT, kRequestMemory,
+                                   MHD_OPTION_CONNECTION_MEMORY_LIMIT, kConnectionMemory,
                                    MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds, MHD_OPTION_END);
     if (site_->http == nullptr) throw std::runtime_error("the HTTP library does not start");
 }

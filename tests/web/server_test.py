@@ -149,6 +149,26 @@ class Requests(Viewed):
                 self.assertEqual(web.get(path, Host=host)[0], status, (host, path))
         self.assertIn("--name NAME", web.get("/", Host="evil.example")[1])
 
+    def test_cookies_of_other_services_do_no_harm(self):
+        web = self.web(self.alpha)
+        for count, size in ((1, 3000), (8, 4096), (180, 182)):
+            cookies = "; ".join(f"c{number}=".ljust(size - 2, "x") for number in range(count))
+            for path in ("/", "/state"):
+                self.assertEqual(web.get(path, Cookie=cookies)[0], 200, (count, size))
+
+    def test_checks_of_health_need_name_no_host(self):
+        web = self.web(self.alpha)
+
+        def status(request):
+            with socket.create_connection(("127.0.0.1", web.port), 20) as check, check.makefile() as reply:
+                check.sendall(f"{request} HTTP/1.0\r\n\r\n".encode())
+                return int(reply.readline().split()[1])
+
+        for request in ("GET /healthz", "HEAD /healthz", "OPTIONS /healthz", "OPTIONS /", "GET /metrics"):
+            self.assertEqual(status(request), 200, request)
+        self.alpha.stop()
+        eventually(lambda: status("OPTIONS /healthz") == 503, "the daemon to be missed")
+
     def test_it_only_reads_and_takes_nothing(self):
         web = self.web(self.alpha)
         self.assertEqual(web.get("/", method="POST")[0], 405)
