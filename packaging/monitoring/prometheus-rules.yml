@@ -4,7 +4,8 @@ groups:
   - name: hearsay
     rules:
       - alert: HearsayDown
-        expr: hearsay_up == 0 or up{job="hearsay"} == 0
+        # A scrape that fails ends hearsay_up. In jobs of other names a target counts that had it lately.
+        expr: hearsay_up == 0 or up{job="hearsay"} == 0 or (up == 0 and last_over_time(hearsay_up[1d]))
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -110,5 +110,36 @@ class Figures(Viewed):
         eventually(lambda: not missing(), f"{missing()} to be known")
 
 
+class Outages(Viewed):
+    """By promtool's tests of rules. In minute 5 the daemon of a stops, in 10 host b dies, in 15 c, which is in a
+    job of another name, in 20 a too; d never answers, and e has nothing to do with hearsay."""
+
+    def check(self, expected):
+        series = {'up{job="hearsay",instance="d"}': "0x30", 'up{job="node",instance="e"}': "0x30"}
+        for job, host, stops, dies in (("hearsay", "a", 5, 20), ("hearsay", "b", 10, 10), ("node", "c", 15, 15)):
+            labels = f'job="{job}",instance="{host}"'
+            series[f"up{{{labels}}}"] = "1 " * dies + "0x30"
+            series[f"hearsay_up{{{labels}}}"] = "1 " * stops + "0 " * (dies - stops) + "stale"
+            series[f'hearsay_members{{{labels},state="alive"}}'] = "3 " * stops + "stale"
+        path = pathlib.Path(self.folder) / "test.yml"
+        path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": [{
+            "interval": "1m",
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [
+                {"expr": query, "eval_time": f"{minute}m", "exp_samples": [{"labels": "{}", "value": value}]}
+                for query, values in expected.items() for minute, value in zip((3, 8, 13, 18, 23), values)]}]}))
+        checked = promtool("test", "rules", path)
+        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+
+    def test_no_number_of_the_dashboard_stands_still_when_hosts_die(self):
+        shown = {"Daemons that answer": (3, 2, 1, 0, 0), "Daemons that do not": (1, 2, 3, 4, 4),
+                 "Members alive, as the hosts see it": (3, 3, 3, 0, 0), "Messages published": (0,) * 5}
+        self.assertLessEqual(shown.keys(), dict(dashboard_queries()).keys())
+        self.check({query: shown[title] for title, query in dashboard_queries() if title in shown})
+
+    def test_the_alarm_rings_for_each(self):
+        self.check({'count(ALERTS{alertname="HearsayDown",alertstate="firing"})': (1, 2, 3, 4, 4)})
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)
