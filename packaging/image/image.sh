@@ -26,5 +26,8 @@ mmdebstrap --quiet --variant=minbase --include="systemd-standalone-sysusers,./$d
     "$engine" import --change 'USER _hearsay' --change 'EXPOSE 4327/udp' --change 'VOLUME /var/lib/hearsay' \
         --change 'ENTRYPOINT ["/usr/sbin/hearsayd"]' --change 'CMD ["--config","/etc/hearsay/hearsay.toml"]' \
         - hearsay:latest
-"$engine" save --output build/hearsay-image.tar hearsay:latest
+# podman writes over no archive, and the last one stays until the next is whole.
+rm -f build/hearsay-image.tar.new
+"$engine" save --output build/hearsay-image.tar.new hearsay:latest
+mv build/hearsay-image.tar.new build/hearsay-image.tar
 echo "hearsay:latest is here, and in build/hearsay-image.tar for: $engine load"
