@@ -33,15 +33,13 @@ std::optional<Packet> packet_from_lan(const std::string& interface, const std::s
     return Packet{interface, own.find(':') != std::string::npos, false, *source, *destination, 0};
 }
 
+bool is_link_local(const Json& address) { return address.get<std::string>().starts_with("fe80:"); }
+
 void take_better(Passage& best, const Passage& other) {
     if (!best.is_judged || other.fate < best.fate) best = other;
 }
 
-std::string place_text(const Passage& passage) {
-    const std::string chain = " of the chain " + passage.chain;
-    if (passage.handle == 0) return "the policy" + chain + " is drop";
-    return "rule " + std::to_string(passage.handle) + chain;
-}
+std::string last_word(const std::string& text) { return text.substr(text.rfind(' ') + 1); }
 
 // Of firewalld, whose chains for a zone are called so; without one it takes the default zone.
 std::string zone_option(const std::string& chain) {
@@ -90,6 +88,7 @@ private:
 
     void look_from(const Json& interface) {
         Lan lan;
+        Passage link_local;
         lan.interface = interface["name"].get<std::string>();
         if (std::find(loopbacks_.begin(), loopbacks_.end(), lan.interface) != loopbacks_.end())
             return;
@@ -97,12 +96,18 @@ private:
             auto packet = packet_from_lan(lan.interface, address.get<std::string>());
             if (!packet) continue;
             packet->port = port_;
-            take_better(lan.hosts, firewall_.passage_of(*packet));
+            // Seeds and members name no link-local address, so to a host that is alone it is no
+            // comfort that this is open, as it is wherever iptables filters IPv4 only.
+            take_better(is_link_local(address) ? link_local : lan.hosts,
+                        firewall_.passage_of(*packet));
             packet->port = kBeaconPort;
             packet->is_multicast = true;
             packet->destination = *span_of_address(packet->is_ipv6 ? kGroupIpv6 : kGroupIpv4);
             take_better(lan.beacons, firewall_.passage_of(*packet));
         }
+        if (!lan.hosts.is_judged ||
+            (link_local.is_judged && part_of(facts_, "alone_for").is_null()))
+            take_better(lan.hosts, link_local);
         if (!interface["beacons"].get<bool>()) lan.beacons.fate = Fate::passes;  // nobody waits
         if (lan.hosts.is_judged) lans_.push_back(lan);
     }
@@ -145,9 +150,28 @@ private:
                                : "cannot tell whether the packet filter of this host lets in " +
                                      subject.name + where + ": that depends on " +
                                      place_text(passage);
-            finding.commands = {"sudo nft -a list chain " + passage.chain};
+            finding.commands = {listing_of(passage)};
         }
         findings_.push_back(std::move(finding));
+    }
+
+    // "iptables-legacy -t raw"; "" for rules that nft has.
+    std::string program_of(const Passage& passage) const {
+        return word_in(*firewall_.chain(passage.hook_chain)->entry, "program");
+    }
+
+    std::string place_text(const Passage& passage) const {
+        const std::string program = program_of(passage);
+        const std::string chain =
+            program.empty() ? passage.chain : last_word(passage.chain) + " of " + program;
+        if (passage.handle == 0) return "the policy of the chain " + chain + " is drop";
+        return "rule " + std::to_string(passage.handle) + " of the chain " + chain;
+    }
+
+    std::string listing_of(const Passage& passage) const {
+        const std::string program = program_of(passage);
+        if (program.empty()) return "sudo nft -a list chain " + passage.chain;
+        return "sudo " + program + " -nv --line-numbers -L " + last_word(passage.chain);
     }
 
     // By the program that keeps the rules: it would forget what another one adds.
@@ -162,6 +186,9 @@ private:
         if (firewall_.chain(table + "ufw-user-input") != nullptr ||
             firewall_.chain(table + "ufw6-user-input") != nullptr)
             return {"sudo ufw prepend allow " + (is_usual ? "hearsay" : number + "/udp")};
+        if (const std::string program = program_of(passage); !program.empty())
+            return {"sudo " + program + " -I " + last_word(passage.hook_chain) +
+                    " -p udp --dport " + number + " -j ACCEPT"};
         return {"sudo nft insert rule " + passage.hook_chain + " udp dport " + number + " accept"};
     }
 
@@ -177,13 +204,16 @@ private:
 }  // namespace
 
 std::vector<Finding> judge_firewall(const Json& facts, const LocalFacts& local, bool is_alone) {
-    if (!local.ruleset_problem.empty())
+    // What could be read may block, whatever the rest does.
+    std::vector<Finding> found;
+    if (!local.ruleset.is_null()) found = Gate(facts, local, is_alone).judge();
+    if (found.empty() && !local.ruleset_problem.empty())
         return {{"port_blocked",
                  "cannot tell whether the packet filter of this host lets in UDP port " +
                      std::to_string(facts["port"].get<int>()) + ": " + local.ruleset_problem,
                  {local.ruleset_remedy},
                  true}};
-    return Gate(facts, local, is_alone).judge();
+    return found;
 }
 
 }  // namespace hearsay::client

@@ -10,8 +10,10 @@
 #include <array>
 #include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <optional>
 
+#include "client/command/doctor/firewall/ruleset.h"
 #include "client/command/doctor/firewall/xtables.h"
 
 namespace hearsay::client {
@@ -86,9 +88,22 @@ void read_ruleset(LocalFacts& facts) {
         facts.ruleset_remedy = "sudo nft list ruleset";  // says why
         return;
     }
+    if (lacks_devices(facts.ruleset))
+        add_devices(facts.ruleset, output_of("nft list chains").value_or(""));
     if (!has_xtables(facts.ruleset)) return;
     translate_xtables(facts.ruleset, "ip", output_of("iptables-nft-save").value_or(""));
     translate_xtables(facts.ruleset, "ip6", output_of("ip6tables-nft-save").value_or(""));
+}
+
+// The kernel names the tables that are in use, to root.
+void read_legacy_rules(LocalFacts& facts, const std::string& family) {
+    std::string table;
+    if (geteuid() != 0 || !(std::ifstream("/proc/net/" + family + "_tables_names") >> table))
+        return;
+    if (const auto saved = output_of(family + "tables-legacy-save"))
+        return add_legacy_rules(facts.ruleset, family, *saved);
+    facts.ruleset_problem = "it has tables of iptables-legacy, which is not there to show them";
+    facts.ruleset_remedy = "sudo apt install iptables && sudo hearsay doctor";
 }
 
 }  // namespace
@@ -97,6 +112,7 @@ LocalFacts read_local_facts() {
     LocalFacts facts;
     facts.devices = read_devices();
     read_ruleset(facts);
+    for (const char* const family : {"ip", "ip6"}) read_legacy_rules(facts, family);
     return facts;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <sstream>
 #include <tuple>
 #include <utility>
 
@@ -25,10 +26,21 @@ bool is_harmless(const std::string& statement) {
 }
 
 bool is_harmless_target(const std::string& target) {
-    static const std::vector<std::string> kHarmless = {"LOG", "NFLOG",    "MARK", "CONNMARK",
-                                                       "CT",  "CHECKSUM", "SET",  "TRACE",
-                                                       "TTL", "DSCP",     "TOS",  "CLASSIFY"};
+    static const std::vector<std::string> kHarmless = {
+        "LOG",   "NFLOG", "MARK", "CONNMARK", "CT",       "CHECKSUM", "SET",
+        "TRACE", "TTL",   "DSCP", "TOS",      "CLASSIFY", "NOTRACK"};
     return std::find(kHarmless.begin(), kHarmless.end(), target) != kHarmless.end();
+}
+
+bool is_on_the_way(const Json& chain, const Packet& packet) {
+    const std::string hook = word_in(chain, "hook");
+    const std::string family = word_in(chain, "family");
+    if (word_in(chain, "type") != "filter") return false;
+    if (hook == "ingress")
+        return is_key({{"meta", {{"key", "iifname"}}}}, part_of(chain, "dev"), packet,
+                      [](const std::string&) { return nullptr; }) == Truth::yes;
+    return (hook == "input" || hook == "prerouting") &&
+           (family == "inet" || family == (packet.is_ipv6 ? "ip6" : "ip"));
 }
 
 struct Place {
@@ -209,6 +221,42 @@ private:
 
 }  // namespace
 
+bool lacks_devices(const Json& ruleset) {
+    for (const Json& entry : part_of(ruleset, "nftables")) {
+        const Json& chain = part_of(entry, "chain");
+        if (word_in(chain, "hook") == "ingress" && !chain.contains("dev")) return true;
+    }
+    return false;
+}
+
+// table netdev edge {
+//     chain early {
+//         type filter hook ingress devices = { eth0, "eth1" } priority filter; policy drop;
+void add_devices(Json& ruleset, std::string listed) {
+    std::erase_if(listed, [](char c) {
+        return std::string_view("\",={}").find(c) != std::string_view::npos;
+    });
+    std::map<std::string, Json> devices;
+    std::istringstream lines(listed);
+    std::string family, table, chain;
+    for (std::string text; std::getline(lines, text);) {
+        std::istringstream line(text);
+        std::string word;
+        line >> word;
+        if (word == "table") line >> family >> table;
+        if (word == "chain") line >> chain;
+        if (word != "type") continue;
+        while (line >> word && !word.starts_with("device")) continue;
+        while (line >> word && word != "priority")
+            devices[family + " " + table + " " + chain].push_back(word);
+    }
+    for (Json& entry : ruleset["nftables"]) {
+        const Json& known = part_of(entry, "chain");
+        const auto found = devices.find(table_of(known) + word_in(known, "name"));
+        if (found != devices.end()) entry["chain"]["dev"] = found->second;
+    }
+}
+
 Firewall::Firewall(Json ruleset) : ruleset_(std::move(ruleset)) {
     const Json& entries = part_of(ruleset_, "nftables");
     for (const Json& entry : entries) {
@@ -235,11 +283,7 @@ Passage Firewall::passage_of(const Packet& packet) const {
     Passage worst;
     worst.is_judged = true;
     for (const auto& [name, chain] : chains_) {
-        const std::string hook = word_in(*chain.entry, "hook");
-        const std::string family = word_in(*chain.entry, "family");
-        if (word_in(*chain.entry, "type") != "filter" || (hook != "input" && hook != "prerouting"))
-            continue;
-        if (family != "inet" && family != (packet.is_ipv6 ? "ip6" : "ip")) continue;
+        if (!is_on_the_way(*chain.entry, packet)) continue;
         const Passage passage = Walk(*this, packet).through(chain);
         if (passage.fate > worst.fate) worst = passage;
     }

@@ -21,6 +21,10 @@ struct Passage {
     bool is_judged = false;
 };
 
+// Debian 12's nft leaves out of its JSON which devices a chain is for; `nft list chains` tells.
+bool lacks_devices(const Json& ruleset);
+void add_devices(Json& ruleset, std::string listed);
+
 // The packet filter, as `nft -j list ruleset` prints it. Every chain that the kernel gives a packet
 // to on its way in has to let it pass. Only filters are asked: translated ports are not followed.
 class Firewall {

@@ -22,9 +22,18 @@ struct XtMatch {
     std::string name;
     std::vector<XtOption> options;
 };
-using XtRule = std::vector<XtMatch>;
-// By table and chain, in the order of the rules, which is that of nft.
-using XtChains = std::map<std::pair<std::string, std::string>, std::vector<XtRule>>;
+struct XtRule {
+    std::vector<XtOption> basics;  // -s, -i, -p and their like, before the first match
+    std::vector<XtMatch> matches;
+    std::string target;
+    bool is_goto = false;
+};
+struct XtChain {
+    std::string policy;         // "-": it is none of the kernel's
+    std::vector<XtRule> rules;  // in their order, which is that of nft
+};
+// By table and chain.
+using XtChains = std::map<std::pair<std::string, std::string>, XtChain>;
 
 // "-p udp -m multiport --dports 1:9 -m comment --comment "a b" -j ACCEPT"
 XtRule read_rule(std::istringstream& line) {
@@ -32,17 +41,20 @@ XtRule read_rule(std::istringstream& line) {
     bool is_negated = false;
     std::string word;
     while (line >> std::quoted(word) && word != "-j" && word != "-g") {
+        auto& options = rule.matches.empty() ? rule.basics : rule.matches.back().options;
         if (word == "-m" && line >> word)
-            rule.push_back({word, {}});
+            rule.matches.push_back({word, {}});
         else if (word == "!")
             is_negated = true;
-        else if (rule.empty())
-            is_negated = false;  // nft has these itself
-        else if (word.rfind("--", 0) == 0)
-            rule.back().options.push_back({word, "", std::exchange(is_negated, false)});
-        else if (!rule.back().options.empty())
-            rule.back().options.back().value = word;
+        else if (word == "--comment")
+            line >> std::quoted(word);  // which may look like anything
+        else if (word.starts_with('-'))
+            options.push_back({word, "", std::exchange(is_negated, false)});
+        else if (!options.empty())
+            options.back().value = word;
     }
+    rule.is_goto = word == "-g";
+    line >> rule.target;
     return rule;
 }
 
@@ -52,11 +64,16 @@ XtChains read_chains(const std::string& saved) {
     std::string table;
     for (std::string text; std::getline(lines, text);) {
         if (text.rfind('*', 0) == 0) table = text.substr(1);
-        if (text.rfind("-A ", 0) != 0) continue;
-        std::istringstream line(text.substr(3));
-        std::string chain;
-        line >> chain;
-        chains[{table, chain}].push_back(read_rule(line));
+        const bool is_rule = text.starts_with("-A ");
+        if (!is_rule && !text.starts_with(':')) continue;
+        std::istringstream line(text.substr(is_rule ? 3 : 1));
+        std::string name;
+        line >> name;
+        XtChain& chain = chains[{table, name}];
+        if (is_rule)
+            chain.rules.push_back(read_rule(line));
+        else
+            line >> chain.policy;
     }
     return chains;
 }
@@ -125,7 +142,7 @@ std::optional<Json> translated(const XtMatch& match, const char* family) {
     return expressions;
 }
 
-void translate_rule(Json& rule, const XtRule& saved, const char* family) {
+void translate_rule(Json& rule, const std::vector<XtMatch>& saved, const char* family) {
     Json expressions = Json::array();
     auto next = saved.begin();
     for (const Json& expression : part_of(rule, "expr")) {
@@ -145,7 +162,84 @@ void translate_rule(Json& rule, const XtRule& saved, const char* family) {
     rule["expr"] = std::move(expressions);
 }
 
+Json unknown_match(const std::string& name) {
+    return {{"xt", {{"type", "match"}, {"name", name}}}};
+}
+
+Json expression_of(const XtOption& basic, const char* family) {
+    Json left;
+    Json right = basic.value;
+    if (basic.name == "-s" || basic.name == "-d") {
+        left = in_header(family, basic.name == "-s" ? "saddr" : "daddr");
+        if (const auto slash = basic.value.find('/'); slash != std::string::npos)
+            right = {{"prefix",
+                      {{"addr", basic.value.substr(0, slash)},
+                       {"len", list_of(basic.value.substr(slash + 1), ':')[0]}}}};
+    } else if (basic.name == "-i" || basic.name == "-o") {
+        left = {{"meta", {{"key", basic.name == "-i" ? "iifname" : "oifname"}}}};
+        if (basic.value.ends_with('+')) right = basic.value.substr(0, basic.value.size() - 1) + '*';
+    } else if (basic.name == "-p") {
+        left = {{"meta", {{"key", "l4proto"}}}};
+        right = list_of(basic.value, ':');
+    } else if (basic.name == "-f") {  // never true: no datagram of hearsayd is in fragments
+        return {{"limit", {{"inv", !basic.is_negated}}}};
+    }
+    return {{"match", {{"op", basic.is_negated ? "!=" : "=="}, {"left", left}, {"right", right}}}};
+}
+
+Json verdict_of(const XtRule& rule, bool is_to_chain) {
+    if (is_to_chain) return {{rule.is_goto ? "goto" : "jump", {{"target", rule.target}}}};
+    if (rule.target == "ACCEPT") return {{"accept", nullptr}};
+    if (rule.target == "RETURN") return {{"return", nullptr}};
+    return {{"xt", {{"type", "target"}, {"name", rule.target}}}};
+}
+
+Json expressions_of(const XtRule& rule, bool is_to_chain, const char* family) {
+    Json expressions = Json::array();
+    for (const XtOption& basic : rule.basics) expressions.push_back(expression_of(basic, family));
+    for (const XtMatch& match : rule.matches) {
+        const Json same =
+            translated(match, family).value_or(Json::array({unknown_match(match.name)}));
+        expressions.insert(expressions.end(), same.begin(), same.end());
+    }
+    if (!rule.target.empty()) expressions.push_back(verdict_of(rule, is_to_chain));
+    return expressions;
+}
+
+Json legacy_chain(const std::string& family, const std::string& table, const std::string& name,
+                  const XtChain& chain) {
+    const std::string program =
+        family + "tables-legacy" + (table == "filter" ? "" : " -t " + table);
+    Json entry{
+        {"family", family}, {"table", "legacy:" + table}, {"name", name}, {"program", program}};
+    if (chain.policy == "-" || !is_one_of(name, {"INPUT", "PREROUTING"})) return entry;
+    entry["type"] = table == "nat" ? "nat" : "filter";
+    entry["hook"] = name == "INPUT" ? "input" : "prerouting";
+    entry["policy"] = chain.policy == "DROP" ? "drop" : "accept";
+    return entry;
+}
+
 }  // namespace
+
+void add_legacy_rules(Json& ruleset, const std::string& family, const std::string& saved) {
+    const XtChains chains = read_chains(saved);
+    for (const auto& [place, chain] : chains) {
+        const auto& [table, name] = place;
+        const Json entry = legacy_chain(family, table, name, chain);
+        ruleset["nftables"].push_back({{"chain", entry}});
+        unsigned number = 0;
+        for (const XtRule& rule : chain.rules) {
+            const bool is_to_chain = chains.contains({table, rule.target});
+            ruleset["nftables"].push_back(
+                {{"rule",
+                  {{"family", family},
+                   {"table", entry["table"]},
+                   {"chain", name},
+                   {"handle", ++number},
+                   {"expr", expressions_of(rule, is_to_chain, family.c_str())}}}});
+        }
+    }
+}
 
 bool has_xtables(const Json& ruleset) {
     for (const Json& entry : part_of(ruleset, "nftables"))
@@ -164,8 +258,8 @@ void translate_xtables(Json& ruleset, const std::string& family, const std::stri
         const std::pair chain(word_in(rule, "table"), word_in(rule, "chain"));
         const std::size_t place = passed[chain]++;
         const auto found = chains.find(chain);
-        if (found != chains.end() && place < found->second.size())
-            translate_rule(entry["rule"], found->second[place], family.c_str());
+        if (found != chains.end() && place < found->second.rules.size())
+            translate_rule(entry["rule"], found->second.rules[place].matches, family.c_str());
     }
 }
 

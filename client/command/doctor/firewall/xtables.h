@@ -14,4 +14,9 @@ bool has_xtables(const Json& ruleset);
 // by what iptables-save or ip6tables-save printed. Those that have no like stay as they are.
 void translate_xtables(Json& ruleset, const std::string& family, const std::string& saved);
 
+// Adds the rules of iptables-legacy, of which nft knows nothing, by what iptables-legacy-save or
+// ip6tables-legacy-save printed. Their chains have a key "program" more, "iptables-legacy -t raw",
+// and the handle of a rule is its number in its chain.
+void add_legacy_rules(Json& ruleset, const std::string& family, const std::string& saved);
+
 }  // namespace hearsay::client
