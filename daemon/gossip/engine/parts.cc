@@ -277,6 +277,7 @@ void Engine::Parts::begin(Now now) {
     }
     if (lateness > core.config.link.dead_after / 2)
         membership.note_slept(lateness, now.monotonic);
+    if (lateness >= Membership::kLongSleep) sweep.come_anew();
     expected.reset();
     last_call = std::max(last_call, now.monotonic);
 }

@@ -27,6 +27,7 @@ namespace hearsay::gossip {
 //      before there is a new link: perhaps only the way from here has gone.
 //   5. Who has just come was told of the dead as if they lived: nobody repeats old accusations. So
 //      kSettle after its first link a node begins a sweep of its own, with kWatchTries.
+//      Who has slept for long has come anew.
 // Bounds: kAskedMax members at a time, each once in a sweep, however often it is prolonged; whoever
 // joins meanwhile is left out.
 class Sweep {
@@ -53,6 +54,7 @@ public:
         if (!watch_at_) watch_at_ = now + kWatchPause;
     }
     void handle_answer(const Endpoint& at) { asked_.erase(at); }
+    void come_anew() { has_met_ = false; }
     void forget_asked() { asked_.clear(); }
 
     void handle_timeout(Instant now);

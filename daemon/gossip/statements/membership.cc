@@ -216,12 +216,14 @@ void Membership::handle_link_down(const crypto::NodeId& id, std::size_t slot, bo
     const auto found = members_.find(id);
     if (found == members_.end()) return;
     Member& member = found->second;
-    if (member.is_linked && --linked_count_ == 0) alone_at_ = now + kAloneAfter;
+    if (member.is_linked && --linked_count_ == 0)
+        alone_at_ = std::max(now + kAloneAfter, awake_at_);
     member.is_linked = false;
     member.lapse_at =
         std::max(member.lapse_at, now + OwnPresence::kRefreshesMissed * own_.refresh_interval());
     sweep_at_ = std::min(sweep_at_, lapse_of(member));
-    if (is_silent) accuse(id, now);
+    const bool is_slept_through = now < awake_at_ && now < judge_at_;
+    if (is_silent && !is_slept_through) accuse(id, now);
     accusations_.act_on(member, alive_count(), now);
 }
 
@@ -251,6 +253,15 @@ void Membership::accuse(const crypto::NodeId& id, Instant now) {
     if (found == members_.end()) return;
     found->second.is_watched = false;
     if (!own_.has_left()) accusations_.accuse(found->second, alive_count(), now);
+}
+
+void Membership::note_slept(Duration length, Instant now) {
+    own_.assert_alive(now);
+    judge_at_ = std::max(judge_at_, now + std::min(length, kAloneAfter));
+    if (length < kLongSleep) return;
+    awake_at_ = now + kWaking;
+    if (alone_at_) alone_at_ = awake_at_;
+    for (auto& [id, member] : members_) member.lapse_at = std::max(member.lapse_at, awake_at_);
 }
 
 void Membership::handle_timeout(Instant now) {

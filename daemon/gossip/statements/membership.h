@@ -16,11 +16,17 @@ namespace hearsay::gossip {
 //   3. A node that has lost its last link and finds no other for kAloneAfter cannot know who lives:
 //      everybody has failed.
 //   4. A node that was itself asleep first listens for as long, at most kAloneAfter, then judges.
+//      After kLongSleep its links are over and all that it knows is old: their silence accuses
+//      nobody, and for kWaking nobody lapses or fails by rule 3. Sweep finds who has died.
 //   5. At most limits.members entries. A full table lets go of the left and failed first, then of
 //      those never linked: keys are cheap, links to this node are not.
 class Membership {
 public:
     static constexpr Duration kAloneAfter = std::chrono::seconds(5);
+    // Neighbours say for 75 s that they have given a link up, and then nothing.
+    static constexpr Duration kLongSleep = std::chrono::minutes(1);
+    // Until a radio has its network and an address again. A guess.
+    static constexpr Duration kWaking = std::chrono::seconds(30);
     static constexpr Duration kReapAfter = std::chrono::hours(24);
     // All members are looked at for those that have lapsed or been gone for long, so often at most.
     static constexpr Duration kSweepPause = std::chrono::seconds(1);
@@ -61,10 +67,7 @@ public:
 
     // This node was not running for so long: what others said meanwhile is still to be heard, and
     // they may have given it up.
-    void note_slept(Duration length, Instant now) {
-        own_.assert_alive(now);
-        judge_at_ = now + std::min(length, kAloneAfter);
-    }
+    void note_slept(Duration length, Instant now);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
 
@@ -106,6 +109,7 @@ private:
     std::size_t linked_count_ = 0;
     std::optional<Instant> alone_at_;  // no link was left, and for how long that is borne
     Instant judge_at_{};               // nobody fails or is accused earlier
+    Instant awake_at_{};               // kWaking after a long sleep
     std::vector<crypto::NodeId> news_;
 };
 
