@@ -4,8 +4,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <fstream>
+#include <utility>
+#include <vector>
 
 namespace hearsay::host {
 namespace {
@@ -17,8 +21,70 @@ constexpr int kRoom = 96 * kMiB;
 constexpr std::uintptr_t kAtRest = 10 * kMiB;
 constexpr std::uintptr_t kHugePage = 2 * kMiB;
 constexpr int kUsualPad = 128 << 10;
+// For members and links at rest, beside the tables.
+constexpr std::uintptr_t kSmallPagesLeft = 640 << 10;
+// Less is not worth giving back: a message of 1 MiB passes through half as much.
+constexpr std::int64_t kSpareMin = 8 * kMiB;
+
+std::uintptr_t huge_begin = 0;  // 0: the heap is not the one that prepare_heap() knows
 
 std::uintptr_t heap_end() { return reinterpret_cast<std::uintptr_t>(sbrk(0)); }
+
+struct HeapUse {
+    std::int64_t used = 0;
+    std::size_t free_at_end = 0;
+};
+
+HeapUse heap_use() {
+#ifdef __GLIBC__
+    const auto heap = mallinfo2();
+    return {static_cast<std::int64_t>(heap.uordblks + heap.hblkhd), heap.keepcost};
+#else
+    return {};
+#endif
+}
+
+// Without files that are mapped.
+std::int64_t resident_bytes() {
+    std::int64_t size = 0, resident = 0, shared = 0;
+    std::ifstream("/proc/self/statm") >> size >> resident >> shared;
+    return (resident - shared) * sysconf(_SC_PAGESIZE);
+}
+
+// For the whole pages between the two.
+void advise(std::uintptr_t begin, std::uintptr_t end, int advice) {
+    const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
+    begin = (begin + page - 1) / page * page;
+    end = end / page * page;
+    if (begin < end) madvise(reinterpret_cast<void*>(begin), end - begin, advice);
+}
+
+// Huge pages begin up to 4 MiB behind the tables: a thousand faults for the first large message.
+std::unique_ptr<char[]> skip_small_pages() {
+    const std::uintptr_t wanted = heap_end() - heap_use().free_at_end + kSmallPagesLeft;
+    if (wanted >= huge_begin) return nullptr;
+    return std::make_unique_for_overwrite<char[]>(huge_begin - wanted);
+}
+
+void give_memory_back() {
+    const std::size_t at_end = heap_use().free_at_end;
+    const std::uintptr_t used_until = (heap_end() - at_end + kHugePage - 1) / kHugePage * kHugePage;
+    // Else the kernel fills up again each huge page of which anything is in use.
+    advise(huge_begin, std::min(used_until, heap_end()), MADV_NOHUGEPAGE);
+    // malloc_trim() would take the addresses at the end too, and with them their huge pages. So the
+    // end is borrowed, after any gap that is as large, and emptied here.
+    std::vector<std::unique_ptr<char[]>> borrowed;
+    for (std::uintptr_t end = 0; at_end > 2 * kHugePage && end < used_until;) {
+        const std::size_t size = at_end - kUsualPad;
+        borrowed.push_back(std::make_unique_for_overwrite<char[]>(size));
+        end = reinterpret_cast<std::uintptr_t>(borrowed.back().get()) + size;
+        advise(end - size, end, MADV_DONTNEED);
+    }
+    borrowed.clear();
+#ifdef __GLIBC__
+    malloc_trim(at_end);
+#endif
+}
 
 }  // namespace
 
@@ -40,7 +106,31 @@ void prepare_heap() {
     if (end <= huge) return;
     madvise(reinterpret_cast<void*>(begin), huge - begin, MADV_NOHUGEPAGE);
     madvise(reinterpret_cast<void*>(huge), end - huge, MADV_HUGEPAGE);
+    huge_begin = huge;
 #endif
+}
+
+HeapCare::HeapCare(Loop& loop, std::function<bool()> has_tables)
+    : has_tables_(std::move(has_tables)), timer_(loop, [this] { look(); }) {
+    if (huge_begin != 0) look();
+}
+
+void HeapCare::look() {
+    if (!is_settled_) {
+        is_settled_ = has_tables_();
+        if (!is_settled_) return timer_.start_in(std::chrono::seconds(1));
+        skipped_ = skip_small_pages();
+    }
+    timer_.start_in(kLookPause);
+    // Tables that are hardly touched count as used, so only its growth means something.
+    const std::int64_t used = heap_use().used;
+    const std::int64_t spare = resident_bytes() - used;
+    spare_least_ = std::min(spare_least_, spare);
+    const bool is_much = spare - spare_least_ > std::max(kSpareMin, used / 4);
+    if (!std::exchange(was_much_spare_, is_much) || !is_much) return;
+    give_memory_back();
+    spare_least_ = resident_bytes() - used;
+    was_much_spare_ = false;
 }
 
 }  // namespace hearsay::host

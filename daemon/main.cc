@@ -90,6 +90,7 @@ void run(const config::Config& config, const std::string& config_file) {
         node.log().warning("api", std::string(text));
     });
     Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
+    HeapCare heap(loop, [&node] { return node.status().network.has_value(); });
     service.ready();
     loop.run();
 }

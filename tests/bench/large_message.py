@@ -1,7 +1,7 @@
 """large_message: 1 MiB from one of 16 nodes, until the last byte is at the last one.
 
 One message at a time, as many as the run is long; the nats-server mesh has its limit raised to take
-them. Medians and the slowest of all. HEARSAY_BENCH_ROUNDS says in how many new networks of each
+them. Medians, the first and the slowest of all. HEARSAY_BENCH_ROUNDS says in how many new networks of each
 system, in turn (1)."""
 import time
 
@@ -26,6 +26,7 @@ def row_of(system, namespace, count):
     return {"name": "large_message", "system": system.name, "nodes": NODES, "payload_bytes": SIZE,
             "messages": count, "least_ratio": ratio,
             "median_ms": 1000 * median(known) if known else None,
+            "first_ms": 1000 * seconds[0] if seconds[0] else None,
             "max_ms": 1000 * max(known) if known else None}
 
 

@@ -5,8 +5,9 @@
 namespace hearsay::host {
 namespace {
 
-// Memory of a queue that was long is given back when it is empty.
-constexpr std::size_t kCapacityKept = std::size_t{128} << 10;
+// Memory of a queue that was long is given back when it is empty; that for the largest message
+// stays.
+constexpr std::size_t kCapacityKept = std::size_t{2} << 20;
 // Written bytes are cut off in one go, when they are many.
 constexpr std::size_t kCutAt = std::size_t{256} << 10;
 
@@ -47,7 +48,7 @@ void ApiOutbox::consume(std::size_t count) {
     if (empty()) {
         bytes_.clear();
         written_ = 0;
-        if (bytes_.capacity() > kCapacityKept) bytes_ = std::string();
+        if (bytes_.capacity() > kCapacityKept) bytes_.shrink_to_fit();
     } else if (written_ > kCutAt && written_ > bytes_.size() / 2) {
         bytes_.erase(0, written_);
         written_ = 0;
