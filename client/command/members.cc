@@ -3,6 +3,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/screen.h"
 #include "client/command/shared/session.h"
+#include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -11,6 +12,7 @@ namespace {
 struct MembersOptions {
     bool is_json = false;
     bool is_watch = false;
+    bool reconnects = false;
 };
 
 Color color_of(const std::string& state) {
@@ -99,8 +101,9 @@ void add_members(CLI::App& app, Globals& globals) {
     CLI::App& members = *app.add_subcommand("members", "Who is in the network");
     CLI::Option* const json = add_json_flag(members, options->is_json);
     members.add_flag("--watch", options->is_watch, "Keep showing them")->excludes(json);
+    add_reconnect_flag(members, options->reconnects)->needs("--watch");
     on_run(members, options, [&globals](const MembersOptions& chosen) {
-        if (chosen.is_watch) watch_members(globals);
+        if (chosen.is_watch) keep_showing([&] { watch_members(globals); }, chosen.reconnects);
         const Json reply = Session(globals).ask("members");
         if (chosen.is_json) return print_json(reply);
         std::fputs(members_text(reply, globals.paint).c_str(), stdout);

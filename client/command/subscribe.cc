@@ -151,8 +151,7 @@ void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
         ->type_name("N");
     add_duration(verb, "--timeout", options.timeout,
                  "End after this time; with --count, exit code 1 if fewer came");
-    verb.add_flag("--reconnect", options.reconnects,
-                  "Wait for a daemon that is restarted, and go on");
+    add_reconnect_flag(verb, options.reconnects);
     CLI::Option* const exec =
         verb.add_option("--exec", options.exec,
                         "Run this for each, without a shell: words may be quoted")
@@ -172,7 +171,8 @@ hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
     const std::string& since = options.since;
     if (since.empty()) return result;
     const auto slash = since.find('/');
-    if (std::ranges::count(since, '/') != 1) {
+    const bool is_date = slash <= 4 && std::ranges::count(since, '/') == 2;
+    if (slash == std::string::npos || is_date) {
         const auto ms = ago_argument("--since", since).count();
         result.since_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, UINT32_MAX));
         return result;

@@ -10,6 +10,7 @@
 #include "client/command/shared/refusals.h"
 #include "client/command/shared/screen.h"
 #include "client/command/shared/session.h"
+#include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -23,6 +24,7 @@ struct TopOptions {
     std::uint64_t count = 0;  // 0: for ever on a terminal, else one
     std::string interval = "1s";
     bool is_json = false;
+    bool reconnects = false;
 };
 
 // Everything the view is made of, asked at one moment.
@@ -189,7 +191,7 @@ Json rates_json(const Sample& now, const Rates& rates) {
             {"links", links}, {"refused", refused},      {"counters", counters}};
 }
 
-void top(const Globals& globals, const TopOptions& options) {
+void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown) {
     const Milliseconds interval = duration_argument("--interval", options.interval);
     const bool is_terminal = isatty(STDOUT_FILENO) == 1;
     const std::uint64_t count = options.count == 0 && !is_terminal ? 1 : options.count;
@@ -197,7 +199,7 @@ void top(const Globals& globals, const TopOptions& options) {
     Session session(globals);
     Screen screen;
     Sample before = take(session);
-    for (std::uint64_t shown = 0; count == 0 || shown < count; ++shown) {
+    for (; count == 0 || shown < count; ++shown) {
         std::this_thread::sleep_for(interval);
         Sample now = take(session);
         const Rates rates(before, now);
@@ -224,8 +226,12 @@ void add_top(CLI::App& app, Globals& globals) {
     verb.add_option("--count", options->count, "End after so many views; off a terminal, 1")
         ->type_name("N");
     add_duration(verb, "--interval", options->interval, "Over which rates are taken (1s)");
+    add_reconnect_flag(verb, options->reconnects);
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
-    on_run(verb, options, [&globals](const TopOptions& chosen) { top(globals, chosen); });
+    on_run(verb, options, [&globals](const TopOptions& chosen) {
+        std::uint64_t shown = 0;
+        keep_showing([&] { top(globals, chosen, shown); }, chosen.reconnects);
+    });
 }
 
 }  // namespace hearsay::client

@@ -1,6 +1,8 @@
 // What hosts say to all: set, get, unset.
 #include <cstdio>
+#include <map>
 
+#include "client/command/exec/exec.h"
 #include "client/command/exec/while_running.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/sending.h"
@@ -22,6 +24,7 @@ struct SetOptions {
 struct GetOptions {
     std::vector<std::string> keys;
     bool is_watch = false;
+    bool reconnects = false;
     bool is_raw = false;
     bool is_json = false;
 };
@@ -95,8 +98,7 @@ void print_values(const Json& values, const Globals& globals, const GetOptions& 
     if (!table.empty()) std::fputs(table.text(globals.paint).c_str(), stdout);
 }
 
-void print_change(const hearsay_item& item, const Globals& globals, const GetOptions& options) {
-    Json change = Json::parse(item.line, nullptr, false);
+void print_change(Json change, const Globals& globals, const GetOptions& options) {
     change.erase("event");
     if (options.is_json) return print_json_line(with_schema(change));
     const bool is_gone = change["value"].is_null();
@@ -110,20 +112,73 @@ void print_change(const hearsay_item& item, const Globals& globals, const GetOpt
                 is_gone ? globals.paint(Color::dim, "(unset)").c_str() : printable(value).c_str());
 }
 
+// What a watch has shown, so that after a restart of the daemon, which tells all anew, it shows
+// what has changed and nothing else.
+class ShownValues {
+public:
+    using Clock = std::chrono::steady_clock;
+    // A daemon that has just started has yet to hear the values of others. A guess.
+    static constexpr auto kSettle = std::chrono::seconds(5);
+
+    // Whether it is to be shown.
+    bool note(const Json& change) {
+        const std::pair place(text_in(change, "key"), text_in(change, "host"));
+        const auto before = doubted_.extract(place);
+        if (change["value"].is_null())
+            shown_.erase(place);
+        else
+            shown_[place] = change;
+        return !before || before.mapped()["value"] != change["value"];
+    }
+
+    void note_restart() {
+        doubted_.merge(shown_);
+        settled_at_ = Clock::now() + kSettle;
+    }
+
+    std::optional<Clock::time_point> deadline() const {
+        return doubted_.empty() ? std::nullopt : std::optional(settled_at_);
+    }
+
+    // As the changes that unset them.
+    std::vector<Json> take_gone() {
+        std::vector<Json> gone;
+        if (Clock::now() < settled_at_) return gone;
+        for (const auto& [place, value] : std::exchange(doubted_, {}))
+            gone.emplace_back(value)["value"] = nullptr;
+        return gone;
+    }
+
+private:
+    using ByKeyAndHost = std::map<std::pair<std::string, std::string>, Json>;
+
+    ByKeyAndHost shown_;
+    ByKeyAndHost doubted_;  // shown before the restart, and not told since
+    Clock::time_point settled_at_;
+};
+
 // First what there is, then each change.
 void watch(const Globals& globals, const GetOptions& options,
            const std::vector<std::string>& keys) {
     Session session(globals);
+    session.client().set_reconnect(options.reconnects);
     session.use([&](Client& client) { client.watch(keys); });
+    ShownValues shown;
     while (true) {
-        const auto item = session.use([](Client& client) {
+        const auto item = session.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
+            if (client.fd() < 0) shown.note_restart();
+            for (const Json& gone : shown.take_gone()) print_change(gone, globals, options);
             std::fflush(stdout);
-            wait_for_daemon(client, -1);
+            wait_for_daemon(client, wait_ms(shown.deadline()));
             return client.next(0);
         });
-        if (item && item->kind == HEARSAY_VALUE) print_change(*item, globals, options);
+        if (item && item->kind == HEARSAY_GAP) shown.note_restart();
+        if (item && item->kind == HEARSAY_VALUE) {
+            const Json change = Json::parse(item->line, nullptr, false);
+            if (shown.note(change)) print_change(change, globals, options);
+        }
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
     }
 }
@@ -134,7 +189,13 @@ void get(const Globals& globals, const GetOptions& options) {
     const bool is_all = keys.empty();
     if (is_all) keys.emplace_back("*");
     if (options.is_watch) watch(globals, options, keys);
-    const Json values = Session(globals).ask("get", {{"keys", keys}})["values"];
+    const Json reply = Session(globals).ask("get", {{"keys", keys}});
+    if (reply.value("clock_skewed", false))
+        std::fputs(
+            "hearsay: values may be missing: this host's clock is too far from its neighbours'; "
+            "see `hearsay status`\n",
+            stderr);
+    const Json& values = reply.at("values");
     print_values(values, globals, options);
     if (!values.empty()) return;
     if (is_all) std::fputs("No host has set a value; `hearsay set KEY VALUE` does.\n", stderr);
@@ -169,6 +230,7 @@ void add_values(CLI::App& app, Globals& globals) {
     getting.add_option("KEY", get_options->keys,
                        "Keys; * stands for any run of characters, ? for one (quote them)");
     getting.add_flag("--watch", get_options->is_watch, "Then each change, as it comes");
+    add_reconnect_flag(getting, get_options->reconnects)->needs("--watch");
     CLI::Option* const json = add_json_flag(getting, get_options->is_json);
     json->description("One JSON object a line, for programs");
     getting.add_flag("--raw", get_options->is_raw, "The newest value of each key and nothing else")

@@ -71,8 +71,8 @@ _hearsay()
         "") choices="$verbs --socket --color --version --help" ;;
         status | doctor | handlers | reload | version) choices="--json" ;;
         links) choices="--json" ;;
-        members) choices="--json --watch" ;;
-        top) choices="--interval --count --json" ;;
+        members) choices="--json --watch --reconnect" ;;
+        top) choices="--reconnect --interval --count --json" ;;
         ping)
             choices="--count --interval --json"
             [[ $sub ]] || choices+=" $(hearsay complete members "${socket[@]}" 2>/dev/null)"
@@ -105,7 +105,7 @@ _hearsay()
             choices="--for --json --while-running"
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
-        get) choices="--watch --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
+        get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
         kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
         withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;
         unset) choices="--json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;

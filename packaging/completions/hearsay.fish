@@ -119,6 +119,9 @@ end
 complete -c hearsay -n '__hearsay_verb_is set' -l for -x -a '1min 10min 1h' -d 'It ends after this time'
 complete -c hearsay -n '__hearsay_verb_is set' -l while-running -x -a '(__fish_complete_command)' -d 'Until this ends; stands last'
 complete -c hearsay -n '__hearsay_verb_is get' -l watch -d 'Then each change'
+for verb in get members top
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Wait for a daemon that is restarted'
+end
 complete -c hearsay -n '__hearsay_verb_is get' -l raw -d 'Values and nothing else'
 complete -c hearsay -n '__hearsay_verb_is key' -a show -d 'The public key'
 complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'

@@ -155,6 +155,29 @@ class Values(Verbs):
         alpha.command("unset", "motd")
         self.assertEqual(watcher.stdout.readline(), "alpha motd (unset)\n")
 
+    def test_watches_go_on_over_a_restart_and_show_what_has_changed(self):
+        alpha, beta = self.network_of("alpha", "beta")
+        for key in ("changes", "goes", "stays"):
+            alpha.command("set", key, "1")
+        eventually(lambda: len(beta.call("get")["values"]) == 3, "the values")
+        values, members, top = watchers = [self.begin(beta, *words, "--reconnect") for words in (
+            ["get", "--watch"], ["members", "--watch"], ["top", "--count=100", "--json"])]
+        patience = threading.Timer(60, lambda: [watcher.kill() for watcher in watchers])
+        patience.start()
+        self.addCleanup(patience.cancel)
+        self.assertEqual([values.stdout.readline() for _ in range(3)],
+                         ["alpha changes 1\n", "alpha goes 1\n", "alpha stays 1\n"])
+        beta.stop()
+        alpha.command("set", "changes", "2")
+        alpha.command("unset", "goes")
+        alpha.command("tags", "set", "after=restart")
+        beta.start()
+        self.assertEqual({values.stdout.readline() for _ in range(2)}, {"alpha changes 2\n", "alpha goes (unset)\n"})
+        alpha.command("set", "later", "3")
+        self.assertEqual(values.stdout.readline(), "alpha later 3\n")
+        self.assertTrue(any("after=restart" in line for line in members.stdout))
+        self.assertTrue(any(beta.call("publish", b"", topic="after") and '"after"' in line for line in top.stdout))
+
     def test_a_value_lives_as_long_as_its_command_over_a_restart_of_the_daemon(self):
         alpha, beta = self.network_of("alpha", "beta")
         holder = self.begin(alpha, "set", "leader", "alpha", "--while-running", "sleep", "60")

@@ -98,7 +98,7 @@ Milliseconds ago_argument(const std::string& option, const std::string& text) {
     const auto moment = parse_moment(typed);
     if (!moment)
         throw CLI::ValidationError(option, printable(text) +
-                                               " is no time; write 30s, '5 minutes ago', 7d, "
+                                               " is no time; write 10s, '5 minutes ago', 7d, "
                                                "09:00, yesterday or '2026-03-01 09:00'");
     if (*moment > std::time(nullptr))
         throw CLI::ValidationError(option,
@@ -114,6 +114,11 @@ void tell_port_doubt(const std::string& host) {
 
 CLI::Option* add_json_flag(CLI::App& verb, bool& is_json) {
     return verb.add_flag("--json", is_json, "Print JSON, for programs");
+}
+
+CLI::Option* add_reconnect_flag(CLI::App& verb, bool& reconnects) {
+    return verb.add_flag("--reconnect", reconnects,
+                         "Wait for a daemon that is restarted, and go on");
 }
 
 CLI::Option* add_command(CLI::App& verb, const std::string& name, std::vector<std::string>& words,

@@ -26,6 +26,7 @@ Milliseconds ago_argument(const std::string& option, const std::string& text);
 void tell_port_doubt(const std::string& host);
 
 CLI::Option* add_json_flag(CLI::App& verb, bool& is_json);
+CLI::Option* add_reconnect_flag(CLI::App& verb, bool& reconnects);
 
 // An option whose value is all that stands behind it, options too, as sudo and timeout have it.
 CLI::Option* add_command(CLI::App& verb, const std::string& name, std::vector<std::string>& words,

@@ -12,6 +12,8 @@ inline constexpr int kExitOk = 0;
 inline constexpr int kExitRefused = 1;
 inline constexpr int kExitUsage = 2;
 inline constexpr int kExitNotRunning = 3;
+// How the sentence begins when the socket is not for this user.
+inline constexpr const char* kNoPermission = "you may not use ";
 
 // Ends the command with a code and a sentence on standard error. Caught in main() only.
 struct Stop {

@@ -4,6 +4,9 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <cstdio>
+#include <utility>
+
 #include "client/command/shared/session.h"
 
 namespace hearsay::client {
@@ -32,6 +35,24 @@ void wait_for_daemon(Client& client, int wait_ms) {
     if (!has_gone(entries[1])) return;
     raise(SIGPIPE);
     throw Stop{kExitRefused, "cannot write to standard output"};  // whoever started us ignores it
+}
+
+void keep_showing(const std::function<void()>& show, bool reconnects) {
+    std::string said;
+    while (true) {
+        try {
+            return show();
+        } catch (const Stop& stop) {
+            // A daemon that starts lets its group in a moment after it has made the socket.
+            const bool is_starting = !said.empty() && stop.text.starts_with(kNoPermission);
+            if (!reconnects || (stop.exit_code != kExitNotRunning && !is_starting)) throw;
+            if (std::exchange(said, stop.text) != stop.text)
+                std::fprintf(stderr, "hearsay: %s\n", said.c_str());
+            pollfd reader = output_reader();
+            poll(&reader, 1, kLookAgainMs);
+            if (has_gone(reader)) throw;
+        }
+    }
 }
 
 }  // namespace hearsay::client

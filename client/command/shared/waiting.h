@@ -2,6 +2,8 @@
 
 #include <poll.h>
 
+#include <functional>
+
 #include "client/hearsay.hpp"
 
 namespace hearsay::client {
@@ -16,5 +18,8 @@ int bounded_wait(const Client& client, int wait_ms);
 // For a poll() too, after which has_gone() says whether nobody reads standard output any more.
 pollfd output_reader();
 bool has_gone(const pollfd& reader);
+
+// With `reconnects`, begins `show` anew whenever it has stopped for want of a daemon.
+void keep_showing(const std::function<void()>& show, bool reconnects);
 
 }  // namespace hearsay::client

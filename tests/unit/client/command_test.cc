@@ -429,9 +429,9 @@ TEST_CASE("subscribe says in one sentence what is wrong with --since, before it 
         CHECK(outcome.exit_code == 2);
         CHECK_THAT(outcome.err, Catch::Contains("is not the id of a message"));
     }
-    const Outcome outcome = run("subscribe t --since yesterday");
+    const Outcome outcome = run("subscribe t --since lately");
     CHECK(outcome.exit_code == 2);
-    CHECK_THAT(outcome.err, Catch::Contains("--since: yesterday") && Catch::Contains("write 10s"));
+    CHECK_THAT(outcome.err, Catch::Contains("--since: lately") && Catch::Contains("write 10s"));
 }
 
 TEST_CASE("subscribe tells where messages may be missing, and why") {
