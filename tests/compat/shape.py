@@ -11,6 +11,8 @@ import re
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 # Fields whose very words programs compare with; those with numbers for names are columns of a table.
 WORDS = {"api", "code", "event", "exit", "ok", "reason", "schema", "state", "verdict"}
+# Seconds, or null until they are measured, in every release; a recording on one host may have seen only 0.
+MEASURED = re.compile(r"\b(clock_offset|clock\.offset|links\[\]\.rtt)$")
 
 
 def kind_of(value, name=""):
@@ -66,7 +68,7 @@ def broken(table, value):
     seen = kinds_by_path([value])
     for path, text in table.items():
         path = "" if path == "." else path
-        promised = set(text.split(" or "))
+        promised = set(text.split(" or ")) | ({"number", "null"} if MEASURED.search(path) else set())
         if path and "object" in seen.get(parent_of(path), ()) and path not in seen:
             if "missing" not in promised:
                 yield f"the field {path} ({text}) is gone"
