@@ -4,6 +4,7 @@ A host is in when it holds the decision that says so, which only a neighbour tha
 """
 import statistics
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from host import Host
@@ -23,8 +24,8 @@ def is_in(host: Host) -> bool:
 def join(hosts: list[Host], token: str) -> list[float]:
     """The seconds of each, from when the first was given the token."""
     began = time.monotonic()
-    for host in hosts:
-        host.ask(op="network.join", token=token, seeds=["127.0.1.1"])
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        list(pool.map(lambda host: host.ask(op="network.join", token=token, seeds=["127.0.1.1"]), hosts))
     took: dict[str, float] = {}
     while len(took) < len(hosts):
         assert time.monotonic() - began < PATIENCE, f"{len(hosts) - len(took)} of {len(hosts)} stay outside"
