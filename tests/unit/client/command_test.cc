@@ -139,7 +139,10 @@ TEST_CASE("colour is only used when it is asked for or there is a terminal") {
 // Promoting once here and once there, with the token already carried, would undo it there.
 TEST_CASE("each step of a rotation is done on one host, and its token carried to the others") {
     for (const char* const step : {"add", "promote", "finish"}) {
-        FakeDaemon daemon(replies(R"("ok":true,"secrets":2,"token":"hearsay1-x")"));
+        FakeDaemon daemon([](FakeConnection& connection) {
+            for (std::string line; !(line = connection.line()).empty();)
+                connection.answer(line, R"("ok":true,"secrets":2,"token":"hearsay1-x")");
+        });
         const std::string said = ask(daemon, std::string("network rotate ") + step).err;
         CHECK_THAT(said, Catch::Contains("every other host, with this token: sudo hearsay network "
                                          "join"));
