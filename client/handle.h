@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,6 +15,8 @@
 #include "client/listening.h"
 
 namespace hearsay::client {
+
+class RunCourse;
 
 // One message of a frame, or its event, with the strings a hearsay_item points to.
 struct Item {
@@ -60,6 +63,7 @@ struct hearsay_client {
     hearsay::client::Interrupt interrupt;
     hearsay::client::Listening listening;
     hearsay::client::Following following;
+    std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
     std::string path;
     int timeout_ms = 5000;

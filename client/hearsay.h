@@ -185,6 +185,47 @@ hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, s
 hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
                            size_t size, int failed);
 
+/* ---- a command on many hosts ------------------------------------------------------------ */
+
+typedef struct hearsay_run_options {
+    const char* const* to; /* as of hearsay_publish_to(); without any, all hosts */
+    size_t to_count;
+    uint32_t timeout_ms; /* then it is ended; 0: what each host allows */
+    uint32_t later_ms;   /* 1 hour to 30 days: hosts that are off run it when back; 0: no */
+    uint32_t at_once;    /* so many hosts at a time, until one fails; 0: all. Not with later_ms */
+} hearsay_run_options;
+
+typedef struct hearsay_run_host {
+    const char* host; /* its key; NULL: all are accounted for */
+    const char* label;
+    const char* status; /* "asked", "waiting", "running", then an end: docs/API.md, "run" */
+    int is_over;        /* nothing more comes of this host, unless the run is stopped */
+    int exit_code;      /* -1: there is none */
+    const char* why;    /* of a failure, for people */
+    const char* output; /* errors too; any bytes, with a zero byte behind them */
+    size_t output_size;
+} hearsay_run_host;
+
+/* Runs a program with its words, without a shell, on the hosts that allow it, once on each. The run
+ * goes forward only in hearsay_run_next(), and takes the place of this handle's last one:
+ *
+ *     hearsay_run(client, words, 1, NULL, NULL);
+ *     while (hearsay_run_next(client, &host, -1) == HEARSAY_OK && host.host != NULL)
+ *         if (host.is_over) printf("%s: %s %s\n", host.label, host.status, host.output);
+ *
+ * `options` may be NULL; `run_id`, if not NULL, gets HEARSAY_MESSAGE_ID_SIZE bytes at most. */
+hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_t count,
+                         const hearsay_run_options* options, char* run_id);
+/* The same for how an earlier one stands now. Of `options` only `to` counts. */
+hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
+                                 const hearsay_run_options* options);
+/* The next host whose status has changed. Waits `wait_ms` at most (negative: for ever), then
+ * HEARSAY_TIMEOUT; signals and hearsay_interrupt() do not end that. */
+hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms);
+/* From now on hearsay_run_next() ends it where it runs, and nobody begins it. Without this, what
+ * has begun goes on when the handle is freed. */
+hearsay_code hearsay_run_stop(hearsay_client* handle);
+
 /* ---- values ----------------------------------------------------------------------------- */
 
 typedef struct hearsay_set_options {

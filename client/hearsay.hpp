@@ -131,6 +131,34 @@ public:
         return true;
     }
 
+    // A command on all hosts, or on those of `to`; returns the id of the run. See hearsay_run().
+    std::string run(const std::vector<std::string>& command,
+                    const std::vector<std::string>& to = {}, hearsay_run_options options = {}) {
+        const std::vector<const char*> words = views_of(command);
+        const std::vector<const char*> hosts = views_of(to);
+        if (!to.empty()) {
+            options.to = hosts.data();
+            options.to_count = hosts.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_run(get(), words.data(), words.size(), &options, id));
+        return id;
+    }
+    void run_results(const std::string& id, const std::vector<std::string>& to = {}) {
+        const std::vector<const char*> hosts = views_of(to);
+        const hearsay_run_options options{hosts.data(), hosts.size(), 0, 0, 0};
+        check(hearsay_run_results(get(), id.c_str(), &options));
+    }
+    // nullopt: nothing has changed in time. One without `host`: all are accounted for.
+    std::optional<hearsay_run_host> run_next(int wait_ms = -1) {
+        hearsay_run_host host{};
+        const hearsay_code code = hearsay_run_next(get(), &host, wait_ms);
+        if (code == HEARSAY_TIMEOUT) return std::nullopt;
+        check(code);
+        return host;
+    }
+    void run_stop() { check(hearsay_run_stop(get())); }
+
     // What this host says to all: see hearsay_set().
     void set(const std::string& key, const std::string& value,
              const hearsay_set_options& options = {}) {

@@ -36,8 +36,9 @@ std::uint64_t written_ms(const std::string& file) {
 Folder::Folder(std::string path, const std::string& state)
     : path_(std::move(path)),
       copies_(state + "/good/"),
-      watch_(inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) {
-    if (mkdir(copies_.c_str(), 0700) == 0) served_until_ms_ = written_ms(state + "/runs");
+      watch_(inotify_init1(IN_NONBLOCK | IN_CLOEXEC)),
+      served_until_ms_(written_ms(state + "/runs")),
+      has_no_copies_(mkdir(copies_.c_str(), 0700) == 0) {
     for (const config::HandlerFile& copy : config::load_handlers(copies_))
         if (copy.problems.empty()) versions_[file_name_of(copy)].good = copy;
 }
@@ -107,7 +108,7 @@ void Folder::read(bool is_first) {
 
 void Folder::take(config::HandlerFile file, Version& version) {
     if (version.edited_ms == 0)
-        version.edited_ms = std::max(written_ms(file.file), served_until_ms_);
+        version.edited_ms = std::max(written_ms(file.file), has_no_copies_ ? served_until_ms_ : 0);
     const bool has_good = !version.good.handlers.empty();
     const bool is_worse = has_good && file.dead_words.size() > version.good.dead_words.size();
     if (!file.problems.empty() || is_worse) {
@@ -129,6 +130,10 @@ std::vector<Listed> Folder::handlers() const {
         for (const config::Handler& handler : version.good.handlers)
             all.push_back({handler, version.since_ms, version.gone_at.has_value()});
     return all;
+}
+
+std::uint64_t Folder::served_until_ms() const {
+    return std::ranges::count(handlers(), 0U, &Listed::since_ms) > 0 ? served_until_ms_ : 0;
 }
 
 void Folder::settle() {

@@ -38,6 +38,8 @@ public:
     std::vector<Listed> handlers() const;
     const std::vector<config::Problem>& problems() const { return problems_; }
     const std::vector<std::string>& warnings() const { return warnings_; }
+    // When the service last worked with handlers that are still there; 0: it has not.
+    std::uint64_t served_until_ms() const;
     // All handlers have had what came since their files were written.
     void settle();
 
@@ -60,7 +62,8 @@ private:
     std::map<std::string, Version> versions_;  // by the name of the file
     std::vector<config::Problem> problems_;
     std::vector<std::string> warnings_;
-    std::uint64_t served_until_ms_ = 0;  // by a release that kept no copies
+    std::uint64_t served_until_ms_;
+    bool has_no_copies_;  // as after a release that kept none
     bool is_settled_ = true;
 };
 

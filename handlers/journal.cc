@@ -10,6 +10,8 @@
 #include <sstream>
 #include <utility>
 
+#include "handlers/files.h"
+
 namespace hearsay::handlers {
 namespace {
 
@@ -20,6 +22,7 @@ std::string line_of(const std::string& key, std::uint64_t expires_ms, bool has_e
 }
 
 bool write_whole(int fd, const std::string& text) {
+    errno = ENOSPC;  // a short write sets none
     return write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
 }
 
@@ -60,6 +63,13 @@ void Journal::begin(const std::string& id, const std::string& handler, std::uint
     const Key key = id + " " + handler;
     note(key, {now_ms + lifetime_ms, false});
     append(key, runs_[key]);
+}
+
+void Journal::begin_surely(const std::string& id, const std::string& handler, std::uint64_t now_ms,
+                           std::uint64_t lifetime_ms) {
+    begin(id, handler, now_ms, lifetime_ms);
+    if (problem_.empty() && fdatasync(fd_) != 0)
+        problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
 }
 
 void Journal::end(const std::string& id, const std::string& handler) {
@@ -107,11 +117,11 @@ void Journal::forget_expired(std::uint64_t now_ms) {
 void Journal::write_anew() {
     std::string text;
     for (const auto& [key, run] : runs_) text += line_of(key, run.expires_ms, run.has_ended);
-    const std::string name = file_ + ".new";
-    const int fd = open(name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
-    if (fd < 0 || !write_whole(fd, text) || rename(name.c_str(), file_.c_str()) != 0) {
+    const int fd =
+        replace_file(file_, text) ? open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    if (fd < 0) {
         problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
-        if (fd >= 0) close(fd);
+        lines_ = SIZE_MAX / 2;
         return;
     }
     if (fd_ >= 0) close(fd_);

@@ -33,6 +33,9 @@ public:
     // `lifetime_ms` is that of the message.
     void begin(const std::string& id, const std::string& handler, std::uint64_t now_ms,
                std::uint64_t lifetime_ms);
+    // The same, and on disk before it returns, unless problem() says why not.
+    void begin_surely(const std::string& id, const std::string& handler, std::uint64_t now_ms,
+                      std::uint64_t lifetime_ms);
     void end(const std::string& id, const std::string& handler);
     // "ID HANDLER" of each run that was cut off, and whose message will not come again. Once.
     std::vector<std::string> take_lost(std::uint64_t now_ms);

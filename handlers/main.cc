@@ -47,6 +47,7 @@ int start(int count, char** words) {
     Places places;
     if (const int code = parse(count, words, places); code >= 0) return code;
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
+    signal(SIGXFSZ, SIG_IGN);  // a limit on files is as a full disk
     try {
         Service(places).run();
         return 0;

@@ -6,6 +6,7 @@
 
 #include "client/command/exec/exec.h"
 #include "config/text/glob.h"
+#include "handlers/clock.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -22,9 +23,10 @@ bool has_role(const Event& event, std::string_view role) {
     return std::find(event.roles.begin(), event.roles.end(), role) != event.roles.end();
 }
 
-bool names_publisher(const std::string& word, const Event& event) {
+bool names_publisher(const std::string& word, const Event& event, bool needs_proof) {
     if (word.starts_with('@')) return has_role(event, std::string_view(word).substr(1));
     // A host may call itself by the key of another.
+    if (needs_proof) return event.publisher.starts_with(word);
     if (word.size() == event.publisher.size() && config::is_key_word(word))
         return word == event.publisher;
     return word == "*" || word == event.name || word == event.label || has_role(event, word) ||
@@ -45,6 +47,11 @@ Event::Event(const hearsay_item& item)
       is_question(item.kind == HEARSAY_QUESTION),
       job(client::job_for_message(item)) {}
 
+std::uint64_t Event::remembered_ms() const {
+    constexpr std::uint64_t kWeekMs = 7 * 86'400'000ULL;
+    return created_ms - std::min(created_ms, unix_ms()) + lifetime_ms + kWeekMs;
+}
+
 std::string loop_text(const Rule& rule) {
     return rule.handler.name + ": a loop: its command publishes on its own topic, " +
            client::printable(rule.handler.topic) + "; it is slowed to one run a second";
@@ -52,8 +59,9 @@ std::string loop_text(const Rule& rule) {
 
 bool is_for(const config::Handler& handler, const Event& event) {
     return config::glob_matches(handler.topic, event.topic) &&
-           std::any_of(handler.from.begin(), handler.from.end(),
-                       [&](const std::string& word) { return names_publisher(word, event); });
+           std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
+               return names_publisher(word, event, handler.takes_orders);
+           });
 }
 
 }  // namespace hearsay::handlers

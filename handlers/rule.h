@@ -22,6 +22,10 @@ struct Rule;
 struct Event {
     explicit Event(const hearsay_item& item);
 
+    bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
+    // From now, for what must not run twice though this host's clock is days off.
+    std::uint64_t remembered_ms() const;
+
     std::string id;
     std::string topic;
     std::string publisher;  // its key
@@ -61,11 +65,14 @@ struct Rule {
     std::uint64_t since_ms = 0;  // since when its file asks for these messages
     bool has_missed = false;     // it has yet to get those that came before that was read
     LoopWatch loop;
+    std::size_t orders_running = 0;  // of `hearsay run`, which run side by side
     std::uint64_t runs = 0;
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;  // there was no room for them
     std::uint64_t cut_off = 0;  // by an end of this program or of the host
     LastRun last;
+
+    bool is_busy() const { return is_running || orders_running > 0; }
 };
 
 // For people: what it means that `loop` has found one.
@@ -73,7 +80,7 @@ std::string loop_text(const Rule& rule);
 
 // Whether the handler is for messages of this topic and host. A word of `from` is "*", a key or the
 // first 16 characters of one or more, a name, which a host gives itself, or a role, which the
-// keeper gives; "@ROLE" is no name.
+// keeper gives; "@ROLE" is no name. Who takes orders does not go by names.
 bool is_for(const config::Handler& handler, const Event& event);
 
 }  // namespace hearsay::handlers

@@ -4,6 +4,7 @@
 
 #include "client/command/shared/json.h"
 #include "client/command/shared/text.h"
+#include "client/json_scan.h"
 #include "config/text/glob.h"
 #include "handlers/log.h"
 
@@ -25,6 +26,7 @@ int likeness(config::Handler old, const config::Handler& next) {
     const bool has_same_file = file_of(old.name) == file_of(next.name);
     const bool has_same_place = std::exchange(old.name, next.name) == next.name;
     old.line = next.line;
+    if (old.takes_orders != next.takes_orders) return 0;
     if (old == next) return has_same_file ? kLikenessMax : 1;
     if (has_same_file && old.topic == next.topic) return 3;
     return has_same_place ? 2 : 0;
@@ -42,8 +44,12 @@ client::ExecJob job_for(const config::Handler& handler, const Event& event) {
 
 }  // namespace
 
-Runner::Runner(client::Client& client, Journal& journal)
-    : client_(client), journal_(journal), roles_(client), pool_({{}, kJobsMax}) {}
+Runner::Runner(client::Client& client, Journal& journal, const std::string& state)
+    : client_(client),
+      journal_(journal),
+      roles_(client),
+      pool_({{}, kJobsMax}),
+      orders_(client, journal, pool_, state) {}
 
 void Runner::set_handlers(const std::vector<Listed>& handlers) {
     // Lists of one or none: a rule stays where it is in memory.
@@ -65,7 +71,7 @@ void Runner::set_handlers(const std::vector<Listed>& handlers) {
         rules_.splice(rules_.end(), heirs[i]);
         update(rules_.back(), handlers[i]);
     }
-    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_running; });
+    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     has_news_ = true;
 }
 
@@ -112,7 +118,11 @@ void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
     if (event->is_own && event->created_ms < since_ms) return;  // one clock, so this is exact
     if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
     event->is_followed |= since_ms == 0;
-    if (knows_publisher(*event))
+    const bool is_behind_another =
+        !event->is_question && std::ranges::any_of(unnamed_, [&](const Unnamed& one) {
+            return one.event->publisher == event->publisher && one.event->topic == event->topic;
+        });
+    if (!is_behind_another && knows_publisher(*event))
         hand_out(event, since_ms);
     else
         unnamed_.push_back({event, Clock::now() + kNamePatience, since_ms});
@@ -131,6 +141,10 @@ bool Runner::knows_publisher(Event& event) {
     if (!is_unclear(event)) return true;
     const auto roles = roles_.of(event.publisher);
     event.roles = roles.value_or(std::vector<std::string>());
+    // A host that comes back may get what was kept before it hears who was given a role meanwhile.
+    if (event.is_kept() &&
+        std::ranges::none_of(rules_, [&](const Rule& rule) { return is_for(rule.handler, event); }))
+        return false;
     return roles && (!event.name.empty() || !is_unclear(event));
 }
 
@@ -146,7 +160,7 @@ void Runner::ask_for_names() {
     }
     for (const client::Json& member : reply["members"])
         for (Unnamed& one : unnamed_)
-            if (member["id"] == one.event->publisher) {
+            if (one.event->name.empty() && member["id"] == one.event->publisher) {
                 one.event->name = member["name"];
                 one.event->label = member.value("label", one.event->name);
             }
@@ -162,11 +176,26 @@ void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_m
     for (Rule& rule : rules_)
         if (!rule.is_removed && (since_ms == 0 || since_ms == rule.since_ms) &&
             is_for(rule.handler, *event))
-            add(rule, event);
+            if (!rule.handler.takes_orders || &rule == rule_for_orders(*event)) add(rule, event);
     finish(*event, nullptr);
 }
 
+// The first that allows its host; null: none does.
+Rule* Runner::rule_for_orders(const Event& event) {
+    const auto rule = std::ranges::find_if(rules_, [&](const Rule& one) {
+        return !one.is_removed && one.handler.takes_orders && is_for(one.handler, event);
+    });
+    return rule == rules_.end() ? nullptr : &*rule;
+}
+
 void Runner::hand_question(const std::shared_ptr<Event>& event) {
+    if (event->topic == client::kRunTopic) {
+        Rule* const allowing = rule_for_orders(*event);
+        // Who asks tries again for a moment.
+        if (allowing != nullptr && allowing->is_held)
+            return answer(*event, "its file is gone", true);
+        return orders_.answer(*event, allowing);
+    }
     const auto rule = std::ranges::find_if(rules_, [&](const Rule& one) {
         return !one.is_removed && one.handler.answer && is_for(one.handler, *event);
     });
@@ -217,7 +246,7 @@ bool Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
     const bool has_room = rule.waiting.size() < std::max<std::size_t>(1, kWaitingMax / share) &&
                           (rule.waiting.empty() || rule.waiting_bytes + event->job.input.size() <=
                                                        kWaitingBytesMax / share);
-    if (!has_room) {
+    if (!has_room && !event->is_kept()) {
         drop(rule);
         return false;
     }
@@ -237,13 +266,35 @@ void Runner::drop(Rule& rule) {
 }
 
 std::shared_ptr<Event> Runner::take_next(Rule& rule) {
+    if (rule.waiting.empty()) return nullptr;
+    std::shared_ptr<Event> event = std::move(rule.waiting.front());
+    rule.waiting.pop_front();
+    rule.waiting_bytes -= event->job.input.size();
+    return event;
+}
+
+// Of those in front: kept messages that stand no more, questions that nobody waits for. False: the
+// daemon does not say.
+bool Runner::drop_stale(Rule& rule) {
     while (!rule.waiting.empty()) {
-        std::shared_ptr<Event> event = std::move(rule.waiting.front());
-        rule.waiting.pop_front();
-        rule.waiting_bytes -= event->job.input.size();
-        if (Clock::now() < event->job.until) return event;  // else nobody waits for the answer
+        const std::shared_ptr<Event> event = rule.waiting.front();
+        if (event->is_kept()) {
+            const std::string request = R"({"op":"kept","message":")" + event->id + "\"}";
+            const char* reply = nullptr;
+            if (client_.fd() < 0 ||
+                hearsay_request(client_.get(), request.c_str(), &reply) != HEARSAY_OK)
+                return false;
+            if (client::json_member(reply, "kept") != "[]") break;
+            tell(rule.handler.name + ": " + event->job.about +
+                 " is kept no more, and does not run");
+            finish(*event, &rule);
+        } else if (Clock::now() < event->job.until) {
+            break;
+        }
+        take_next(rule);
+        has_news_ = true;
     }
-    return nullptr;
+    return true;
 }
 
 void Runner::start(Rule& rule) {
@@ -251,7 +302,16 @@ void Runner::start(Rule& rule) {
     if (event == nullptr) return;
     rule.is_running = true;
     has_news_ = true;
-    if (!event->is_question)
+    if (rule.handler.takes_orders)
+        return orders_.begin_kept(*event, rule, [this, &rule, event] {
+            rule.is_running = false;
+            next_start_ = 0ms;
+            has_news_ = true;
+            finish(*event, &rule);
+        });
+    if (event->is_kept())
+        journal_.begin_surely(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
+    else if (!event->is_question)
         journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
     const auto run = std::make_shared<Run>(rule, event);
     rule.loop.begin(unix_ms(), event->is_echo);
@@ -297,13 +357,16 @@ void Runner::finish(Event& event, const Rule* rule) {
 
 void Runner::advance(bool may_start) {
     pool_.advance();
-    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_running; });
+    orders_.advance();
+    has_news_ |= orders_.take_news();
+    std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     next_start_.reset();
-    if (!may_start) return;
     ask_for_names();
+    if (!may_start) return;
     for (Rule& rule : rules_) {
         if (rule.is_running || rule.is_held || rule.waiting.empty() || !pool_.has_room()) continue;
-        const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms()));
+        std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms()));
+        if (pause == 0ms && !drop_stale(rule)) pause = kNamePause;
         if (pause == 0ms)
             start(rule);
         else
@@ -319,7 +382,8 @@ int Runner::wait_ms() const {
     auto most = next_start_.value_or(std::chrono::milliseconds::max());
     if (const int pool_ms = pool_.wait_ms(); pool_ms >= 0)
         most = std::min(most, std::chrono::milliseconds(pool_ms));
-    if (!unnamed_.empty()) most = std::min<std::chrono::milliseconds>(most, kNamePause);
+    if (!unnamed_.empty() || orders_.has_waiting())
+        most = std::min<std::chrono::milliseconds>(most, kNamePause);
     return most == most.max() ? -1 : static_cast<int>(most.count());
 }
 

@@ -11,6 +11,7 @@
 #include "client/hearsay.hpp"
 #include "handlers/folder.h"
 #include "handlers/journal.h"
+#include "handlers/orders.h"
 #include "handlers/output.h"
 #include "handlers/roles.h"
 #include "handlers/rule.h"
@@ -22,7 +23,7 @@ namespace hearsay::handlers {
 // A handler runs for one message at a time. What comes meanwhile waits: all handlers share
 // kWaitingMax messages and kWaitingBytesMax of payload evenly, which is less than the daemon sends
 // to who does not confirm, so that a slow one holds up no other. What finds no room is dropped,
-// counted and told.
+// counted and told; but not a kept message, which runs if it still stands when its turn comes.
 //
 // A question is for the first handler that answers its topic and its host. It waits in the same
 // queue, and no longer than the one who asked.
@@ -32,7 +33,7 @@ public:
     static constexpr std::size_t kWaitingBytesMax = std::size_t{12} << 20;
     static constexpr std::size_t kJobsMax = 64;  // at once
 
-    Runner(client::Client& client, Journal& journal);
+    Runner(client::Client& client, Journal& journal, const std::string& state);
 
     // What waits for a handler that was edited gets the new command, behind the one that runs. What
     // waits for one that is there no more does not run.
@@ -83,6 +84,7 @@ private:
     bool knows_publisher(Event& event);
     void ask_for_names();
     void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
+    Rule* rule_for_orders(const Event& event);
     void hand_question(const std::shared_ptr<Event>& event);
     void answer(Run& run, const std::string& failure);
     void answer(const Event& event, const std::string& text, bool has_failed);
@@ -90,6 +92,7 @@ private:
     bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
+    bool drop_stale(Rule& rule);
     void start(Rule& rule);
     void end(Run& run, const std::string& failure);
     void finish(Event& event, const Rule* rule);
@@ -105,6 +108,7 @@ private:
     Clock::time_point next_ask_{};
     std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
     client::ExecPool pool_;
+    Orders orders_;
     Clock::time_point told_drops_{};
     bool has_news_ = true;
 };

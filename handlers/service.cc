@@ -34,26 +34,38 @@ bool is_program_replaced() {
            std::string_view(path.data(), static_cast<std::size_t>(size)).ends_with(" (deleted)");
 }
 
+// From where to read if the daemon has lost our place, or has given it up after a week: what was
+// kept for this host may have come before we are up.
+std::uint32_t unserved_ms(const Folder& folder) {
+    constexpr std::uint64_t kBootMs = 60'000;  // a guess, for a clock that is behind
+    constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
+    const std::uint64_t until_ms = folder.served_until_ms();
+    if (until_ms == 0) return 0;
+    return static_cast<std::uint32_t>(
+        std::clamp(std::max(unix_ms(), until_ms) - until_ms, kBootMs, kKeptMaxMs));
+}
+
 }  // namespace
 
 Service::Service(const Places& places)
     : places_(places),
       folder_(places.handlers, places.state),
       journal_(places.state + "/runs", unix_ms()),
-      runner_(client_, journal_) {}
+      runner_(client_, journal_, places.state) {}
 
 void Service::run() {
     for (const std::string& run : journal_.take_lost(unix_ms()))
         tell("this run was cut off, and its message has expired: " + run);
     connect();
-    while (!is_replaced_ || runner_.is_running()) {
+    while (true) {
         look_around();
         runner_.advance(!is_replaced_);
+        if (is_replaced_ && !runner_.is_running()) break;
         write_news();
-        const auto item = is_replaced_ || topics_.empty() ? std::nullopt : client_.next(0);
+        const auto item = topics_.empty() ? std::nullopt : client_.next(0);
         if (!item)
             wait();
-        else if (item->kind == HEARSAY_MESSAGE || item->kind == HEARSAY_QUESTION)
+        else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
             runner_.take(*item);
         else if (item->kind == HEARSAY_GAP)
             tell("messages may be missing here: " + std::string(item->line));
@@ -89,7 +101,8 @@ void Service::look_around() {
     listen_to_topics();
     std::set<std::string> answered;
     for (const Listed& listed : folder_.handlers())
-        if (listed.handler.answer && !is_replaced_) answered.insert(listed.handler.topic);
+        if (listed.handler.answer && (!is_replaced_ || listed.handler.takes_orders))
+            answered.insert(listed.handler.topic);
     if (answered != answered_) answer_topics(answered);
     catch_up();
     if (!runner_.owes_missed()) folder_.settle();
@@ -110,7 +123,7 @@ void Service::listen_to_topics() {
     if (added.empty()) return;
     try {
         if (topics_.empty())
-            client_.follow(added, {kReaderName, 0, 0, 1});
+            client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
         else
             client_.subscribe(added);
         topics_.insert(added.begin(), added.end());
@@ -173,7 +186,7 @@ void Service::write_news() {
 
 void Service::wait() {
     // Nobody reads without topics: a daemon that has ended would wake us without end.
-    const bool is_read = !is_replaced_ && !topics_.empty();
+    const bool is_read = !topics_.empty();
     std::vector<pollfd> descriptors{{is_read ? client_.fd() : -1, POLLIN, 0},
                                     {folder_.fd(), POLLIN, 0}};
     runner_.add_descriptors(descriptors);

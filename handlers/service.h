@@ -19,7 +19,7 @@ struct Places {
 // or the daemon is restarted.
 //
 // An upgrade does not end it, as a handler may be what upgrades: when its program file has been
-// replaced it starts no more commands, and ends once none runs, to be started anew.
+// replaced it leaves messages to the next one, and ends once none runs, to be started anew.
 class Service {
 public:
     explicit Service(const Places& places);

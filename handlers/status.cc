@@ -27,10 +27,10 @@ Json json_of(const LastRun& last) {
 Json json_of(const Rule& rule) {
     const config::Handler& handler = rule.handler;
     return {
-        {"name", handler.name},       {"topic", handler.topic},         {"from", handler.from},
-        {"run", handler.run},         {"user", handler.user},           {"answer", handler.answer},
-        {"running", rule.is_running}, {"waiting", rule.waiting.size()}, {"runs", rule.runs},
-        {"failed", rule.failed},      {"dropped", rule.dropped},        {"cut_off", rule.cut_off},
+        {"name", handler.name},      {"topic", handler.topic},         {"from", handler.from},
+        {"run", handler.run},        {"user", handler.user},           {"answer", handler.answer},
+        {"running", rule.is_busy()}, {"waiting", rule.waiting.size()}, {"runs", rule.runs},
+        {"failed", rule.failed},     {"dropped", rule.dropped},        {"cut_off", rule.cut_off},
         {"last", json_of(rule.last)}};
 }
 

@@ -49,6 +49,7 @@ void build(CLI::App& app, Globals& globals) {
     add_kept(app, globals);
     add_ask(app, globals);
     add_answer(app, globals);
+    add_run(app, globals);
     add_values(app, globals);
     add_network(app, globals);
     add_control(app, globals);
@@ -235,6 +236,7 @@ int run_command(int count, char** arguments) {
     };
     const Way way = follow(app, words);
     if (!way.problem.empty()) return mistake(*way.end, way.problem);
+    if (!is_help) join_command_of_run(words, *way.end);
     const bool is_answered_by_option = std::any_of(
         words.begin(), words.end(),
         [](const auto& word) { return word == "--help" || word == "-h" || word == "--version"; });

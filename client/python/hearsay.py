@@ -48,6 +48,7 @@ import json
 import logging
 import math
 import os
+import re
 import select
 import socket
 import sys
@@ -60,7 +61,8 @@ from typing import Any, Generic, TypeVar, cast
 __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "Closed", "Error",
            "Event", "Events", "Kept", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
            "SOCKET", "Subscription", "Value", "Values", "answer", "ask", "events", "events_async",
-           "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch"]
+           "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch",
+           "Result", "Run", "run", "run_results"]
 
 SOCKET = "/run/hearsay/hearsay.sock"
 """Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it."""
@@ -1210,6 +1212,240 @@ def hold(key: str, value: str, *, path: str | None = None,
     with held:
         threading.Thread(target=held.keep, name=f"hearsay.hold({key!r})", daemon=True).start()
         yield
+
+
+# ---- a command on many hosts -----------------------------------------------------------------
+
+_RUN_TOPIC = "hearsay/run"
+# Seconds; client/run.cc has the same, with their reasons.
+_RUN_RETRY, _RUN_SERVICE_BACK, _RUN_DAEMON_BACK, _RUN_SILENT, _RUN_LOST = 0.4, 1.5, 5, 5, 30
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    """How a command went on one host."""
+
+    host: str      # its id
+    label: str
+    status: str    # "ok", "failed", "refused", "off", "later", ...: docs/API.md, run
+    exit_code: int | None = None
+    why: str = ""  # of a failure, for people
+    output: bytes = b""  # errors too
+
+    def text(self) -> str:
+        """The output as UTF-8, bytes that are none replaced."""
+        return self.output.decode("utf-8", "replace")
+
+
+class Run(Iterator[Result]):
+    """One Result of each host, as they come; run() and run_results() make it. It goes forward only
+    while it is looped over. `id` is for run_results() and `hearsay run --results`."""
+
+    def __init__(self, run_id: str, to: str | Iterable[str] | None, path: str | None) -> None:
+        self.id = run_id
+        self._path = path
+        self._to = None if to is None else _words(to)
+        if self._to == []:
+            raise ValueError("`to` is empty; None is all hosts")
+        self._words = b""  # none: it only looks
+        self._timeout = 0
+        self._at_once: int | None = None
+        self._is_kept = self._is_stopped = self._has_failed = False
+        self._members: dict[str, dict[str, Any]] = {}
+        self._if_away: dict[str, Result] = {}  # what kept messages say
+        self._open: dict[str, Result] = {}     # "asked", "waiting" or "running"
+        self._until: dict[str, float] = {}     # for so long each is asked again
+        self._began = 0.0
+        self._results = self._course()
+
+    def __next__(self) -> Result:
+        return next(self._results)
+
+    def stop(self) -> None:
+        """From now on the loop ends the command where it runs, and nobody begins it."""
+        if self._is_kept:
+            self._call("withdraw", message=self.id)
+        self._is_stopped = True
+
+    def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
+        with Client(self._path, reconnect=bool(self._members)) as client:
+            return client._ask_newer(op, payload, **keys)
+
+    def _order(self, step: str) -> bytes:
+        head = json.dumps({"step": step, "run": self.id, "timeout": self._timeout})
+        return head.encode() + b"\n" + (self._words if step == "start" else b"")
+
+    def _note_kept(self, run_id: str, ids: list[str], labels: list[str]) -> None:
+        self.id, self._is_kept = run_id, True
+        self._if_away = {host: Result(host, label, "later") for host, label in zip(ids, labels)}
+
+    def _read_members(self) -> None:
+        self._members = {member["id"]: member for member in self._call("members")["members"]}
+
+    def _course(self) -> Iterator[Result]:
+        yield from self._ask_all()
+        while self._open:
+            next_round = time.monotonic() + _RUN_RETRY
+            yield from self._let_start()
+            yield from self._ask_those("running", "stop" if self._is_stopped else "wait" if self._is_kept else "start")
+            yield from self._ask_those("asked", "look")
+            if self._with("running") or self._with("asked"):
+                time.sleep(max(0, next_round - time.monotonic()))
+                self._read_members()
+
+    def _with(self, status: str) -> list[str]:
+        return [host for host, result in self._open.items() if result.status == status]
+
+    def _ask_all(self) -> Iterator[Result]:
+        self._read_members()
+        answers: dict[str, Answer] = {}
+        too_old: list[str] = []
+        # What is kept may be for a host that has left the lists: its name must not cost the others.
+        for to in self._to if self._is_kept and self._to else [""]:
+            try:
+                with ask(_RUN_TOPIC, self._order("look"), to=to or self._to, timeout=_RUN_SILENT,
+                         path=self._path) as asked:
+                    answers.update((one.host, one) for one in asked)
+                    too_old += asked.too_old
+            except Refused as error:
+                if not to or error.code != "no_such_member":
+                    raise
+        self._read_members()
+        self._began = time.monotonic()
+        for host, member in self._members.items():
+            if member["label"] in too_old and host not in answers:
+                yield Result(host, member["label"], "too_old")
+        for host, one in answers.items():
+            self._open[host] = Result(host, one.label, "asked")
+            self._until[host] = time.monotonic() + _RUN_SERVICE_BACK
+            yield from self._hear(host, one.status, one.payload)
+        for host in self._if_away.keys() - answers.keys():
+            self._open[host] = self._if_away[host]
+            yield self._end(host, "off")
+
+    def _let_start(self) -> Iterator[Result]:
+        def name_of(host: str) -> str:  # web2 before web10
+            return re.sub(r"\d+", lambda number: number[0].zfill(20), self._open[host].label)
+
+        for host in sorted(self._with("waiting"), key=name_of):
+            if self._is_stopped or self._at_once and self._has_failed:
+                yield self._end(host, "skipped")
+            elif not self._at_once or len(self._with("running")) < self._at_once:
+                self._go_on(host, "running")
+
+    def _ask_those(self, status: str, step: str) -> Iterator[Result]:
+        unheard = set(self._with(status))
+        hosts = sorted(unheard & self._members.keys())
+        with contextlib.ExitStack() as stack, contextlib.suppress(Error):  # our daemon may be restarted
+            asked = [stack.enter_context(ask(_RUN_TOPIC, self._order(step), to=hosts[at:at + 16],
+                                             timeout=_RUN_SILENT, path=self._path))
+                     for at in range(0, len(hosts), 16)]
+            for one in itertools.chain(*asked):
+                unheard.remove(one.host)
+                yield from self._hear(one.host, one.status, one.payload)
+        for host in unheard:
+            yield from self._miss(host, "gone")
+
+    def _hear(self, host: str, how: str, said: bytes) -> Iterator[Result]:
+        result = _result_in(host, self._open[host].label, said) if how == "ok" else None
+        if result is None:
+            yield from self._miss(host, how)
+        elif result.status == "running" and (self._words or self._is_stopped):
+            self._go_on(host, "running")
+        elif result.status != "new":
+            self._has_failed |= result.status == "failed"
+            del self._open[host]
+            yield result
+        elif self._open[host].status == "running":  # what is kept is on its way there
+            if _has_passed(self._until[host]):
+                yield self._end(host, "later")
+        elif self._words or self._is_kept and self._is_stopped:
+            self._go_on(host, "running" if self._is_kept else "waiting")
+        else:
+            yield self._end(host, "skipped")
+
+    def _miss(self, host: str, how: str) -> Iterator[Result]:
+        """It has said nothing of the run."""
+        member = self._members.get(host, {"state": "unknown"})
+        is_old = member.get("keeps_messages") is False
+        if self._open[host].status == "running":
+            if _has_passed(self._until[host]):
+                self._has_failed = True
+                yield self._end(host, "lost")
+        elif how == "silent":
+            yield self._end(host, "silent")
+        elif how == "gone":
+            self._until[host] = time.monotonic() + _RUN_RETRY + _RUN_SERVICE_BACK
+            if (member["state"] == "failed" or member["state"] == "left" and member["age"] >= _RUN_DAEMON_BACK
+                    or _has_passed(self._began + _RUN_LOST)):
+                yield self._end(host, "too_old" if is_old and self._is_kept else "off")
+        elif is_old or _has_passed(self._until[host]):
+            yield self._end(host, "too_old" if is_old else "refused")
+
+    def _go_on(self, host: str, status: str) -> None:
+        self._open[host] = Result(host, self._open[host].label, status)
+        self._until[host] = time.monotonic() + _RUN_LOST
+
+    def _end(self, host: str, status: str) -> Result:
+        """What is kept here may know better."""
+        label, known = self._open.pop(host).label, self._if_away.get(host)
+        if known and known.status != "later":
+            return known
+        if self._is_kept and status in ("off", "silent") and (self._words or known):
+            status = "skipped" if self._is_stopped else "later"
+        return Result(host, label, status)
+
+
+def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None, timeout: float | None = None,
+        later: float | None = None, at_once: int | None = None, path: str | None = None) -> Run:
+    """Runs a program with its words, without a shell, once on each host that allows it: on all, or on
+    those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it.
+
+    It is ended after `timeout` seconds. Hosts that are off run it if they are back within `later`
+    seconds, an hour to 30 days. With `at_once` so many run it at a time, until one fails.
+    """
+    if isinstance(command, (str, bytes)):
+        raise TypeError(f'run() takes a list of words; with a shell: ["sh", "-c", {command!r}]')
+    words = [os.fsencode(word) for word in command]
+    if not words or any(b"\0" in word for word in words):
+        raise ValueError("a command has at least one word, and no zero byte")
+    if any(limit is not None and limit <= 0 for limit in (timeout, at_once)):
+        raise ValueError("`timeout` and `at_once` are more than 0")
+    if later is not None and (later < 3600 or at_once):
+        raise ValueError("a run for later waits 1 hour to 30 days, and is not rolling")
+    begun = Run("" if later else os.urandom(8).hex(), to, path)
+    begun._words, begun._timeout, begun._at_once = b"\0".join(words) + b"\0", math.ceil(timeout or 0), at_once
+    if len(begun._order("start")) > 65536:
+        raise ValueError("a command has at most 64 KiB")
+    if later:
+        reply = begun._call("publish", begun._order("start"), topic=_RUN_TOPIC, to=begun._to, lifetime=max(later, 3601))
+        begun._note_kept(reply["message"], reply["away_ids"], reply["away"])
+    return begun
+
+
+def run_results(run_id: str, *, to: str | Iterable[str] | None = None, path: str | None = None) -> Run:
+    """How an earlier run stands now. One that was not for later needs its `to` again."""
+    if not re.fullmatch("[0-9a-f/]{6,40}", run_id):
+        raise ValueError(f"{run_id!r} is not the id of a run")
+    found = Run(run_id, to, path)
+    for order in found._call("kept", message=run_id)["kept"]:
+        if order["topic"] == _RUN_TOPIC:
+            found._note_kept(order["id"], [] if to else order["waiting_ids"], order["waiting"])
+            found._to = found._to or order["to"] or None
+    for report in [] if to else found._call("kept", topics=[f"hearsay/ran/{found.id}"], payloads=True)["kept"]:
+        host, label, said = report["publisher"], report["label"], base64.b64decode(report["payload_base64"] or "")
+        found._if_away[host] = _result_in(host, label, said) or Result(host, label, "off")
+    return found
+
+
+def _result_in(host: str, label: str, report: bytes) -> Result | None:
+    line, _, output = report.partition(b"\n")
+    with contextlib.suppress(ValueError, TypeError, KeyError, RecursionError):  # another host wrote it
+        head = json.loads(line)
+        if head["status"] in ("new", "running", "ok", "failed", "refused", "skipped"):
+            code = head["exit"] if isinstance(head["exit"], int) else None
+            return Result(host, label, head["status"], code, str(head["why"]), output)
+    return None
 
 
 # ---- the socket ------------------------------------------------------------------------------

@@ -87,7 +87,9 @@ public:
         for (const toml::table& part : parse(std::move(text), result_.file, result_.problems))
             for (const auto& [key, node] : part) read(key, node);
         for (Problem& problem : result_.problems)  // the parser knows sections alone
-            if (problem.key.starts_with("\"[on\"")) problem.key.replace(0, 5, "on");
+            for (const std::string table : {"on", "run"})
+                if (problem.key.starts_with("\"[" + table + "\""))
+                    problem.key.replace(0, table.size() + 3, table);
         result_.says_nothing = result_.handlers.empty() && result_.problems.empty();
         if (result_.says_nothing)
             result_.problems.push_back({result_.file, 0, 0, "",
@@ -104,18 +106,60 @@ private:
             for (const toml::node& table : *tables) read_handler(value_of(table));
             return;
         }
+        if (key.str() == "run" && node.is_table()) return read_permission(value_of(node));
+        if (key.str() == "run" && tables != nullptr && tables->is_array_of_tables()) {
+            for (const toml::node& table : *tables) read_permission(value_of(table));
+            return;
+        }
         report(at.line, at.column, shown(key.str()),
                "a handler begins with the line [[on]], and its keys stand below");
     }
 
-    void read_handler(const Value& table) {
-        const std::size_t before = result_.problems.size();
+    Handler begin_table(const Value& table, const char* name) {
+        table_ = name;
         Handler handler;
         handler.line = table.line;
         const std::size_t slash = result_.file.rfind('/');
         handler.name = result_.file.substr(slash == std::string::npos ? 0 : slash + 1);
         if (!result_.handlers.empty())
             handler.name += "#" + std::to_string(result_.handlers.size() + 1);
+        return handler;
+    }
+
+    void read_permission(const Value& table) {
+        const std::size_t before = result_.problems.size();
+        Handler handler = begin_table(table, "run");
+        handler.topic = "hearsay/run";  // client/run_protocol.h
+        handler.answer = handler.takes_orders = true;
+        handler.timeout = std::chrono::hours(1);  // an upgrade is not to be cut short
+        for (const Value& value : table.items)
+            if (value.name == "from")
+                take_proven(value, handler.from);
+            else if (value.name == "user" || value.name == "timeout")
+                take(value, handler);
+            else
+                report(value.line, value.column, "run." + shown(value.name),
+                       "unknown key; [[run]] has from, user, timeout");
+        result_.handlers.push_back(handler);
+        if (result_.problems.size() > before) return;
+        if (handler.from.empty())
+            report(table.line, table.column, "run",
+                   "from is missing: who may run commands, as [\"@ops\"]");
+        if (handler.user.empty()) report(table.line, table.column, "run", missing_text("user"));
+    }
+
+    void take_proven(const Value& value, std::vector<std::string>& words) {
+        take_list(value, words);
+        for (const std::string& word : words)
+            if (!is_key_word(word) && !(word.starts_with('@') && can_be_publisher(word)))
+                refuse(value, in_quotes(word) +
+                                  " proves nothing; write a role as \"@ops\", or the key that "
+                                  "`hearsay key show` prints on that host");
+    }
+
+    void read_handler(const Value& table) {
+        const std::size_t before = result_.problems.size();
+        Handler handler = begin_table(table, "on");
         for (const Value& value : table.items) take(value, handler);
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;
@@ -217,7 +261,7 @@ private:
     }
 
     void refuse(const Value& value, std::string what) {
-        report(value.line, value.column, "on." + value.name, std::move(what));
+        report(value.line, value.column, table_ + "." + value.name, std::move(what));
     }
 
     void report(unsigned line, unsigned column, std::string key, std::string what) {
@@ -225,6 +269,7 @@ private:
     }
 
     HandlerFile result_;
+    std::string table_;  // that is being read
 };
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace hearsay::config {
 
 inline constexpr std::string_view kHandlersFolder = "/etc/hearsay/handlers.d";
 
-// One table [[on]].
+// One table [[on]] or [[run]].
 struct Handler {
     std::string name;  // "deploy.toml", and "deploy.toml#2" for the second of a file
     unsigned line = 0;
@@ -21,8 +21,9 @@ struct Handler {
     std::vector<std::string> run;   // the program, by its whole path, and its words
     std::string user;
     Duration timeout = std::chrono::minutes(5);
-    bool answer = false;  // it runs for questions too: what it prints is the answer
-    bool again = false;   // a run that was cut off begins again
+    bool answer = false;        // it runs for questions too: what it prints is the answer
+    bool again = false;         // a run that was cut off begins again
+    bool takes_orders = false;  // [[run]]: the command is what `hearsay run` says
 
     bool operator==(const Handler&) const = default;
 };

@@ -6,7 +6,7 @@ _hearsay()
     _init_completion -n := || return
 
     local verbs="status doctor members links ping tags connect disconnect forget publish subscribe events ask
-        kept withdraw
+        kept withdraw run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
 
@@ -35,6 +35,11 @@ _hearsay()
             mapfile -t COMPREPLY < <(compgen -c -- "$cur")
             return
             ;;
+        --later)
+            mapfile -t COMPREPLY < <(compgen -W "12h 1d 7d 30d" -- "$cur")
+            return
+            ;;
+        --at-once | --results | --stop) return ;;
         --count | --members | --exec-jobs)
             return
             ;;
@@ -99,6 +104,10 @@ _hearsay()
         ask)
             choices="--to --timeout --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
+            ;;
+        run)
+            choices="--to --later --at-once --timeout --results --stop --json"
+            [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         answer) choices="--exec-jobs --exec" ;;
         set)

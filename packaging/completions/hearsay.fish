@@ -55,6 +55,7 @@ complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'End a kept message befo
 complete -c hearsay -n __hearsay_verb_is -a subscribe -d 'Show messages as they come'
 complete -c hearsay -n __hearsay_verb_is -a events -d 'Show joins, failures and links'
 complete -c hearsay -n __hearsay_verb_is -a ask -d 'Ask all hosts, or some'
+complete -c hearsay -n __hearsay_verb_is -a run -d 'Run a command on all hosts, or some'
 complete -c hearsay -n __hearsay_verb_is -a answer -d 'Answer questions with what a command prints'
 complete -c hearsay -n __hearsay_verb_is -a set -d 'Leave a value for all hosts'
 complete -c hearsay -n __hearsay_verb_is -a get -d 'What hosts have set'
@@ -111,6 +112,13 @@ for verb in publish ask
 end
 complete -c hearsay -n '__hearsay_verb_is ask' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is ask' -l timeout -x -a '1s 5s 30s 1min' -d 'How long a host may be silent'
+complete -c hearsay -n '__hearsay_verb_is run' -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'
+complete -c hearsay -n '__hearsay_verb_is run' -l later -x -a '12h 1d 7d 30d' -d 'Also hosts that are back in this time'
+complete -c hearsay -n '__hearsay_verb_is run' -l at-once -x -d 'So many at a time, until one fails'
+complete -c hearsay -n '__hearsay_verb_is run' -l timeout -x -a '30s 5min 1h' -d 'End it after this time'
+complete -c hearsay -n '__hearsay_verb_is run' -l results -x -d 'How an earlier run stands'
+complete -c hearsay -n '__hearsay_verb_is run' -l stop -x -d 'End an earlier run'
+complete -c hearsay -n '__hearsay_verb_is run' -l json -d 'JSON, for programs'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec -x -a '(__fish_complete_command)' -d 'Run this for each; stands last'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec-jobs -x -d 'So many at once at most'
 for verb in set get unset

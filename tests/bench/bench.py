@@ -42,6 +42,7 @@ import page  # noqa: E402
 import relay_ceiling  # noqa: E402
 import rivals  # noqa: E402
 import rolling  # noqa: E402
+import run_all  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
 import values  # noqa: E402
@@ -51,12 +52,13 @@ from systems import Serf, version_of  # noqa: E402
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
               "ask": ask, "values": values, "detection": detection, "decisions": decisions,
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan,
+              "run_all": run_all,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "rolling": rolling, "kept": kept, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"soak", "at_once", "rolling"}
+LONG = {"run_all", "soak", "at_once", "rolling"}
 WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Types the commands of README.md, as they stand there, on hosts in one network."""
+import getpass
 import re
 import time
 import unittest
@@ -7,6 +8,7 @@ import unittest
 from documents import printed
 from typed import Typed
 
+from handlers_test import Handlers
 from harness import eventually
 
 # What each command of "Everyday" prints, and which go on until they are stopped.
@@ -22,6 +24,7 @@ EVERYDAY = {
     "hearsay publish deploy v3 --to role=web": "",
     "hearsay answer load --exec uptime": "",
     "hearsay ask load": "beta: ",
+    "hearsay run --to role=web -- uptime": "load average",
     "hearsay tags set role=web": "",
     "hearsay set db/primary db3": "",
     "hearsay get 'db/*'": "db3",
@@ -59,6 +62,12 @@ class Readme(Typed):
         self.assertEqual(sorted(lines), sorted(EVERYDAY), "say what it prints, in this file")
         (a.folder / "app.log").write_text("one line\n")
         b.call("tags.set", tags=["role=web"])
+        a.call("network.role", member="alpha", name="ops")
+        allowing = printed("docs/OPERATIONS.md", "A command on all hosts", "toml").replace("root", getpass.getuser())
+        for service in map(Handlers, (a, b)):
+            self.addCleanup(service.stop)
+            service.write_file("run", allowing)
+            service.start()
         self.type(b, "hearsay answer load --exec uptime")
         eventually(lambda: a.command("ask", "load").returncode == 0, "beta to answer")
         with b.api() as listener:

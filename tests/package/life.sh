@@ -97,6 +97,11 @@ handler() {
         on_root a 'test "$(stat -c %U /tmp/handled)" = nobody' || true
     expect "a: what a command mounts reaches the host" on_root a \
         'test "/proc/$(systemctl show -P MainPID hearsay-handlers)/ns/mnt" -ef /proc/1/ns/mnt' || true
+    expect "a: it runs no commands for others" on_root a \
+        'hearsay run touch /tmp/ran | grep "does not allow it" && ! test -e /tmp/ran' || true
+    on_root a 'sed "s/@ops/$(hearsay key show)/" /usr/share/hearsay/run.toml \
+        >/etc/hearsay/handlers.d/run.toml'
+    expect "a: until a file allows it" wait_for 10 on_root a 'hearsay run id -un | grep nobody' || true
 }
 
 # Every file that is no log, cache or register of the system's own.

@@ -16,11 +16,11 @@ MESSAGES = 1000
 PROGRAM = pathlib.Path(os.environ.get("HEARSAY_HANDLERS", BUILD / "handlers/hearsay-handlers"))
 
 
-def start_handlers(host):
+def start_handlers(host, text=None):
     for name in ("handlers.d", "runs", "run"):
         (host.folder / name).mkdir()
     (host.folder / "handlers.d/clock.toml").write_text(
-        f'[[on]]\ntopic = "t"\nfrom = ["*"]\nuser = "{getpass.getuser()}"\n'
+        text or f'[[on]]\ntopic = "t"\nfrom = ["*"]\nuser = "{getpass.getuser()}"\n'
         'run = ["/usr/bin/date", "+%s%N"]\n')
     with open(host.folder / "printed", "wb") as log:
         process = subprocess.Popen(

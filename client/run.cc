@@ -1,0 +1,482 @@
+// A command on many hosts, from the side of who asks for it (docs/decisions/0034).
+#include <algorithm>
+#include <charconv>
+#include <cstring>
+#include <map>
+#include <random>
+
+#include "client/call.h"
+#include "client/hearsay.hpp"
+#include "client/json_scan.h"
+#include "client/run_protocol.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string text_at(std::string_view object, std::string_view key) {
+    return json_text(json_member(object, key)).value_or("");
+}
+
+std::vector<std::string> texts_at(std::string_view object, std::string_view key) {
+    std::vector<std::string> texts;
+    ListScanner list(json_member(object, key));
+    for (std::string_view one; list.next(one);) texts.push_back(json_text(one).value_or(""));
+    return texts;
+}
+
+std::string bytes_of_base64(std::string_view text) {
+    constexpr std::string_view kDigits =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    std::string bytes;
+    std::size_t bits = 0;
+    unsigned count = 0;
+    for (const char digit : text.substr(0, text.find('='))) {
+        bits = bits << 6 | kDigits.find(digit);
+        if ((count += 6) >= 8) bytes += static_cast<char>(bits >> (count -= 8));
+    }
+    return bytes;
+}
+
+std::string new_run_id() {
+    std::random_device random;
+    std::string id(16, '0');
+    for (char& digit : id) digit = "0123456789abcdef"[random() % 16];
+    return id;
+}
+
+}  // namespace
+
+// Takes each host from "asked" over "waiting" and "running" to an end. A host is first looked at,
+// and told to start only when it has said that it would: so who is named as off, silent or refusing
+// has not run it. Every question may be put again, which is all that restarts take. Throws Error.
+class RunCourse {
+public:
+    using Clock = std::chrono::steady_clock;
+
+    RunCourse(const std::string& socket, const hearsay_run_options& options)
+        : to_(options.to, options.to + options.to_count),
+          at_once_(options.at_once),
+          order_{"start", "", (std::uint64_t{options.timeout_ms} + 999) / 1000} {
+        client_.connect(socket);
+        client_.set_reconnect();
+        read_members();
+    }
+
+    void begin(std::vector<std::string> words, std::uint32_t later_ms) {
+        order_.words = std::move(words);
+        if (order_.text().size() > kOrderSizeMax)
+            throw Error(HEARSAY_BAD_ARGUMENT, "a command has at most 64 KiB", "");
+        if (later_ms == 0)
+            order_.id = new_run_id();
+        else
+            keep_order(later_ms);
+        ask_all();
+    }
+
+    void look_up(const std::string& id) {
+        if (!is_run_id(id)) throw Error(HEARSAY_BAD_ARGUMENT, "that is not the id of a run", "");
+        order_.id = id;
+        only_looks_ = true;
+        read_kept();
+        ask_all();
+    }
+
+    void stop() {
+        if (is_kept_) client_.request(R"({"op":"withdraw","message":")" + order_.id + "\"}");
+        is_stopped_ = true;
+        for (auto& [id, host] : hosts_) {
+            if (host.report.status == "later") set(host, {"skipped"});
+            if (host.report.status != "running") continue;
+            host.is_over = false;
+            host.question.clear();
+            host.until = Clock::now() + kLostAfter;
+        }
+    }
+
+    // False: nothing has changed in that time.
+    bool next(hearsay_run_host& out, int wait_ms) {
+        const Deadline deadline = deadline_in(wait_ms);
+        while (changed_.empty()) {
+            if (Clock::now() >= next_turn_) take_turn();
+            if (!changed_.empty()) break;
+            if (is_over()) {
+                out = {};
+                return true;
+            }
+            const auto left = std::min(next_turn_, deadline.value_or(next_turn_)) - Clock::now();
+            const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
+            if (const auto item = client_.next(std::max(0, static_cast<int>(left_ms))))
+                take(*item);
+            else if (deadline && Clock::now() >= *deadline)
+                return false;
+        }
+        const Host& host = hosts_.at(changed_.extract(changed_.begin()).value());
+        const RunReport& report = host.report;
+        out = {host.id.c_str(),  host.label.c_str(), report.status.c_str(), host.is_over ? 1 : 0,
+               report.exit_code, report.why.c_str(), report.output.c_str(), report.output.size()};
+        return true;
+    }
+
+    const std::string& id() const { return order_.id; }
+
+private:
+    static constexpr std::size_t kOrderSizeMax = 65536;     // that of a kept message
+    static constexpr std::uint32_t kKeptMinMs = 3'601'000;  // what lives shorter is not kept
+    static constexpr std::uint32_t kSilentAfterMs = 5000;   // a host holds an answer back for 2 s
+    static constexpr std::size_t kHostsInQuestion = 16;     // words of `to`
+    static constexpr std::size_t kQuestionsMax = 48;       // the daemon's 64, but one for each word
+    static constexpr std::chrono::milliseconds kTurn{20};  // hosts of one turn share questions
+    static constexpr std::chrono::milliseconds kRetry{400};
+    static constexpr std::chrono::milliseconds kServiceBack{1500};  // its unit has RestartSec=1
+    static constexpr std::chrono::seconds kDaemonBack{5};           // an upgrade takes one or two
+    static constexpr std::chrono::seconds kLostAfter{30};           // a guess: longer is no restart
+
+    struct Host {
+        std::string id;
+        std::string label;
+        RunReport report{"asked"};
+        bool is_over = false;
+        std::string question = {};  // that it has yet to answer
+        Clock::time_point ask_at = {};
+        Clock::time_point until = {};  // for so long it is asked again
+    };
+    struct Member {
+        std::string label;
+        bool is_too_old;
+        bool may_be_restarting;
+    };
+
+    // ---- what this host knows
+
+    void read_members() {
+        members_read_at_ = Clock::now();
+        const std::string reply = client_.request(R"({"op":"members"})");
+        members_.clear();
+        ListScanner list(json_member(reply, "members"));
+        for (std::string_view one; list.next(one);) {
+            const std::string state = text_at(one, "state");
+            const std::string_view age = json_member(one, "age");
+            long age_s = 0;
+            std::from_chars(age.data(), age.data() + age.size(), age_s);
+            members_[text_at(one, "id")] = {
+                text_at(one, "label"), json_member(one, "keeps_messages") == "false",
+                state != "failed" && (state != "left" || age_s < kDaemonBack.count())};
+        }
+    }
+
+    void keep_order(std::uint32_t later_ms) {
+        if (later_ms < kKeptMinMs - 1000 || at_once_ != 0)
+            throw Error(HEARSAY_BAD_ARGUMENT,
+                        "a run for later waits 1 hour to 30 days, and is not rolling", "");
+        const hearsay_publish_options options{std::max(later_ms, kKeptMinMs), 0};
+        order_.id = to_.empty() ? client_.publish(kRunTopic, order_.text(), options)
+                                : client_.publish_to(to_, kRunTopic, order_.text(), options);
+        is_kept_ = true;
+        note_away(client_.get()->reply, "away");
+    }
+
+    void note_away(std::string_view object, const std::string& key) {
+        const auto labels = texts_at(object, key);
+        const auto ids = texts_at(object, key + "_ids");
+        for (std::size_t i = 0; i < std::min(ids.size(), labels.size()); ++i)
+            if_away_[ids[i]] = {ids[i], labels[i], {"later"}};
+    }
+
+    void read_kept() {
+        const std::string orders =
+            client_.request(R"({"op":"kept","message":")" + order_.id + "\"}");
+        std::string_view one;
+        if (ListScanner(json_member(orders, "kept")).next(one) &&
+            text_at(one, "topic") == kRunTopic) {
+            is_kept_ = true;
+            order_.id = text_at(one, "id");
+            if (to_.empty()) note_away(one, "waiting");
+        }
+        if (!to_.empty()) return;  // what is kept cannot be sorted by tags
+        if (is_kept_) to_ = texts_at(one, "to");
+        const std::string reports = client_.request(R"({"op":"kept","payloads":true,"topics":[")" +
+                                                    (kRanTopic + order_.id) + "\"]}");
+        for (ListScanner list(json_member(reports, "kept")); list.next(one);) {
+            const std::string id = text_at(one, "publisher");
+            const auto report = RunReport::read(bytes_of_base64(text_at(one, "payload_base64")));
+            if_away_[id] = {id, text_at(one, "label"), report.value_or(RunReport{"off"})};
+        }
+    }
+
+    // ---- asking
+
+    // Finds out who is meant. What is kept may be for a host that has left the lists long ago: its
+    // name must not cost the question to the others.
+    void ask_all() {
+        if (!is_kept_ || to_.empty()) return ask_whoever(to_);
+        for (const std::string& word : to_) try {
+                ask_whoever({word});
+            } catch (const Error& error) {
+                if (error.name() != "no_such_member") throw;
+            }
+    }
+
+    void ask_whoever(const std::vector<std::string>& to) {
+        to_all_.insert(
+            client_.ask(kRunTopic, RunOrder{"look", order_.id}.text(), to, kSilentAfterMs));
+        for (const std::string& label : texts_at(client_.get()->reply, "too_old"))
+            for (const auto& [id, member] : members_)
+                if (member.label == label && !hosts_.contains(id))
+                    set(hosts_[id] = {id, label}, {"too_old"});
+    }
+
+    void take_turn() {
+        next_turn_ = Clock::now() + kTurn;
+        if (ask_all_at_ && Clock::now() >= *ask_all_at_) {
+            ask_all();
+            ask_all_at_.reset();
+        }
+        if (knows_all())
+            for (const auto& [id, host] : if_away_)
+                if (!hosts_.contains(id)) give_up(hosts_[id] = {id, host.label}, {"off"});
+        let_start();
+        ask_those("asked", {"look", order_.id});
+        ask_those("running", is_stopped_ ? RunOrder{"stop", order_.id}
+                             : is_kept_  ? RunOrder{"wait", order_.id}
+                                         : order_);
+    }
+
+    // A rolling run goes by name, so it waits until it knows all.
+    void let_start() {
+        std::vector<Host*> waiting;
+        std::size_t running = 0;
+        bool is_halted = is_stopped_;
+        for (auto& [id, host] : hosts_) {
+            const std::string& status = host.report.status;
+            if (status == "waiting") waiting.push_back(&host);
+            running += status == "running" ? 1U : 0U;
+            is_halted |= at_once_ != 0 && (status == "failed" || status == "lost");
+        }
+        std::ranges::sort(waiting, [](const Host* a, const Host* b) {
+            return strverscmp(a->label.c_str(), b->label.c_str()) < 0;
+        });
+        for (Host* const host : waiting)
+            if (is_halted)
+                set(*host, {"skipped"});
+            else if (at_once_ == 0 || (knows_all() && running++ < at_once_))
+                set(*host, {"running"});
+    }
+
+    void ask_those(std::string_view status, const RunOrder& order) {
+        std::vector<std::string> ids;
+        for (auto& [id, host] : hosts_) {
+            if (host.is_over || host.report.status != status || !host.question.empty() ||
+                host.ask_at > Clock::now())
+                continue;
+            members_.contains(id) ? ids.push_back(id) : miss(host, "gone", "");
+            if (ids.size() == kHostsInQuestion) ask(std::exchange(ids, {}), order);
+        }
+        if (!ids.empty()) ask(ids, order);
+    }
+
+    void ask(const std::vector<std::string>& ids, const RunOrder& order) {
+        if (client_.get()->questions.size() >= kQuestionsMax) return;
+        try {
+            if (client_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
+            const std::string question = client_.ask(kRunTopic, order.text(), ids, kSilentAfterMs);
+            for (const std::string& id : ids) hosts_.at(id).question = question;
+        } catch (const Error& error) {
+            for (const std::string& id : ids) miss(hosts_.at(id), "gone", error.what());
+        }
+    }
+
+    // ---- what hosts say
+
+    void take(const hearsay_item& item) {
+        const std::string question = item.id;
+        if (item.kind == HEARSAY_ASKED) {
+            // Our own daemon was restarted, and has to meet the others first.
+            if (to_all_.erase(question) > 0 && std::string_view(item.event) == "lost")
+                ask_all_at_ = Clock::now() + kDaemonBack;
+            for (auto& [id, host] : hosts_)
+                if (host.question == question) miss(host, "gone", "");
+        }
+        if (item.kind != HEARSAY_ANSWER) return;
+        const std::string id = item.publisher;
+        if (to_all_.contains(question) && !hosts_.contains(id)) {
+            hosts_[id] = {id,
+                          *item.label == '\0' ? id.substr(0, 16) : item.label,
+                          {"asked"},
+                          false,
+                          question,
+                          {},
+                          Clock::now() + kServiceBack};
+            changed_.insert(id);
+        }
+        const auto host = hosts_.find(id);
+        if (host == hosts_.end() || host->second.question != question) return;
+        const std::string said(static_cast<const char*>(item.payload), item.payload_size);
+        const std::string how = item.event;
+        const auto report = how == "ok" ? RunReport::read(said) : std::nullopt;
+        report ? hear(host->second, *report) : miss(host->second, how, how == "error" ? said : "");
+    }
+
+    void hear(Host& host, const RunReport& report) {
+        host.question.clear();
+        if (report.status != "new") return set(host, report);
+        if (host.report.status == "running") {  // what is kept is on its way there
+            host.ask_at = Clock::now() + kRetry;
+            if (Clock::now() >= host.until) set(host, {"later"});
+        } else if (only_looks_ && !(is_kept_ && is_stopped_)) {
+            give_up(host, {"skipped"});
+        } else {
+            set(host, {is_kept_ ? "running" : "waiting"});
+        }
+    }
+
+    // It has said nothing of the run. `how` is the status of an answer.
+    void miss(Host& host, const std::string& how, const std::string& why) {
+        host.question.clear();
+        host.ask_at = Clock::now() + kRetry;
+        const Member member = member_now(host.id);
+        if (host.report.status == "running") {
+            if (Clock::now() >= host.until) set(host, {"lost", why});
+        } else if (how == "silent") {
+            give_up(host, {"silent"});
+        } else if (how == "gone") {
+            const bool is_awaited = member.may_be_restarting && Clock::now() < began_ + kLostAfter;
+            if (!is_awaited) give_up(host, {member.is_too_old && is_kept_ ? "too_old" : "off"});
+            host.until = Clock::now() + kRetry + kServiceBack;
+        } else if (member.is_too_old) {
+            set(host, {"too_old"});
+        } else if (Clock::now() >= host.until) {
+            give_up(host, {"refused", why});
+        }
+    }
+
+    Member member_now(const std::string& id) {
+        try {
+            if (client_.fd() >= 0 && Clock::now() - members_read_at_ > kTurn) read_members();
+        } catch (const Error&) {
+            return {"", false, true};
+        }
+        const auto found = members_.find(id);
+        return found == members_.end() ? Member{"", false, true} : found->second;
+    }
+
+    // What is kept here may know better.
+    void give_up(Host& host, RunReport report) {
+        const auto known = if_away_.find(host.id);
+        if (known != if_away_.end() && known->second.report.status != "later")
+            report = known->second.report;
+        else if (is_kept_ && (report.status == "off" || report.status == "silent") &&
+                 (!only_looks_ || known != if_away_.end()))
+            report = {is_stopped_ ? "skipped" : "later"};
+        set(host, std::move(report));
+        host.is_over = true;
+    }
+
+    void set(Host& host, RunReport report) {
+        if (host.report.status != report.status) changed_.insert(host.id);
+        host.is_over =
+            report.status == "running" ? only_looks_ && !is_stopped_ : report.status != "waiting";
+        host.report = std::move(report);
+        host.until = Clock::now() + kLostAfter;
+    }
+
+    bool knows_all() const { return to_all_.empty() && !ask_all_at_; }
+
+    bool is_over() const {
+        return knows_all() &&
+               std::ranges::all_of(hosts_,
+                                   [](const auto& entry) { return entry.second.is_over; }) &&
+               std::ranges::all_of(if_away_,
+                                   [&](const auto& entry) { return hosts_.contains(entry.first); });
+    }
+
+    Client client_;
+    std::vector<std::string> to_;
+    std::size_t at_once_;
+    RunOrder order_;
+    bool is_kept_ = false;
+    bool only_looks_ = false;
+    bool is_stopped_ = false;
+    std::map<std::string, Host> hosts_;    // by key, as the next three
+    std::map<std::string, Host> if_away_;  // what kept messages say of them
+    std::map<std::string, Member> members_;
+    std::set<std::string> changed_;
+    std::set<std::string> to_all_;  // open questions that find out who is meant
+    std::optional<Clock::time_point> ask_all_at_;
+    Clock::time_point began_ = Clock::now();
+    Clock::time_point members_read_at_;
+    Clock::time_point next_turn_;
+};
+
+namespace {
+
+template <typename Work>
+hearsay_code with_run(hearsay_client* handle, bool is_new, Work work) {
+    return guarded(handle, [&] {
+        if (!is_new && !handle->run)
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_run() comes before");
+        try {
+            return work();
+        } catch (const Error& error) {  // of the run's own connection
+            handle->error_text = error.what();
+            handle->error_code = error.name();
+            return error.code();
+        }
+    });
+}
+
+bool are_there(const char* const* words, std::size_t count) {
+    return count == 0 || (words != nullptr && std::count(words, words + count, nullptr) == 0);
+}
+
+std::shared_ptr<RunCourse> new_course(hearsay_client& handle, const hearsay_run_options* options) {
+    handle.run.reset();
+    if (!handle.is_connected) throw Error(HEARSAY_CLOSED, "not connected", "");
+    const hearsay_run_options chosen = options == nullptr ? hearsay_run_options{} : *options;
+    if (!are_there(chosen.to, chosen.to_count))
+        throw Error(HEARSAY_BAD_ARGUMENT, "`to` lacks a word", "");
+    return std::make_shared<RunCourse>(handle.path, chosen);
+}
+
+}  // namespace
+}  // namespace hearsay::client
+
+hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, std::size_t count,
+                         const hearsay_run_options* options, char* run_id) {
+    return hearsay::client::with_run(handle, true, [&] {
+        if (count == 0 || !hearsay::client::are_there(words, count))
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "a command is needed");
+        auto course = hearsay::client::new_course(*handle, options);
+        course->begin({words, words + count}, options == nullptr ? 0 : options->later_ms);
+        if (run_id != nullptr)
+            run_id[course->id().copy(run_id, HEARSAY_MESSAGE_ID_SIZE - 1)] = '\0';
+        handle->run = std::move(course);
+        return HEARSAY_OK;
+    });
+}
+
+hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
+                                 const hearsay_run_options* options) {
+    return hearsay::client::with_run(handle, true, [&] {
+        auto course = hearsay::client::new_course(*handle, options);
+        course->look_up(run_id == nullptr ? "" : run_id);
+        handle->run = std::move(course);
+        return HEARSAY_OK;
+    });
+}
+
+hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms) {
+    return hearsay::client::with_run(handle, false, [&] {
+        if (host == nullptr)
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "a place for the host is needed");
+        return handle->run->next(*host, wait_ms)
+                   ? HEARSAY_OK
+                   : handle->fail(HEARSAY_TIMEOUT, "nothing has changed");
+    });
+}
+
+hearsay_code hearsay_run_stop(hearsay_client* handle) {
+    return hearsay::client::with_run(handle, false, [&] {
+        handle->run->stop();
+        return HEARSAY_OK;
+    });
+}

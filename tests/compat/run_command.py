@@ -1,0 +1,40 @@
+"""`hearsay run` in one network with hosts of a release."""
+import getpass
+import subprocess
+
+from api import Listener
+from host import end_with_parent
+from lab import wait_until
+from mixed import BuiltHost, join_all, lan
+from release import Build
+
+
+def allow(host: BuiltHost, key: str) -> subprocess.Popen[bytes]:
+    folder = host.folder / "handlers.d"
+    folder.mkdir()
+    (folder / "run.toml").write_text(f'[[run]]\nfrom = ["{key}"]\nuser = "{getpass.getuser()}"\n')
+    return subprocess.Popen([host.build.handlers, "--handlers", folder,
+                             "--state", host.folder, "--run", host.folder, "--socket", host.socket],
+                            stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
+
+
+def run_command(old: Build, new: Build) -> str:
+    with lan({"asker": new, "old": old, "new": new}) as hosts:
+        asker, released, willing = hosts
+        join_all(hosts)
+        listener = Listener(released.name, released.socket, ["*"])
+        service = allow(willing, asker.ask(op="key")["node"])
+        try:
+            wait_until(lambda: willing.ask(op="status")["api"]["subscribers"], 20, "the service listens")
+            for options in ([], ["--at-once", "1"], ["--later", "7d"]):
+                done = subprocess.run([new.command, "--socket", asker.socket, "run", *options, "echo", "up"],
+                                      capture_output=True, text=True, timeout=60, check=False)
+                assert done.returncode == 1 and done.stdout.splitlines() == [
+                    "new: exit 0", "  up", "does not allow it: asker", "too old for it, upgrade hearsay: old"], done
+        finally:
+            service.terminate()
+            service.wait(20)
+        listener.receive()
+        assert listener.messages == [], listener.messages
+        assert released.ask(op="status")["counters"]["links_lost"] == 0
+    return "at once, rolling and for later: the new host ran it; the old one was named, and got no message"
