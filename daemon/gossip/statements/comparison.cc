@@ -5,6 +5,10 @@
 namespace hearsay::gossip {
 namespace {
 
+// Of a round that is answered with many parts the next waits longer: 43 kB a second for a link.
+// With five times that, a slow host of seven neighbours compares and never gets to what it lacks.
+constexpr Duration kPausePerPart = std::chrono::milliseconds(12);
+
 Bytes with_sums(Bytes frame, const Sums& sums) {
     for (const std::uint64_t sum : sums) ByteWriter(frame).u64(sum);
     return frame;
@@ -29,7 +33,7 @@ void Comparison::handle_link_up(const Link& link, Instant now) {
 
 void Comparison::note_change(Instant now) {
     const Instant due = now + terms_.tell_again;
-    tell_at_ = earliest(due, tell_at_);
+    if (links_.size() > 0) tell_at_ = earliest(due, tell_at_);
     links_.for_each([&](const Link& link) {
         Talk& talk = talks_[link.slot()];
         talk.rounds = 0;
@@ -88,17 +92,20 @@ bool Comparison::handle_digest(Link& from, std::uint64_t theirs, std::optional<b
 
 void Comparison::handle_buckets(Link& from, ByteView bytes, Instant now) {
     if (bytes.size() != sizeof(Sums)) return core_.count(Counter::refused_malformed_frames);
-    if (!may_answer(talks_[from.slot()].answer_buckets_at, now)) return;
+    Instant& answer_at = talks_[from.slot()].answer_buckets_at;
+    if (!may_answer(answer_at, now)) return;
     const std::uint64_t differing = differing_sums(bytes, statements_.bucket_sums(from));
     if (!terms_.parts) return statements_.send_differing(from, 0, differing);
+    const std::uint64_t filled = differing_sums(bytes, Sums{});  // of the others it has nothing
     // Beginning anywhere, so that no bucket waits for all before it.
     const std::size_t first = core_.random.below(kSumCount);
     std::size_t told = 0;
     for (std::size_t i = 0; i < kSumCount && told < terms_.buckets_together; ++i) {
         const auto bucket = static_cast<std::uint8_t>((first + i) % kSumCount);
-        if ((differing >> bucket & 1) == 0) continue;
+        if (((differing & filled) >> bucket & 1) == 0) continue;
         from.queue_extra(*terms_.parts, with_sums({bucket}, statements_.part_sums(bucket)));
         ++told;
+        answer_at += kPausePerPart;
     }
 }
 

@@ -161,7 +161,8 @@ void Courier::begin_more(Source& source) {
 
 void Courier::ask(Link& link, Source& source, Instant now) {
     std::erase_if(source.fetching, [&](const Fetching& one) {
-        const bool is_in_vain = one.tries >= kTriesMax || shelf_.has(one.offer.name);
+        const bool is_in_vain =
+            (one.tries >= kTriesMax && one.ask_at <= now) || shelf_.has(one.offer.name);
         if (is_in_vain) turn_to_another(one.offer, link.slot(), now);
         return is_in_vain;
     });

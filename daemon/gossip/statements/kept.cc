@@ -160,6 +160,9 @@ void Kept::offer_news(Instant now) {
 
 void Kept::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now) {
     if (from.service() != Link::Service::all) return;
+    // Sums would only find again what is on its way, and stand in the way of that.
+    const bool is_fetching = !courier_.is_idle() && catching_up_until_ > now.monotonic;
+    if (is_fetching && extra <= wire::Extra::kept_parts) return;
     if (extra == wire::Extra::kept_digest) handle_digest(from, bytes, now.monotonic);
     if (extra == wire::Extra::kept_piece)
         if (const auto arrival = courier_.handle_piece(from, bytes, now.monotonic))
@@ -374,7 +377,11 @@ bool Kept::is_due(const KeptStatement& message) const {
 
 // At once, unless something that belongs before it may still come.
 Instant Kept::deliver_at() const {
-    if (!courier_.is_idle() || checks_.size() > 0) return std::max(deliver_by_, catching_up_until_);
+    constexpr Duration kPatienceForOffered = std::chrono::seconds(30);  // it is known to exist
+    if (!courier_.is_idle() || checks_.size() > 0)
+        return catching_up_until_ == Instant{}
+                   ? deliver_by_
+                   : std::max(deliver_by_, catching_up_until_ + kPatienceForOffered);
     bool agrees = links_.size() > 0;
     links_.for_each([&](const Link& link) {
         if (is_compared_with(link) && !comparison_.agrees_with(link)) agrees = false;

@@ -57,6 +57,20 @@ TEST_CASE("with 30% loss what was missed comes once and in order, and then all i
     CHECK(digests > 0);
 }
 
+TEST_CASE("a host that is slow to check signatures is not drowned in sums", "[kept]") {
+    ground::Lan lan;
+    REQUIRE(lan.make_complete(2));
+    lan.run_for(1s);
+    lan.holds_verdicts = true;
+    for (int i = 0; i < 300; ++i) lan.publish(1, "v3", {2h});
+    lan.run_for(500ms);
+    std::size_t bytes = 0;
+    lan.sees = [&](unsigned, const Transmit& sent) { bytes += sent.datagram.size(); };
+    lan.run_for(2s);
+    CHECK(bytes > 0);
+    CHECK(bytes < 200'000);  // ten full rounds each way are 800 kB
+}
+
 TEST_CASE("kept messages and withdrawals that somebody else has signed are refused", "[kept]") {
     ground::Lan lan;
     const sim::CheapSigner publisher(ground::kCryptoSecret, 7);
