@@ -21,6 +21,8 @@ EVERYDAY = {
     "hearsay subscribe 'jobs/*' --json": '"payload":"done"',
     "hearsay subscribe deploy --since 10min": "v2 is out",
     "hearsay subscribe deploy --follow=jobs": "",
+    "hearsay publish deploy v3 --lifetime 7d": "",
+    "hearsay kept": "deploy",
     "hearsay publish deploy v3 --to role=web": "",
     "hearsay answer load --exec uptime": "",
     "hearsay ask load": "beta: ",

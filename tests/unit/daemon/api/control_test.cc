@@ -107,7 +107,7 @@ TEST_CASE("who reads from the store is woken when there is more, and gets all of
     Fixture::write(client, "{\"op\":\"subscribe\",\"topics\":[\"t\"],\"ordered\":true}\n");
     CHECK(f.read(client) == "{\"ok\":true}\n");
     // Nobody says so: order may have waited for the time to pass.
-    for (int i = 0; i < 50; ++i) f.target->kept.push_back({"t", std::string(100'000, 'x')});
+    for (int i = 0; i < 50; ++i) f.target->stored.push_back({"t", std::string(100'000, 'x')});
     std::string all;
     while (all.size() < 5'000'000) {
         const std::string more = f.read(client);

@@ -117,18 +117,18 @@ public:
 
     // What it has delivered, a message to a batch. begin_replay() leads to the first of them unless
     // only order was asked for.
-    struct Kept {
+    struct Stored {
         std::string topic;
         std::string payload;
     };
-    std::vector<Kept> kept;
+    std::vector<Stored> stored;
     gossip::ReplayGap gap = gossip::ReplayGap::none;  // told at the beginning
     mutable gossip::ReplayStart replay_start;
 
     gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const override {
         replay_start = start;
         gossip::ReplayPlace place;
-        place.number = start.after || start.since ? 0 : kept.size();
+        place.number = start.after || start.since ? 0 : stored.size();
         place.gap = gap;
         place.missed = 7;
         return place;
@@ -136,7 +136,7 @@ public:
     gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
                               std::size_t& looks) const override;
     bool has_more(const gossip::ReplayPlace& place) const override {
-        return place.gap != gossip::ReplayGap::none || place.number < kept.size();
+        return place.gap != gossip::ReplayGap::none || place.number < stored.size();
     }
 
     ReloadResult reload() override { return reload_result; }
@@ -206,8 +206,8 @@ inline gossip::ReplayStep FakeTargetBase::replay(gossip::ReplayPlace& place,
         step.missed = place.missed;
         return step;
     }
-    for (; place.number < kept.size() && looks > 0; --looks) {
-        const Kept& next = kept[place.number];
+    for (; place.number < stored.size() && looks > 0; --looks) {
+        const Stored& next = stored[place.number];
         gossip::Delivery found = delivery(next.topic, next.payload);
         found.seq = place.number + 1;
         found.id.index = static_cast<std::uint32_t>(place.number);

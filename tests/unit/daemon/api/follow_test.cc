@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 struct FollowFixture : Fixture {
     // As the node does: it is in the store, and told to those who listen.
     void deliver(const std::string& topic, const std::string& payload) {
-        target.kept.push_back({topic, payload});
+        target.stored.push_back({topic, payload});
         hub.handle_delivery(delivery(topic, payload));
     }
     // What one turn brings.
@@ -93,7 +93,7 @@ TEST_CASE("one turn reads a part, however fast the reader is, and the next goes 
     CHECK(f.turn().size() < 300'000);
     CHECK(f.session.wants_turn());
     // What nobody wants costs time too.
-    for (int i = 0; i < 10'000; ++i) f.target.kept.push_back({"other", ""});
+    for (int i = 0; i < 10'000; ++i) f.target.stored.push_back({"other", ""});
     f.ask(R"({"op":"unsubscribe"})");
     CHECK_FALSE(f.session.wants_turn());
     f.ask(R"({"op":"subscribe","topics":["t2"],"since":60})");

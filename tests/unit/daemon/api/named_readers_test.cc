@@ -17,7 +17,7 @@ struct NamedFixture : Fixture {
     std::optional<ApiSession> reader;
 
     void deliver(const std::string& topic, const std::string& payload) {
-        target.kept.push_back({topic, payload});
+        target.stored.push_back({topic, payload});
     }
     Json subscribe(const std::string& keys) {
         reader.emplace(hub, Peer{kAnn, kAnn, {}});
@@ -74,7 +74,7 @@ TEST_CASE("after a crash everything comes again to the daemon, and to the reader
     NamedFixture f;
     f.subscribe(R"("name":"jobs","since":60)");
     for (int i = 0; i < 9; ++i) f.deliver(i % 3 == 1 ? "other" : "t", std::to_string(i));
-    f.target.kept.resize(9);
+    f.target.stored.resize(9);
     CHECK(f.read() == Texts{"0", "2", "3", "5", "6", "8"});
     f.deliver("t", "9");
     f.read();
@@ -84,7 +84,7 @@ TEST_CASE("after a crash everything comes again to the daemon, and to the reader
     const Bytes file = f.hub.readers().encode(f.now.wall);
 
     NamedFixture restarted;
-    restarted.target.kept = f.target.kept;
+    restarted.target.stored = f.target.stored;
     restarted.target.gap = gossip::ReplayGap::unknown_id;
     REQUIRE(restarted.hub.readers().decode(file, f.now.wall));
     restarted.subscribe(R"("name":"jobs")");

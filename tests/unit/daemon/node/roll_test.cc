@@ -1,0 +1,53 @@
+#include "daemon/node/roll.h"
+
+#include <random>
+
+#include "tests/catch.h"
+
+namespace hearsay::host {
+namespace {
+
+constexpr std::uint64_t kRollDayMs = 86'400'000;
+
+bool nobody_is_unlisted(const crypto::NodeId&) { return false; }
+
+Roll roll_of_three() {
+    gossip::Snapshot snapshot;
+    for (std::uint8_t number = 1; number <= 3; ++number) {
+        gossip::MemberSnapshot& member = snapshot.members.emplace_back();
+        member.id.bytes[0] = number;
+        member.name = "bench" + std::to_string(number);
+        member.tags = {{"role", "bench"}};
+    }
+    Roll roll;
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    return roll;
+}
+
+TEST_CASE("a host that is off is expected for 30 days, unless it is put out", "[roll]") {
+    Roll roll(roll_of_three().encode());
+    roll.note({}, [](const crypto::NodeId& id) { return id.bytes[0] == 1; }, {31 * kRollDayMs});
+    const auto absent = roll.with_absent({}).members;
+    REQUIRE(absent.size() == 2);
+    CHECK(absent[0].name == "bench2");
+    CHECK(absent[0].is_gone());
+    CHECK(absent[0].tags.at(0).value == "bench");
+    roll.note({}, nobody_is_unlisted, {32 * kRollDayMs});
+    CHECK(roll.with_absent({}).members.empty());
+}
+
+TEST_CASE("what is read of a damaged roll is written as it was read", "[roll]") {
+    const Bytes whole = roll_of_three().encode();
+    std::mt19937 random(1);
+    for (int i = 0; i < 1000; ++i) {
+        Bytes bytes = whole;
+        bytes[random() % bytes.size()] = static_cast<std::uint8_t>(random());
+        bytes.resize(random() % (bytes.size() + 10));
+        const Bytes read = Roll(bytes).encode();
+        REQUIRE(read.size() <= bytes.size());
+        REQUIRE(Roll(read).encode() == read);
+    }
+}
+
+}  // namespace
+}  // namespace hearsay::host
