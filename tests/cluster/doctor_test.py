@@ -100,22 +100,21 @@ def find(host, code, words=()):
 
 def require(host, code, *words, command, timeout=20):
     """Waits for the finding; one of its remedies must have the command."""
-    finding = None
+    finding = shown = None
 
     def is_found():
-        nonlocal finding
+        nonlocal finding, shown
         finding = find(host, code, words)
-        return finding
+        shown = finding and host.command("doctor")
+        # Its last word may be an age, which has grown since; of two addresses it may name the other by now.
+        return finding and finding["text"].rsplit(" ", 1)[0] in shown.stdout
 
     try:
         took = wait_until(is_found, timeout, f"doctor finds {code} {words}")
     except AssertionError as failure:
         raise AssertionError(f"{host.name}: {failure}; found {findings(host)}") from None
     assert command in "\n".join(finding["commands"]), f"{command!r} is not in {finding['commands']}"
-    shown = host.command("doctor")
     assert shown.returncode == exit_code_for([finding]), (shown.returncode, shown.stdout)
-    # Its last word may be an age, which has grown since.
-    assert finding["text"].rsplit(" ", 1)[0] in shown.stdout, shown.stdout
     print(f"{code}: found after {took:.1f} s: {finding['text']}", flush=True)
 
 

@@ -13,6 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("HEARSAY_BUILD", ROOT / "build/dev"))
 DAEMON = pathlib.Path(os.environ.get("HEARSAY_DAEMON", BUILD / "daemon/hearsayd"))
 COMMAND = pathlib.Path(os.environ.get("HEARSAY_COMMAND", BUILD / "client/hearsay"))
+SLACK = float(os.environ.get("HEARSAY_SLACK", "1"))  # beside other tests all may take so many times as long
 PR_SET_PDEATHSIG = 1
 
 
@@ -77,7 +78,7 @@ class Host:
 
     def wait_ready(self, timeout=10.0):
         """Until the API answers."""
-        deadline = time.monotonic() + timeout
+        deadline = time.monotonic() + timeout * SLACK
         while True:
             if self.process.poll() is not None:
                 raise RuntimeError(f"{self.name}: the daemon ended with {self.process.returncode}\n"
@@ -93,7 +94,7 @@ class Host:
                 time.sleep(0.02)
 
     def api(self, timeout=5.0):
-        return Api(self.socket, timeout)
+        return Api(self.socket, timeout * SLACK)
 
     def ask(self, **request):
         with self.api() as api:
@@ -107,7 +108,7 @@ class Host:
         """Runs the hearsay command against this host; a CompletedProcess with text."""
         return subprocess.run(
             self.inside([COMMAND, "--socket", self.socket, *arguments]),
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, **options)
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout * SLACK, **options)
 
     def kill(self):
         """kill -9."""
@@ -122,7 +123,7 @@ class Host:
         if self.process.poll() is None:
             self.process.terminate()
             try:
-                self.process.wait(timeout)
+                self.process.wait(timeout * SLACK)
             except subprocess.TimeoutExpired:
                 self.kill()
         return self.process.returncode

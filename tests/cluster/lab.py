@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from host import COMMAND, DAEMON, Host
+from host import COMMAND, DAEMON, SLACK, Host
 from network_token import Network
 
 CLONE_NEWNET = 0x40000000
@@ -27,7 +27,7 @@ class Skip(Exception):
 
 def run(*arguments, timeout=20):
     done = subprocess.run([str(argument) for argument in arguments], stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=timeout)
+                          capture_output=True, text=True, timeout=timeout * SLACK)
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(map(str, arguments))}: {done.stderr.strip()}")
     return done.stdout
@@ -35,6 +35,7 @@ def run(*arguments, timeout=20):
 
 def wait_until(is_true, timeout, what):
     """Returns the seconds it took."""
+    timeout *= SLACK
     started = time.monotonic()
     while not is_true():
         assert time.monotonic() - started < timeout, f"not within {timeout} s: {what}"

@@ -15,7 +15,7 @@ import time
 
 from api import connect
 from host import end_with_parent
-from lab import Lab, Skip, main_of, run, wait_until
+from lab import SLACK, Lab, Skip, main_of, run, wait_until
 
 F_SETPIPE_SZ = 1031
 NOBODY = pwd.getpwnam("nobody")
@@ -210,7 +210,7 @@ def require_quick_stop(host, while_what):
     assert host.stop() == 0, host.log_tail()
     took = time.monotonic() - started
     print(f"stopped after {took:.2f} s while {while_what}", flush=True)
-    assert took < 1
+    assert took < SLACK
 
 
 def test_dead_name_server(lab):

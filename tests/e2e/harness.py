@@ -14,8 +14,10 @@ import tempfile
 import time
 import unittest
 
+BUILD = pathlib.Path(os.environ.get("HEARSAY_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build/dev"))
 HEARSAYD = os.environ.get("HEARSAYD", "hearsayd")
 HEARSAY = os.environ.get("HEARSAY", "hearsay")
+SLACK = float(os.environ.get("HEARSAY_SLACK", "1"))  # beside other tests all may take so many times as long
 PATIENCE = float(os.environ.get("HEARSAY_E2E_PATIENCE", "20"))  # seconds, for any one wait
 
 
@@ -203,6 +205,7 @@ class Session(Api):
 
 def eventually(claim, what, seconds=PATIENCE):
     """Waits until the claim holds, looking often."""
+    seconds *= SLACK
     deadline = time.monotonic() + seconds
     while True:
         result = claim()

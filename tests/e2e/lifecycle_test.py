@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from harness import HEARSAYD, Case, alive, eventually
+from harness import HEARSAYD, SLACK, Case, alive, eventually
 
 
 class Lifecycle(Case):
@@ -100,7 +100,7 @@ class Lifecycle(Case):
             beta = b.call("status")["self"]["id"]
             started = time.monotonic()
             self.assertEqual(b.stop(signal.SIGTERM), 0)
-            self.assertLess(time.monotonic() - started, 3)
+            self.assertLess(time.monotonic() - started, 3 * SLACK)
             self.assertEqual(at_a.next_event("member_left")[0]["member"], beta)
         self.assertEqual(a.members()["beta"]["state"], "left")
         self.assertFalse((b.folder / "api").exists(), "the socket is left behind")

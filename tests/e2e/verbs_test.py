@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-from harness import Case, eventually
+from harness import SLACK, Case, eventually
 
 
 class Tags(Case):
@@ -116,7 +116,7 @@ class Ping(Case):
         read = json.loads(
             a.command("ping", "beta", "--count", "2", "--interval", "10ms", "--json").stdout)
         self.assertEqual((read["sent"], read["answered"], len(read["rtts"])), (2, 2, 2))
-        self.assertLess(read["least"], 0.25)
+        self.assertLess(read["least"], 0.25 * SLACK)
         self.assertEqual(read["hops"], 1)
 
     def test_each_ping_is_measured_anew(self):
@@ -167,13 +167,13 @@ class Exec(Case):
     def test_a_stuck_command_delays_nobody_and_is_killed(self):
         a, = self.network_of("alpha")
         reader = self.listen(a, "subscribe", "t", "--count", "5", "--exec-jobs", "2",
-                             "--exec-timeout", "2s", "--exec",
+                             "--exec-timeout", f"{2 * SLACK:g}s", "--exec",
                              "sh -c 'read word; test $word = stuck && sleep 60; echo $word'")
         began = time.monotonic()
         for payload in (b"stuck\n", b"1\n", b"2\n", b"3\n", b"4\n"):
             a.call("publish", payload, topic="t")
         lines = [reader.stdout.readline().strip() for _ in range(4)]
-        self.assertLess(time.monotonic() - began, 1.5)
+        self.assertLess(time.monotonic() - began, 1.5 * SLACK)
         self.assertEqual(lines, ["1", "2", "3", "4"])
         _, err = reader.communicate(timeout=20)
         self.assertEqual(reader.returncode, 1)
@@ -204,7 +204,7 @@ class Views(Case):
         process = subprocess.Popen(daemon.command_line(*words), stdin=subprocess.DEVNULL,
                                    stdout=slave, stderr=slave)
         os.close(slave)
-        time.sleep(seconds)
+        time.sleep(seconds + SLACK - 1)
         process.send_signal(signal.SIGINT)
         process.wait(10)
         out = b""
@@ -218,7 +218,7 @@ class Views(Case):
 
     def test_members_are_shown_again_on_a_terminal_when_one_leaves(self):
         a, b = self.network_of("alpha", "beta")
-        stop = threading.Timer(0.5, b.stop)
+        stop = threading.Timer(0.5 * SLACK, b.stop)
         stop.start()
         out = self.shown(a, "--color", "never", "members", "--watch", seconds=3)
         stop.join()
@@ -233,9 +233,9 @@ class Views(Case):
         self.assertGreaterEqual(out.count("\x1b[H"), 3)
         for word in ("network office", "LINK", "beta", "No messages yet."):
             self.assertIn(word, out)
-        process = subprocess.Popen(a.command_line("top", "--interval", "1s", "--json"),
+        process = subprocess.Popen(a.command_line("top", "--interval", f"{SLACK:g}s", "--json"),
                                    stdout=subprocess.PIPE, text=True)
-        time.sleep(0.3)
+        time.sleep(0.3 * SLACK)
         for _ in range(20):
             b.call("publish", b"12345", topic="busy")
         read = json.loads(process.communicate(timeout=20)[0])
