@@ -35,6 +35,10 @@ endif()
 if(HEARSAY_QUICK)
   # What ccache wants to know before it keeps what was compiled with a precompiled header.
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros)
+  # Large pages and rare collections of garbage save g++ a seventh of its time.
+  list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  add_compile_options(--param=ggc-min-heapsize=800000)
+  add_compile_options(-fno-semantic-interposition)  # or nothing that has a name is inlined
   add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")  # two clones may share a cache
   find_program(GOLD ld.gold)
   add_link_options($<$<BOOL:${GOLD}>:-fuse-ld=gold>)

@@ -13,7 +13,7 @@ function(hearsay_headers NAME LEVEL)
   target_precompile_headers(${NAME} PRIVATE ${CORE_HEADERS} <filesystem> <fstream> <sstream> ${ARGN})
 endfunction()
 hearsay_headers(standard_headers -O1)
-hearsay_headers(command_headers -O0 <nlohmann/json.hpp> <CLI/CLI.hpp>)
+hearsay_headers(command_headers -O0 <nlohmann/json.hpp>)
 
 function(hearsay_reuse TARGET HEADERS LEVEL)
   target_compile_options(${TARGET} PRIVATE ${LEVEL} -fPIC -fpch-preprocess)
@@ -42,13 +42,21 @@ function(hearsay_quicken FOLDER)
   endforeach()
 endfunction()
 
+# Half of compiling a folder is making the templates that its neighbours make too.
+foreach(NAME hearsay_gossip hearsay_config hearsay_wire sim_world)
+  if(TARGET ${NAME})
+    set_target_properties(${NAME} PROPERTIES UNITY_BUILD_MODE BATCH)
+  endif()
+endforeach()
+get_target_property(SOURCES hearsay_host SOURCES)
+set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP node)
+list(FILTER SOURCES INCLUDE REGEX "/daemon/api/")
+set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP api)
+
 # Hashing is most of what a busy daemon does. Where strangers' bytes are read, every index is checked.
-set(BY_THEMSELVES hearsay_crypto hearsay_wire hearsay_codec hearsay sim_world hearsay_catch
-  hearsay_protobuf_classes)
+set(BY_THEMSELVES hearsay_crypto hearsay_wire hearsay_codec hearsay hearsay_catch hearsay_protobuf_classes)
 target_compile_options(hearsay_crypto PRIVATE -O2)
 target_compile_definitions(hearsay_wire PRIVATE _GLIBCXX_ASSERTIONS)
 target_compile_definitions(hearsay_codec PRIVATE _GLIBCXX_ASSERTIONS)
-# The core is not to see files and streams.
-target_precompile_headers(hearsay_gossip PRIVATE ${CORE_HEADERS})
-target_compile_options(hearsay_gossip PRIVATE -fpch-preprocess -fno-semantic-interposition)
+list(APPEND BY_THEMSELVES hearsay_gossip sim_world)  # the core is not to see files and streams
 hearsay_quicken("${PROJECT_SOURCE_DIR}")

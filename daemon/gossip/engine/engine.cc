@@ -9,7 +9,7 @@
 namespace hearsay::gossip {
 namespace {
 
-std::int64_t milliseconds(Duration duration) {
+std::int64_t signed_ms(Duration duration) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
 
@@ -171,7 +171,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
                                                const PublishOptions& options, Now now) {
     Parts& parts = *parts_;
     const config::Flood& flood = parts.core.config.flood;
-    const std::int64_t lifetime = milliseconds(options.lifetime.value_or(flood.lifetime));
+    const std::int64_t lifetime = signed_ms(options.lifetime.value_or(flood.lifetime));
     if (payload.size() > wire::kPayloadSizeMax) return refusals::kPayloadTooLarge;
     const bool needs_topic = !options.letter || options.letter->kind < Letter::Kind::answer;
     if (needs_topic && !wire::is_valid_topic(topic)) return refusals::kBadTopic;
