@@ -21,7 +21,7 @@ endif()
 # programs share one precompiled header; with that, g++ 12 crashes when it optimises.
 function(hearsay_test_sources TARGET)
   target_compile_options(${TARGET} PRIVATE -O0 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-  if(CCACHE)
+  if(CCACHE AND NOT HEARSAY_QUICK)
     # What ccache wants to know before it keeps what was compiled with a precompiled header.
     set_target_properties(${TARGET} PROPERTIES
       CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${CCACHE}")
@@ -39,6 +39,36 @@ target_precompile_headers(precompiled PRIVATE catch.h
   <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
 hearsay_test_sources(precompiled)
 
+# hearsay_unite_tests(NAME): a quick build compiles the program's *_test.cc as one. NAME_apart is the same
+# file by file: for whoever works on one of them, and for editors.
+function(hearsay_unite_tests NAME)
+  if(NOT HEARSAY_QUICK)
+    return()
+  endif()
+  add_executable(${NAME}_apart EXCLUDE_FROM_ALL)
+  hearsay_test_sources(${NAME}_apart)
+  foreach(WHAT LINK_LIBRARIES LINK_OPTIONS COMPILE_DEFINITIONS INCLUDE_DIRECTORIES SOURCES)
+    get_property(${WHAT} TARGET ${NAME} PROPERTY ${WHAT})
+    set_property(TARGET ${NAME}_apart PROPERTY ${WHAT} ${${WHAT}})
+  endforeach()
+  get_property(NEEDS TARGET ${NAME} PROPERTY MANUALLY_ADDED_DEPENDENCIES)
+  add_dependencies(${NAME}_apart precompiled ${NEEDS})
+  set(TESTS ${SOURCES})
+  list(FILTER TESTS INCLUDE REGEX "_test\\.cc$")
+  list(REMOVE_ITEM SOURCES ${TESTS})
+  set(UNITE "${PROJECT_SOURCE_DIR}/tests/tools/unite.py")
+  add_custom_command(OUTPUT united.cc COMMAND python3 "${UNITE}" united.cc ${TESTS}
+    DEPENDS "${UNITE}" ${TESTS} VERBATIM)
+  set_property(TARGET ${NAME} PROPERTY SOURCES "${CMAKE_CURRENT_BINARY_DIR}/united.cc" ${SOURCES})
+endfunction()
+
+# hearsay_link_first(NAME library...): of a template that several objects have made, the linker keeps the
+# first. That is to be the optimised one, not the test's.
+function(hearsay_link_first NAME)
+  list(TRANSFORM ARGN REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE FILES)
+  target_link_options(${NAME} PRIVATE -Wl,--whole-archive ${FILES} -Wl,--no-whole-archive)
+endfunction()
+
 # hearsay_test(NAME LABEL unit LINK libs...): one Catch2 program of every *_test.cc below the caller.
 function(hearsay_test NAME)
   cmake_parse_arguments(ARG "" "LABEL" "LINK" ${ARGN})
@@ -47,14 +77,41 @@ function(hearsay_test NAME)
   target_link_libraries(${NAME} PRIVATE ${ARG_LINK} hearsay_options hearsay_catch)
   hearsay_test_sources(${NAME})
   add_test(NAME ${NAME} COMMAND ${NAME})
-  set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 300)
+  set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
+  # When the caller has said all about it.
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL hearsay_unite_tests ${NAME})")
+endfunction()
+
+# hearsay_script(NAME LABELS script argument...): a test in Python, told where all programs are.
+function(hearsay_script NAME LABELS)
+  add_test(NAME "${NAME}" COMMAND python3 ${ARGN} WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
+  set_tests_properties("${NAME}" PROPERTIES LABELS "${LABELS}" SKIP_RETURN_CODE 77 TIMEOUT 600)
+  set_property(TEST "${NAME}" PROPERTY ENVIRONMENT "HEARSAY_BUILD=${CMAKE_BINARY_DIR}"
+    HEARSAYD=$<TARGET_FILE:hearsayd> HEARSAY=$<TARGET_FILE:hearsay> HEARSAY_WEB=$<TARGET_FILE:hearsay-web>
+    HEARSAY_HANDLERS=$<TARGET_FILE:hearsay-handlers> HEARSAY_LIBRARY=$<TARGET_FILE:hearsay_shared>
+    PYTHONDONTWRITEBYTECODE=1)
+endfunction()
+
+# hearsay_scripts(LABEL): every NAME_test.py beside the caller is the test FOLDER_NAME.
+function(hearsay_scripts LABEL)
+  get_filename_component(FOLDER "${CMAKE_CURRENT_SOURCE_DIR}" NAME)
+  file(GLOB SCRIPTS CONFIGURE_DEPENDS *_test.py)
+  foreach(SCRIPT ${SCRIPTS})
+    string(REGEX REPLACE ".*/(.*)_test\\.py$" "${FOLDER}_\\1" NAME "${SCRIPT}")
+    hearsay_script(${NAME} ${LABEL} "${SCRIPT}")
+    if(NAME MATCHES "_long$")
+      set_tests_properties(${NAME} PROPERTIES LABELS "${LABEL};long" TIMEOUT 3600)
+    endif()
+  endforeach()
 endfunction()
 
 add_test(NAME tidy COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tidy.py" WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME core_is_pure
   COMMAND "${CMAKE_SOURCE_DIR}/tests/core_is_pure.sh" "$<TARGET_FILE:hearsay_gossip>" "${CMAKE_CXX_COMPILER}")
 add_test(NAME docs COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/docs_test.py")
-set_tests_properties(tidy core_is_pure docs PROPERTIES LABELS unit)
+add_test(NAME lint COMMAND python3 tests/tools/lint_new.py WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.py")
+set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 
 add_subdirectory(plugins)
 foreach(FOLDER crypto wire config gossip daemon client handlers)

@@ -27,6 +27,9 @@ result=0
 echo "== source rules"
 python3 tests/tidy.py || result=1
 
+echo "== new files"
+python3 tests/tools/lint_new.py || [ $? -eq 77 ] || result=1
+
 echo "== shell scripts (${#scripts[@]})"
 shellcheck --severity=warning --external-sources "${scripts[@]}" || result=1
 
@@ -38,11 +41,12 @@ fi
 
 if [ ${#units[@]} -gt 0 ]; then
     echo "== clang-tidy (${#units[@]} files, report only)"
-    cmake --preset dev >/dev/null
+    # Not the dev preset: clang cannot read the headers that g++ has precompiled.
+    cmake --preset release -B build/tidy -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
     # Generated headers have to be there before anything that includes them can be read.
-    cmake --build build/dev --target hearsay_wire >/dev/null
+    cmake --build build/tidy --target hearsay_wire >/dev/null
     printf '%s\0' "${units[@]}" |
-        xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet -p build/dev 2>/dev/null || true
+        xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet -p build/tidy 2>/dev/null || true
 fi
 
 [ "$result" -eq 0 ] || { echo "== not clean"; exit 1; }

@@ -1,9 +1,7 @@
 # What README.md, docs/API.md and docs/examples show, exactly as it stands there; exit code 77 where a
 # language is missing.
 function(example_test NAME)
-  add_test(NAME "examples_${NAME}" COMMAND python3 ${ARGN} WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
-  set_tests_properties("examples_${NAME}" PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 150
-    ENVIRONMENT "HEARSAYD=$<TARGET_FILE:hearsayd>;HEARSAY=$<TARGET_FILE:hearsay>;HEARSAY_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+  hearsay_script("examples_${NAME}" e2e ${ARGN})
 endfunction()
 
 set(HEADINGS "Python" "A service" "asyncio" "Plain Python" "Shell" "Node" "Go" "Everyday")
@@ -12,6 +10,9 @@ if(NOT HEARSAY_SANITIZE)
   list(APPEND HEADINGS "C" "C++")
   example_test(codec codec_test.py)
   example_test(outside outside_test.py)
+  # These two compile for a minute.
+  set_property(TEST examples_codec examples_outside APPEND PROPERTY LABELS long)
+  example_test(fetched outside_test.py -k fetched)
 endif()
 foreach(HEADING ${HEADINGS})
   string(TOLOWER "${HEADING}" NAME)

@@ -1,7 +1,15 @@
-# Every NAME_fuzz.cc is one libFuzzer program. Seeds: corpus/NAME.
-if(NOT HEARSAY_FUZZ)
-  return()
-endif()
+# Every NAME_fuzz.cc is one program, with libFuzzer or else with seeded.cc. Seeds: corpus/NAME.
+add_library(fuzz_seeded OBJECT EXCLUDE_FROM_ALL seeded.cc)
+target_link_libraries(fuzz_seeded PRIVATE hearsay_options)
+
+# Inputs for about a second. A number, not a time: every machine is to try the same ones.
+set(RUNS_acks 5000)
+set(RUNS_chunks 1000)
+set(RUNS_config 5000)
+set(RUNS_engine 100)
+set(RUNS_handshake 500)
+set(RUNS_insider 600)
+set(RUNS_repair 500)
 
 file(GLOB FUZZ_SOURCES CONFIGURE_DEPENDS *_fuzz.cc)
 foreach(SOURCE ${FUZZ_SOURCES})
@@ -9,7 +17,17 @@ foreach(SOURCE ${FUZZ_SOURCES})
   add_executable(${NAME} "${SOURCE}")
   target_link_libraries(${NAME} PRIVATE
     hearsay_options hearsay_gossip hearsay_config hearsay_client hearsay_host)
-  target_link_options(${NAME} PRIVATE -fsanitize=fuzzer)
+  if(HEARSAY_FUZZ)
+    target_link_options(${NAME} PRIVATE -fsanitize=fuzzer)
+  elseif(HEARSAY_PROTOBUF OR NOT NAME STREQUAL protobuf_fuzz)
+    target_link_libraries(${NAME} PRIVATE fuzz_seeded hearsay_catch)  # for its precompiled header
+    hearsay_test_sources(${NAME})
+    string(REGEX REPLACE "_fuzz$" "" WHAT ${NAME})
+    list(APPEND RUNS_${WHAT} 30000)
+    list(GET RUNS_${WHAT} 0 RUNS)
+    add_test(NAME fuzz_${WHAT} COMMAND ${NAME} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${WHAT}" ${RUNS})
+    set_tests_properties(fuzz_${WHAT} PROPERTIES LABELS fuzz ENVIRONMENT MALLOC_PERTURB_=165)
+  endif()
 endforeach()
 
 if(HEARSAY_PROTOBUF)
@@ -19,13 +37,10 @@ else()
 endif()
 
 # Whole nodes to play with, as the unit tests have them.
-add_library(fuzz_ground STATIC
-  "${CMAKE_SOURCE_DIR}/tests/sim/world/cheap_crypto.cc"
-  "${CMAKE_SOURCE_DIR}/tests/unit/gossip/ground.cc"
-  "${CMAKE_SOURCE_DIR}/tests/unit/gossip/lan.cc"
-  "${CMAKE_SOURCE_DIR}/tests/unit/gossip/party.cc"
-  "${CMAKE_SOURCE_DIR}/tests/unit/gossip/stage.cc")
-target_link_libraries(fuzz_ground PUBLIC hearsay_gossip hearsay_options)
 foreach(NAME chunks_fuzz engine_fuzz insider_fuzz repair_fuzz)
   target_link_libraries(${NAME} PRIVATE fuzz_ground)
 endforeach()
+
+# Led by coverage and under sanitizers, for which all is built once more.
+add_test(NAME fuzz_long COMMAND "${PROJECT_SOURCE_DIR}/dev" fuzz --seconds 10)
+set_tests_properties(fuzz_long PROPERTIES LABELS "fuzz;long" TIMEOUT 3600)

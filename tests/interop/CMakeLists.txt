@@ -2,7 +2,7 @@
 # and python3-flatbuffers. Where they are missing the tests are skipped and say so.
 function(interop_test NAME LABEL)
   add_test(NAME interop_${NAME} COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/${NAME}_test.py" ${ARGN})
-  set_tests_properties(interop_${NAME} PROPERTIES LABELS ${LABEL} SKIP_RETURN_CODE 77 TIMEOUT 60
+  set_tests_properties(interop_${NAME} PROPERTIES LABELS ${LABEL} SKIP_RETURN_CODE 77 TIMEOUT 600
     ENVIRONMENT "HEARSAYD=$<TARGET_FILE:hearsayd>;HEARSAY=$<TARGET_FILE:hearsay>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 

@@ -64,7 +64,8 @@ TEST_CASE("two false accusers among 60 get nobody called failed", "[sim][liars]"
 }
 
 // 300 of them for the figure in PERFORMANCE.md.
-TEST_CASE("one false accuser does not make everybody talk about it for long", "[sim][liars]") {
+TEST_CASE("one false accuser does not make everybody talk about it for long",
+          "[sim][liars][long]") {
     INFO(replay_hint(base_seed()));
     const std::size_t nodes = number_from_environment("HEARSAY_SIM_ACCUSED", 60);
     const auto bytes_a_second = [&](std::size_t liars) {
@@ -82,7 +83,7 @@ TEST_CASE("one false accuser does not make everybody talk about it for long", "[
     CHECK(accused < 4 * quiet);
 }
 
-TEST_CASE("100,000 announced addresses fill no table", "[sim][liars]") {
+TEST_CASE("100,000 announced addresses fill no table", "[sim][liars][long]") {
     INFO(replay_hint(base_seed()));
     const auto network = network_with(Lie::announcer, 1);
     Liar& liar = *network->liar(kNodes - 1);

@@ -5,6 +5,11 @@
 namespace hearsay::sim {
 namespace {
 
+// With how many seeds a case is run.
+std::uint64_t repeats(std::uint64_t most) {
+    return std::min(most, number_from_environment("HEARSAY_SIM_REPEATS", most));
+}
+
 void require_formed_within(double loss, Duration limit, std::uint64_t seed) {
     INFO(replay_hint(seed) << ", " << loss * 100 << "% loss");
     Network network(
@@ -33,16 +38,17 @@ void require_healed_within(Duration limit, std::size_t nodes, Duration apart, st
 }  // namespace
 
 TEST_CASE("30 nodes started at once are one network within a second", "[sim][liveness]") {
-    for (std::uint64_t i = 0; i < 10; ++i) require_formed_within(0, 1s, base_seed() + i);
+    for (std::uint64_t i = 0; i < repeats(10); ++i)
+        require_formed_within(0, 1s, base_seed() + i);
 }
 
-TEST_CASE("300 hosts of one IPv6 LAN all get in at one seed", "[sim][liveness][lan6]") {
+TEST_CASE("300 hosts of one IPv6 LAN all get in at one seed", "[sim][liveness][lan6][long]") {
     Network network(
         {.nodes = 300, .seed = base_seed(), .is_ipv6 = true, .invariants_every = 10'007});
     CHECK(network.run_until([&] { return network.members_agree(); }, 5s));
 }
 
-TEST_CASE("150 hosts of another IPv6 LAN get in at the same seed", "[sim][liveness][lan6]") {
+TEST_CASE("150 hosts of another IPv6 LAN get in at the same seed", "[sim][liveness][lan6][long]") {
     Network network({.nodes = 300,
                      .seed = base_seed(),
                      .lans = 2,
@@ -51,7 +57,7 @@ TEST_CASE("150 hosts of another IPv6 LAN get in at the same seed", "[sim][livene
     CHECK(network.run_until([&] { return network.members_agree(); }, 5s));
 }
 
-TEST_CASE("a node that hundreds dial at once keeps few links", "[sim][liveness][guests]") {
+TEST_CASE("a node that hundreds dial at once keeps few links", "[sim][liveness][guests][long]") {
     Network network({.nodes = 300, .seed = base_seed(), .invariants_every = 10'007});
     std::size_t most = 0;
     CHECK(network.run_until(
@@ -66,24 +72,26 @@ TEST_CASE("a node that hundreds dial at once keeps few links", "[sim][liveness][
 
 TEST_CASE("30 nodes started at once with 5 to 20 percent loss are one within 3 seconds, 100 times",
           "[sim][liveness]") {
-    for (std::uint64_t i = 0; i < 100; ++i)
+    for (std::uint64_t i = 100 - repeats(100); i < 100; ++i)
         require_formed_within(0.05 + 0.15 * static_cast<double>(i) / 99, 3s, base_seed() + i);
 }
 
 TEST_CASE("4 and 4 nodes apart for a minute are one within 3 seconds", "[sim][liveness]") {
-    for (std::uint64_t i = 0; i < 20; ++i) require_healed_within(3s, 8, 60s, base_seed() + i);
+    for (std::uint64_t i = 0; i < repeats(20); ++i)
+        require_healed_within(3s, 8, 60s, base_seed() + i);
 }
 
 TEST_CASE("10 and 10 nodes apart for a minute are one within 3 seconds", "[sim][liveness]") {
-    for (std::uint64_t i = 0; i < 20; ++i) require_healed_within(3s, 20, 60s, base_seed() + i);
+    for (std::uint64_t i = 0; i < repeats(20); ++i)
+        require_healed_within(3s, 20, 60s, base_seed() + i);
 }
 
-TEST_CASE("halves that were apart for a day are one within 3 seconds", "[sim][liveness]") {
+TEST_CASE("halves that were apart for a day are one within 3 seconds", "[sim][liveness][long]") {
     require_healed_within(3s, 6, 24h + 5min, base_seed());
 }
 
 TEST_CASE("a node restarted at a new address is usable within a second", "[sim][liveness]") {
-    for (std::uint64_t seed = base_seed(); seed < base_seed() + 20; ++seed) {
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + repeats(20); ++seed) {
         INFO(replay_hint(seed));
         Network network({.nodes = 12, .seed = seed});
         REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));
@@ -106,7 +114,7 @@ TEST_CASE("a node restarted at a new address is usable within a second", "[sim][
 
 TEST_CASE("4 of 20 asleep for 12 seconds, five times, and nobody else is called failed",
           "[sim][liveness]") {
-    for (std::uint64_t seed = base_seed(); seed < base_seed() + 5; ++seed) {
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + repeats(5); ++seed) {
         INFO(replay_hint(seed));
         Network network({.nodes = 20, .seed = seed});
         REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));
@@ -125,7 +133,7 @@ TEST_CASE("4 of 20 asleep for 12 seconds, five times, and nobody else is called 
 
 TEST_CASE("each of 30 nodes keeps 4 to 12 links, and half of them gone leaves one network",
           "[sim][liveness]") {
-    for (std::uint64_t seed = base_seed(); seed < base_seed() + 10; ++seed) {
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + repeats(10); ++seed) {
         INFO(replay_hint(seed));
         Network network({.nodes = 30, .seed = seed});
         REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));

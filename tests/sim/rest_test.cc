@@ -5,7 +5,7 @@
 namespace hearsay::sim {
 
 // Each host logs a line when a link comes and one when it goes.
-TEST_CASE("at rest links stay, though beacons go on naming everybody", "[sim]") {
+TEST_CASE("at rest links stay, though beacons go on naming everybody", "[sim][long]") {
     const std::size_t nodes = GENERATE(100U, 150U);
     INFO(replay_hint(base_seed()) << ", " << nodes << " nodes");
     Options options;

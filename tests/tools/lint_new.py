@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+"""The linters on every file that release 25bfaef did not have; mypy on those that are no tests."""
+import pathlib
+import re
+import subprocess
+import sys
+
+EXEMPT = "25bfaef"
+GOLDEN = "tests/compat/released/"
+MYPY = ["mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports",
+        "--scripts-are-modules", "--no-error-summary", "--cache-dir=build/mypy"]
+# Each file without what it includes: clang-tidy, which reads all that, takes as long as the compiler.
+CPPCHECK = ["cppcheck", "--quiet", "--language=c++", "--std=c++20", "--enable=warning,portability",
+            "--inline-suppr", "--error-exitcode=1", "--template=gcc", "-DNDEBUG",
+            # What it cannot read is no fault of the file: the compiler can.
+            "--suppress=syntaxError", "--suppress=unknownMacro", "--suppress=internalAstError",
+            "--suppress=cppcheckError"]
+
+
+def git(*words: str) -> list[str]:
+    return subprocess.check_output(["git", *words, "-z"], text=True).split("\0")[:-1]
+
+
+def is_script(name: str, suffix: str, interpreter: bytes) -> bool:
+    return name.endswith(suffix) or bool(re.match(rb"#!.*\b" + interpreter, pathlib.Path(name).read_bytes()))
+
+
+def main(exempt: str = EXEMPT) -> int:
+    if subprocess.run(["git", "cat-file", "-e", exempt], capture_output=True).returncode:
+        print(f"skipped: without commit {exempt} new files cannot be told from old ones (git fetch --unshallow)")
+        return 77
+    added = git("diff", "--name-only", "--find-renames", "--diff-filter=A", exempt)
+    new = [name for name in added + git("ls-files", "--others", "--exclude-standard")
+           if not name.startswith(GOLDEN) and pathlib.Path(name).is_file()]
+    python = [name for name in new if is_script(name, ".py", b"python")]
+    source = [name for name in python if not re.match(r"tests/(?!tools/)|.*_test\.py$", name)]
+    checks = [(["flake8", "--jobs=1"], python),
+              *((MYPY, [name]) for name in source),  # one by one: two scripts may have one name
+              (["shellcheck", "--severity=warning", "--external-sources"],
+               [name for name in new if is_script(name, ".sh", rb"(ba)?sh\b")]),
+              (CPPCHECK, [name for name in new if name.endswith((".h", ".hpp", ".c", ".cc"))])]
+    failed = {command[0] for command, names in checks if names and subprocess.run(command + names).returncode}
+    print(f"not clean: {', '.join(sorted(failed))}" if failed else f"{len(new)} new files are clean")
+    return bool(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

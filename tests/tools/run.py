@@ -1,0 +1,247 @@
+#!/usr/bin/env python3
+"""Builds and runs the tests that CMake knows, so that no core waits (docs/decisions/0038).
+
+First the programs are built. Then the tests of real daemons, which mostly wait, run side by side, and what
+they leave of the processors compiles and runs the others.
+"""
+import argparse
+import contextlib
+import dataclasses
+import difflib
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+SKIPPED = 77
+CORES = len(os.sched_getaffinity(0))
+SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
+SLACK = 5  # times as long as alone may anything take beside others
+PROGRAMS, TESTS = "build programs", "build tests"
+USUAL_SECONDS = pathlib.Path(__file__).with_name("seconds.json")
+
+
+@dataclasses.dataclass
+class Job:
+    name: str
+    command: list[str]
+    folder: str
+    labels: set[str]
+    environment: dict[str, str] = dataclasses.field(default_factory=dict)
+    timeout: float = float("inf")
+    is_alone: bool = False
+    verdict: str = ""
+    began: float = 0
+    seconds: float = 0
+    processor_seconds: float = 0
+
+    @property
+    def waits(self) -> bool:
+        return bool(self.labels & {"e2e", "cluster"})
+
+    @property
+    def is_in_real_time(self) -> bool:
+        return self.waits or "clock" in self.labels
+
+
+def known_tests(build: pathlib.Path) -> list[Job]:
+    listed = subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=build)
+    jobs = []
+    for test in json.loads(listed)["tests"]:
+        has = {entry["name"]: entry["value"] for entry in test["properties"]}
+        jobs.append(Job(test["name"], test.get("command", []), has["WORKING_DIRECTORY"], set(has.get("LABELS", [])),
+                        dict(entry.split("=", 1) for entry in has.get("ENVIRONMENT", [])),
+                        has.get("TIMEOUT", 600), has.get("RUN_SERIAL", False)))
+    return jobs
+
+
+def chosen(tests: list[Job], words: list[str], is_long: bool) -> list[Job]:
+    known = {word for test in tests for word in test.labels | {test.name}}
+    for word in set(words) - known:
+        near = difflib.get_close_matches(word, known, 1)
+        sys.exit(f"dev: no test or label '{word}'; " + (f"did you mean {near[0]}? " if near else "")
+                 + "./dev test --list names them")
+    return [test for test in tests if test.name in words or (
+        (not words or test.labels & set(words)) and (is_long or "long" in words or "long" not in test.labels))]
+
+
+def minutes(seconds: float) -> str:
+    return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
+
+
+class Run:
+    def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str) -> None:
+        self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
+        self.began = self.last_said = time.monotonic()
+        self.running: dict[subprocess.Popen[bytes], Job] = {}
+        self.usual: dict[str, float] = json.loads(USUAL_SECONDS.read_text())
+        folders = [f"{path.parent.name}/all" for path in build.glob("*/cmake_install.cmake")]
+        ninja = ["ninja", f"-j{CORES}"]
+        self.builds = [Job(PROGRAMS, ninja + sorted(set(folders) - {"tests/all"}), str(build), set())]
+        if not all(test.waits or "source" in test.labels for test in tests):
+            self.builds.append(Job(TESTS, ninja, str(build), set()))
+        self.queue = self.builds + sorted(tests, key=self.expected, reverse=True)
+        (build / "logs").mkdir(exist_ok=True)
+
+    def run(self) -> bool:
+        try:
+            self.work()
+            self.try_alone()
+        finally:
+            self.interrupt()
+        return self.report()
+
+    def work(self) -> None:
+        while (self.queue or self.running) and not any(job.verdict == "FAILED" for job in self.builds):
+            for job in list(self.queue):
+                if self.may_start(job):
+                    self.start(job)
+            time.sleep(0.05)
+            for process in list(self.running):
+                self.look_at(process)
+            if time.monotonic() - self.last_said > 15:
+                self.say("...", ", ".join(map(self.state_of, self.running.values())))
+
+    def try_alone(self) -> None:
+        """A daemon that others keep from the processor is rightly taken for failed: the verdict is that alone."""
+        if self.is_timed or len(self.tests) == 1 or self.queue or self.running:
+            return
+        for job in self.tests:
+            if job.verdict == "FAILED" and job.is_in_real_time:
+                self.log_of(job).rename(self.log_of(job).with_suffix(".first"))
+                self.say("again", f"{job.name}, alone")
+                job.verdict = ""
+                self.queue.append(job)
+                self.work()
+                if job.verdict != "ok":
+                    job.verdict = "FAILED"
+                    return
+                job.verdict = "unsteady"
+
+    def may_start(self, job: Job) -> bool:
+        others = list(self.running.values())
+        if others and any(each.is_alone or (self.is_timed and each.waits) for each in [job, *others]):
+            return False
+        if job.name == PROGRAMS:
+            return True
+        if not self.builds[0].verdict:
+            return False
+        if job.waits:
+            return sum(other.waits for other in others) < SIDE_BY_SIDE
+        is_built = job.name == TESTS or "source" in job.labels or bool(self.builds[-1].verdict)
+        return is_built and sum(not other.waits for other in others) <= CORES
+
+    def start(self, job: Job) -> None:
+        self.queue.remove(job)
+        if not job.command:  # ctest names none before its program is built
+            job.command = next(test.command for test in known_tests(self.build) if test.name == job.name)
+        yields = not job.is_in_real_time and job.name != PROGRAMS
+        environment = {"HEARSAY_SLACK": str(1 if self.is_timed else SLACK), **os.environ, **job.environment}
+        job.began = time.monotonic()
+        with self.log_of(job).open("wb") as log:
+            # A group, not a session: Linux shares the processors evenly between sessions, however nice.
+            self.running[subprocess.Popen(["nice", "-n", "19" if yields else "0", *job.command], cwd=job.folder,
+                                          env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                          process_group=0)] = job
+
+    def look_at(self, process: subprocess.Popen[bytes]) -> None:
+        job = self.running[process]
+        job.seconds = time.monotonic() - job.began
+        before = os.times()
+        is_late = process.poll() is None
+        if is_late and job.seconds < job.timeout:
+            return
+        self.end([process])
+        job.processor_seconds = sum(os.times()[2:4]) - sum(before[2:4])
+        job.verdict = "FAILED" if is_late else {0: "ok", SKIPPED: "skipped"}.get(process.returncode, "FAILED")
+        self.say(job.verdict, f"{job.name} ({'stopped after ' if is_late else ''}{job.seconds:.0f} s, "
+                              f"{job.processor_seconds:.0f} s of a core)")
+        if job.verdict == "FAILED":
+            print(*self.output_of(job).splitlines()[-100:], sep="\n", flush=True)
+
+    def end(self, processes: list[subprocess.Popen[bytes]]) -> None:
+        """With all that they have started. They get the time to remove their namespaces."""
+        for number in (signal.SIGINT, signal.SIGKILL):
+            for process in processes:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, number)
+            for process in processes:
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(10)
+        for process in processes:
+            del self.running[process]
+
+    def interrupt(self) -> None:
+        self.end(list(self.running))
+
+    def log_of(self, job: Job) -> pathlib.Path:
+        return self.build / "logs" / f"{job.name.replace(' ', '_')}.log"
+
+    def output_of(self, job: Job) -> str:
+        return self.log_of(job).read_text(errors="replace")
+
+    def state_of(self, job: Job) -> str:
+        steps = re.findall(r"^\[(\d+/\d+)\]", self.output_of(job), re.MULTILINE) if job in self.builds else []
+        return " ".join([job.name, *steps[-1:]])
+
+    def expected(self, job: Job) -> float:
+        return self.usual.get(job.name, 15 if job.waits else 2)
+
+    def seconds_left(self) -> float:
+        def left(jobs: list[Job], at_once: int) -> float:
+            each = [max(self.expected(job) - job.seconds, 2) for job in jobs if not job.verdict]
+            return max([sum(each) / at_once, *each])
+
+        waiting = left([job for job in self.tests if job.waits], 1 if self.is_timed else SIDE_BY_SIDE)
+        computing = left(self.builds[1:], 1) + left([job for job in self.tests if not job.waits], CORES)
+        return left(self.builds[:1], 1) + (waiting + computing if self.is_timed else max(waiting, computing))
+
+    def say(self, verdict: str, text: str) -> None:
+        self.last_said = time.monotonic()
+        done = sum(bool(test.verdict) for test in self.tests)
+        print(f"[{done:3}/{len(self.tests)}, about {minutes(self.seconds_left())} left] {verdict:7} {text}", flush=True)
+
+    def report(self) -> bool:
+        jobs = self.builds + self.tests
+        seconds = {job.name: round(job.seconds) for job in jobs if job.verdict == "ok"}
+        (self.build / USUAL_SECONDS.name).write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")
+        for job in jobs:
+            log = self.log_of(job)
+            for why in re.findall(r"^skipped: (.*)", self.output_of(job) if job.verdict else "", re.MULTILINE):
+                print(f"skipped in {job.name}: {why}")
+            if job.verdict == "unsteady":
+                print(f"UNSTEADY {job.name}: passed alone, but not beside others ({log.with_suffix('.first')})")
+            if job.verdict == "FAILED":
+                print(f"FAILED {job.name} ({log}); again: {self.again}{'' if job in self.builds else ' ' + job.name}")
+        verdicts = [test.verdict for test in self.tests]
+        failed = sum(job.verdict == "FAILED" for job in jobs)
+        print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
+        print(f"{verdicts.count('ok') + verdicts.count('unsteady')} passed, {failed} failed" + "".join(
+            f", {verdicts.count(verdict)} {verdict or 'not run'}"
+            for verdict in ("skipped", "unsteady", "") if verdict in verdicts))
+        return not failed
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=pathlib.Path, help="a folder that CMake has configured")
+    parser.add_argument("words", nargs="*", help="names or labels of tests")
+    parser.add_argument("--long", action="store_true", help="the long ones too; daemons get the machine and no slack")
+    parser.add_argument("--list", action="store_true")
+    parser.add_argument("--again", default="./dev test", help="what is typed before the name of a failed test")
+    options = parser.parse_intermixed_args()
+    tests = chosen(known_tests(options.build), options.words, options.long or options.list)
+    if options.list:
+        print(*(f"{test.name:36} {' '.join(sorted(test.labels))}" for test in tests), sep="\n")
+        return 0
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit(130))
+    return 0 if Run(options.build.resolve(), tests, options.long, options.again).run() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
