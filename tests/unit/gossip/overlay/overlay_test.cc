@@ -48,13 +48,14 @@ struct Scene {
         overlay.handle_link_up(node_of(number), place(number));
     }
     // 2 to `last`, alive and linked with others; of those from `first_kin` on the presence says
-    // that they read extras.
-    void add_members(unsigned last, unsigned first_kin = UINT_MAX) {
+    // that they read extras, or what `flags` say.
+    void add_members(unsigned last, unsigned first_kin = UINT_MAX,
+                     std::uint16_t flags = wire::kFlagReadsExtras) {
         for (unsigned i = 2; i <= last; ++i) {
             Presence said;
             said.addresses = {place(i)};
             ground::Batch presence = ground::Author(i).presence(ground::kEpoch, 1, said);
-            if (i >= first_kin) presence.header.flags = wire::kFlagReadsExtras;
+            if (i >= first_kin) presence.header.flags = flags;
             REQUIRE(membership.accept({presence.header, presence.uid, presence.signature,
                                        presence.built.root, presence.built.body},
                                       after(now)));
@@ -314,6 +315,16 @@ TEST_CASE("who reads extras finds two others that do among many that do not", "[
     CHECK(scene.links.chosen_count() == Overlay::kChosen + 1);
     CHECK(scene.is_linked(29));
     CHECK(scene.is_linked(30));
+}
+
+TEST_CASE("who keeps messages finds two others that do among many that read extras", "[overlay]") {
+    Scene scene;
+    scene.add_members(30, 29, wire::kFlagReadsExtras | wire::kFlagKeepsMessages);
+    for (unsigned i = 2; i < 2 + Overlay::kChosen; ++i) scene.link_up(i);
+    scene.link_up(10, false);
+    scene.run_for(1s);
+    CHECK(scene.hellos.contains(place(29)));
+    CHECK(scene.hellos.contains(place(30)));
 }
 
 TEST_CASE("who accepted two that read extras does not let go of them for others", "[overlay]") {

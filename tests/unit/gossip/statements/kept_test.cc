@@ -2,8 +2,10 @@
 
 #include <random>
 
+#include "base/byte_io.h"
 #include "tests/catch.h"
 #include "tests/unit/gossip/lan.h"
+#include "tests/unit/gossip/stage.h"
 
 // Kept messages between whole engines; tests/e2e/kept_*.py has disks, clocks and programs.
 namespace hearsay::gossip {
@@ -111,6 +113,44 @@ TEST_CASE("a publisher's share of kept bytes ends, and one that ignores it is cu
     const auto refused = lan.try_publish(2, large, "news", {2h});
     REQUIRE_FALSE(refused);
     CHECK(refused.error() == refusals::kKeptShareFull);
+}
+
+TEST_CASE("offers, wants and pieces in any order and damaged leave no fetch behind", "[kept]") {
+    ground::Stage stage;
+    const std::array links{&stage.add_link(2), &stage.add_link(3)};
+    Shelf shelf;
+    const sim::CheapSigner signer(ground::kCryptoSecret, 7);
+    const KeptName held = shelf.put(sample_kept(signer, "v3", ground::after(0s))).name();
+    Courier courier(stage.core, stage.links, shelf);
+    std::mt19937 random(1);
+    std::size_t arrived = 0;
+    Instant now = ground::kStart;
+    for (int i = 0; i < 20'000; ++i, now += 5ms) {
+        Link& from = *links.at(random() % 2);
+        Bytes frame;
+        ByteWriter writer(frame);
+        writer.bytes(held.place.view());
+        writer.u64(random() % 5);
+        const auto kind = random() % 3;
+        if (kind == 0) writer.u32(Courier::kPieceSize + 10);
+        if (kind == 1) writer.u64(random());
+        if (kind == 2) writer.u8(static_cast<std::uint8_t>(random() % 3));
+        if (kind == 2) writer.zeros(random() % 2 == 0 ? Courier::kPieceSize : 10);
+        if (i % 50 == 0) frame[random() % frame.size()] = static_cast<std::uint8_t>(random());
+        if (i % 7 == 0) frame.resize(random() % 60);
+        if (kind == 0)
+            courier.handle_offers(
+                from, frame, [](const KeptName&) { return true; }, now);
+        if (kind == 1) courier.handle_wants(from, frame);
+        if (kind == 2 && courier.handle_piece(from, frame, now)) ++arrived;
+        if (i % 1000 == 0) courier.handle_link_down(from.slot(), now);
+        courier.handle_timeout(now);
+    }
+    CHECK(arrived > 50);
+    for (int i = 0; i < 1000 && courier.next_deadline(); ++i)
+        courier.handle_timeout(*courier.next_deadline());
+    CHECK(courier.is_idle());
+    CHECK_FALSE(courier.next_deadline());
 }
 
 TEST_CASE("no change to a kept statement leaves it what was signed", "[kept]") {
