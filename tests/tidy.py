@@ -51,6 +51,12 @@ MAY_INCLUDE = {
     "daemon/api": rooms("api/answers api/lines api/questions node loop state gossip/told"),
     "daemon": rooms("api node loop"),
     "client": {"base", "config"},  # of config the version alone
+    "services/view": {"base", "client", "config", "config/text"},
+    "services/process": set(),
+    "services/names": set(),
+    "services/duties": {"config/text", "services/process", "services/view"},
+    "services/checker": {"config", "config/text", "services/names", "services/process", "services/view"},
+    "services/dns": {"base", "config", "config/text", "services/names"},
     "client/metrics": {"base"},
     "client/command/shared": {"base", "client", "config", "config/text", "config/values"},
     "client/command/doctor": {"base", "client/command/shared", "config/text", "config/values"},
@@ -62,6 +68,8 @@ MAY_INCLUDE = {
                  "config/text", "config/values"},
     "web": {"base", "client", "client/metrics", "config", "config/text"},
 }
+for user in ("client/command", "client/command/exec", "handlers", "web"):
+    MAY_INCLUDE[user] |= {"services/duties", "services/process", "services/view"}
 # Third-party headers, and the only folders allowed to see each.
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},
@@ -71,6 +79,8 @@ OWNERS = {
     "toml++/": {"config"},
     "nlohmann/": {"daemon/api/lines", "client/command/shared", "client/metrics", "web"},
     "microhttpd.h": {"web"},
+    "curl/": {"services/checker"},
+    "ldns/": {"services/dns"},
     "CLI/": {"client/command", "client/command/exec", "client/command/shared"},
 }
 BANNED_IN_CORE = re.compile(

@@ -1,0 +1,177 @@
+#include "config/services/services.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "config/parse.h"
+#include "config/read_files.h"
+#include "config/text/duration.h"
+#include "config/text/encoding.h"
+#include "config/text/endpoint.h"
+#include "config/text/suggest.h"
+#include "config/text/typed.h"
+#include "config/toml_value.h"
+
+namespace hearsay::config {
+namespace {
+
+constexpr std::array<std::string_view, 7> kServiceKeys{"name",    "port", "check",  "interval",
+                                                       "timeout", "user", "address"};
+constexpr std::ptrdiff_t kDotsInServiceMax = 4096;  // as in load.cc: the library nests by them
+constexpr const char* kNameRule =
+    "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
+constexpr const char* kCheckForms =
+    "expected \"http://localhost:8080/health\", \"tcp://localhost:5432\" or a command as a list, "
+    "[\"/usr/bin/pg_isready\", \"-q\"]";
+
+// Each of these takes a value and returns what is wrong with it, or nothing.
+
+std::string take_url(std::string_view text, Service& service) {
+    const std::size_t mark = text.find("://");
+    const std::string scheme = mark == text.npos ? "tcp" : small_letters(text.substr(0, mark));
+    const std::string_view rest = mark == text.npos ? text : text.substr(mark + 3);
+    const bool is_http = scheme == "http" || scheme == "https";
+    const std::string place =
+        small_letters(is_http ? rest.substr(0, rest.find_first_of("/?")) : rest);
+    const bool lacks_port = !is_http && (place.find(':') == place.npos || place.ends_with(']'));
+    if ((!is_http && scheme != "tcp") || lacks_port || !parse_host_port(place)) return kCheckForms;
+    if (place.substr(0, place.find(':')) != "localhost" && !parse_endpoint(place, 1))
+        return "a check looks at this host: write localhost, or one of its addresses";
+    if (rest.find(' ') != rest.npos) return "an address has no blanks; write %20";
+    service.check_url = scheme + "://" + std::string(rest);
+    return "";
+}
+
+bool is_plain_text(const Value& value) {
+    return value.type == ValueType::string && value.text.find('\0') == std::string::npos;
+}
+
+std::string take_check(const Value& value, Service& service) {
+    const auto is_foreign = [](const Value& each) {
+        return each.text.find(kForeign) != std::string::npos;
+    };
+    if (is_foreign(value) || std::ranges::any_of(value.items, is_foreign))
+        return "has letters that are not UTF-8; save the file as UTF-8";
+    if (is_plain_text(value)) return take_url(trimmed(value.text), service);
+    if (value.type != ValueType::list || value.items.empty() ||
+        !std::ranges::all_of(value.items, is_plain_text))
+        return kCheckForms;
+    for (const Value& word : value.items) service.check_command.push_back(word.text);
+    return "";
+}
+
+std::string take_port(const Value& value, Service& service) {
+    if (value.type != ValueType::integer || value.integer < 1 || value.integer > UINT16_MAX)
+        return "expected a number from 1 to 65535 without quotes, found " + describe(value);
+    service.port = static_cast<std::uint16_t>(value.integer);
+    return "";
+}
+
+std::string take_time(const Value& value, Duration& time) {
+    const auto parsed = parse_duration(value.text);
+    if (!parsed) return "expected a duration in quotes, as \"5s\" or \"1min\"";
+    if (*parsed < std::chrono::milliseconds(100) || *parsed > std::chrono::hours(1))
+        return in_quotes(value.text) + " is out of bound; 100ms to 1h";
+    time = *parsed;
+    return "";
+}
+
+std::string take_address(const Value& value, Service& service) {
+    const auto at = parse_address(trimmed(value.text));
+    if (!at || !at->with_port(1).is_dialable() || at->is_link_local() || at->is_loopback())
+        return "expected an address at which other hosts reach this one, as \"192.0.2.5\"; or "
+               "leave "
+               "the line out";
+    service.address = address_text(*at);
+    return "";
+}
+
+std::string take_service_key(std::string_view key, const Value& value, Service& service) {
+    if (key == "port") return take_port(value, service);
+    if (key == "check") return take_check(value, service);
+    if (key == "interval") return take_time(value, service.interval);
+    if (key == "timeout") return take_time(value, service.timeout);
+    if (key == "address") return take_address(value, service);
+    if (key == "name") {
+        service.name = small_letters(trimmed(value.text));
+        return is_service_name(service.name) ? "" : kNameRule;
+    }
+    if (key == "user") {
+        service.user = value.text;
+        return is_plain_text(value) ? "" : "expected a string, found " + describe(value);
+    }
+    return "unknown key; the file has name, port, check, interval, timeout, user, address, and no "
+           "[section]" +
+           did_you_mean(key, kServiceKeys);
+}
+
+// What is left out.
+std::string complete_service(const std::string& file, Service& service) {
+    if (service.port == 0) return "port is missing: where the service listens, as port = 8080";
+    if (service.check_url.empty() && service.check_command.empty())
+        service.check_url =
+            "tcp://" + to_text(HostPort{service.address.empty() ? "localhost" : service.address,
+                                        service.port});
+    const std::string base = file.substr(file.rfind('/') + 1);
+    if (service.name.empty()) service.name = small_letters(base.substr(0, base.rfind('.')));
+    if (is_service_name(service.name)) return "";
+    return std::string("name is missing, and that of the file will not do: ") + kNameRule;
+}
+
+std::string why_unusable(const FileText& file) {
+    if (!file.error.empty()) return file.error;
+    if (std::ranges::count(file.text, '.') > kDotsInServiceMax) return "has more than 4096 dots";
+    struct stat about {};
+    if (stat(file.name.c_str(), &about) != 0 || (about.st_mode & S_IWOTH) == 0) return "";
+    return "everybody may write it, and so run commands as others: `sudo chmod o-w " + file.name +
+           "`";
+}
+
+ServiceFile read_service(const FileText& file) {
+    ServiceFile result{file.name, {}, {}};
+    const auto report = [&](const std::string& what, toml::source_position at, std::string key) {
+        if (!what.empty())
+            result.problems.push_back({file.name, at.line, at.column, std::move(key), what});
+    };
+    report(why_unusable(file), {}, "");
+    if (!result.problems.empty()) return result;
+    for (const toml::table& part : parse(text_of_file(file.text), file.name, result.problems))
+        for (const auto& [key, node] : part)
+            report(take_service_key(key.str(), value_of(node), result.service), key.source().begin,
+                   shown(key.str()));
+    if (result.problems.empty()) report(complete_service(file.name, result.service), {}, "");
+    return result;
+}
+
+}  // namespace
+
+bool is_service_name(std::string_view name) {
+    return !name.empty() && name.size() <= 63 && name.front() != '-' && name.back() != '-' &&
+           name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == name.npos;
+}
+
+std::vector<ServiceFile> load_services(const std::string& folder) {
+    std::vector<ServiceFile> files;
+    std::map<std::string, std::string> file_of;
+    for (const FileText& text : read_folder(folder)) {
+        ServiceFile& file = files.emplace_back(read_service(text));
+        if (!file.problems.empty()) continue;
+        const auto [first, is_new] = file_of.emplace(file.service.name, file.file);
+        if (!is_new)
+            file.problems.push_back(
+                {file.file, 0, 0, "name",
+                 in_quotes(first->first) + " is taken by " + first->second + "; choose another"});
+        else if (file_of.size() > kServicesMax)
+            file.problems.push_back(
+                {file.file, 0, 0, "",
+                 "a host offers at most " + std::to_string(kServicesMax) + " services"});
+    }
+    return files;
+}
+
+ServiceFile load_service_file(const std::string& file) { return read_service(read_file(file)); }
+
+}  // namespace hearsay::config

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/hearsay.hpp"
+
+namespace hearsay::services {
+
+struct Host {
+    std::string short_key;
+    std::string name;
+    std::string label;
+    std::string state = "alive";
+    std::vector<std::string> addresses;
+
+    bool is_gone() const { return state == "failed" || state == "left"; }
+};
+
+// What one host says about a key.
+struct Said {
+    std::string text;
+    std::string since;
+    bool is_held = false;  // it ends with the program that has set it
+};
+using SaidByHost = std::map<std::string, Said>;
+
+// What the daemon of this host knows of hosts, values and rules, read from its replies. Services
+// and duties are both computed from this, by each host for itself. Hosts are named by their ids.
+class Picture {
+public:
+    // As it is now, with the values whose keys match. Throws client::Error.
+    static Picture ask(client::Client& client, const std::vector<std::string>& keys);
+
+    void take_members(std::string_view reply);
+    void take_rules(std::string_view reply);
+    // An entry of the reply to `get`, or an event.
+    void take_value(std::string_view value);
+
+    // Empty: this host is in no network.
+    const std::string& self() const { return self_; }
+    // A value may be told before its host is: that one is alive, and has no name yet.
+    const Host& host(const std::string& id) const;
+    bool has_link() const { return has_link_; }
+    bool has_other(std::string_view state) const;
+
+    const std::map<std::string, SaidByHost>& values() const { return values_; }
+    const SaidByHost& about(const std::string& key) const;
+    // Empty: it says nothing.
+    std::string said_by(const std::string& id, const std::string& key) const;
+    // By the keeper's rules. The daemon judges a value when it comes; a rule may be younger.
+    bool allows(const std::string& id, const std::string& key) const;
+
+private:
+    using RolesBy = std::map<std::string, std::vector<std::string>>;
+
+    std::string self_;
+    bool has_link_ = false;
+    std::map<std::string, Host> hosts_;
+    std::map<std::string, SaidByHost> values_;
+    RolesBy roles_of_host_;
+    RolesBy roles_for_pattern_;
+};
+
+}  // namespace hearsay::services
