@@ -7,6 +7,7 @@
 #include "client/command/exec/exec.h"
 #include "config/text/glob.h"
 #include "handlers/clock.h"
+#include "services/duties/duty.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -58,6 +59,8 @@ std::string loop_text(const Rule& rule) {
 }
 
 bool is_for(const config::Handler& handler, const Event& event) {
+    // Its own bids would call for more bids.
+    if (handler.once && event.topic.starts_with(services::kDutyPrefix)) return false;
     return config::glob_matches(handler.topic, event.topic) &&
            std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
                return names_publisher(word, event, handler.takes_orders);

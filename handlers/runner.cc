@@ -355,18 +355,47 @@ void Runner::finish(Event& event, const Rule* rule) {
     open_.erase(event.id);
 }
 
+void Runner::advance_bids(Rule& rule, bool may_start) {
+    using services::Bids;
+    if (!rule.handler.once) return rule.bids.reset();
+    if (!rule.bids || rule.bids->name() != rule.handler.name)
+        rule.bids =
+            std::make_unique<Bids>(client_.socket_path(), rule.handler.name, Bids::Items::messages);
+    std::vector<std::string> ids;
+    for (const std::shared_ptr<Event>& event : rule.waiting) {
+        if (!may_start || rule.is_held || ids.size() == Bids::kWindow) break;
+        if (!event->is_question) ids.push_back(event->id);
+    }
+    rule.bids->advance(ids);
+}
+
+// Takes it out if another host runs it. A question is answered by each host that is asked.
+bool Runner::is_next_ours(Rule& rule) {
+    using Verdict = services::Bids::Verdict;
+    if (!rule.bids || rule.waiting.empty() || rule.waiting.front()->is_question) return true;
+    const Event& next = *rule.waiting.front();
+    const Verdict verdict = rule.bids->claim(next.id, services::Span(next.lifetime_ms));
+    if (verdict != Verdict::theirs) return verdict == Verdict::ours;
+    finish(*take_next(rule), &rule);
+    has_news_ = true;
+    next_start_ = 0ms;
+    return false;
+}
+
 void Runner::advance(bool may_start) {
     pool_.advance();
     orders_.advance();
     has_news_ |= orders_.take_news();
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     next_start_.reset();
+    for (Rule& rule : rules_) advance_bids(rule, may_start);
     ask_for_names();
     if (!may_start) return;
     for (Rule& rule : rules_) {
         if (rule.is_running || rule.is_held || rule.waiting.empty() || !pool_.has_room()) continue;
         std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms()));
         if (pause == 0ms && !drop_stale(rule)) pause = kNamePause;
+        if (pause == 0ms && !is_next_ours(rule)) continue;
         if (pause == 0ms)
             start(rule);
         else
@@ -376,10 +405,14 @@ void Runner::advance(bool may_start) {
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
+    for (const Rule& rule : rules_)
+        if (rule.bids) descriptors.push_back({rule.bids->lookout().fd(), POLLIN, 0});
 }
 
 int Runner::wait_ms() const {
     auto most = next_start_.value_or(std::chrono::milliseconds::max());
+    for (const Rule& rule : rules_)
+        if (rule.bids) most = std::min(most, std::chrono::milliseconds(rule.bids->wait_ms()));
     if (const int pool_ms = pool_.wait_ms(); pool_ms >= 0)
         most = std::min(most, std::chrono::milliseconds(pool_ms));
     if (!unnamed_.empty() || orders_.has_waiting())

@@ -93,6 +93,8 @@ private:
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
     bool drop_stale(Rule& rule);
+    void advance_bids(Rule& rule, bool may_start);
+    bool is_next_ours(Rule& rule);
     void start(Rule& rule);
     void end(Run& run, const std::string& failure);
     void finish(Event& event, const Rule* rule);

@@ -14,6 +14,7 @@
 #include "client/command/verbs.h"
 #include "config/keys.h"
 #include "config/load.h"
+#include "config/services/services.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
@@ -149,6 +150,21 @@ void add_handler_folder(const std::string& folder, config::Loaded& loaded,
         warnings.push_back(printable(unread));
 }
 
+bool is_of_services(const std::string& place) {
+    const auto path = std::filesystem::absolute(place).lexically_normal();
+    return path.filename() == "services.d" || path.parent_path().filename() == "services.d";
+}
+
+// A folder, or one file.
+void add_service_files(const std::string& place, config::Loaded& loaded) {
+    for (const config::ServiceFile& file : std::filesystem::is_directory(place)
+                                               ? config::load_services(place)
+                                               : std::vector{config::load_service_file(place)}) {
+        loaded.files.push_back(file.file);
+        loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
+    }
+}
+
 void check(const ConfigOptions& options) {
     const std::string main_file = config::main_file_of(options.file);
     config::Loaded loaded;
@@ -159,6 +175,8 @@ void check(const ConfigOptions& options) {
         add_handler_folder(options.file, loaded, warnings);
     } else if (!options.file.empty() && is_handler_file(options.file)) {
         add_handler_files({config::load_handler_file(options.file)}, loaded, warnings);
+    } else if (!options.file.empty() && is_of_services(options.file)) {
+        add_service_files(options.file, loaded);
     } else {
         // A file of conf.d is judged as what it is: a part of the whole.
         loaded = main_file == options.file
@@ -166,6 +184,8 @@ void check(const ConfigOptions& options) {
                      : config::load_files(main_file, config::MainFile::optional);
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
+        if (options.file.empty() && access(config::kServicesFolder.data(), F_OK) == 0)
+            add_service_files(std::string(config::kServicesFolder), loaded);
         if (options.file.empty())
             add_handler_folder(std::string(config::kHandlersFolder), loaded, warnings);
     }

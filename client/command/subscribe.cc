@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "client/command/exec/exec.h"
+#include "client/command/exec/once_events.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/missing.h"
 #include "client/command/shared/sending.h"
@@ -10,6 +11,7 @@
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
+#include "services/duties/duty.h"
 
 namespace hearsay::client {
 namespace {
@@ -35,6 +37,7 @@ struct SubscribeOptions {
     std::optional<std::string> exec;
     std::size_t exec_jobs = 4;
     std::string exec_timeout = "30s";
+    std::string once;  // as `follow`
 };
 
 std::string_view payload_of(const hearsay_item& item) {
@@ -109,9 +112,13 @@ void listen(Session& session, const SubscribeOptions& options, const Globals& gl
     std::optional<Clock::time_point> end;
     if (!options.timeout.empty())
         end = Clock::now() + duration_argument("--timeout", options.timeout);
+    std::optional<OnceEvents> once;
+    if (!options.once.empty())
+        once.emplace(globals.socket, options.once == "true" ? "" : options.once,
+                     exec_options(options).words);
     if (options.exec)
         return run_for_each(session, exec_options(options), {options.count, end, options.timeout},
-                            options.follows());
+                            options.follows(), once ? &*once : nullptr);
     std::uint64_t seen = 0;
     std::vector<std::string> printed;  // and not confirmed
     while (options.count == 0 || seen < options.count) {
@@ -201,6 +208,8 @@ hearsay_follow_options follow_options(const SubscribeOptions& options) {
 
 void check(const SubscribeOptions& options) {
     if (!options.timeout.empty()) duration_argument("--timeout", options.timeout);
+    if (!options.once.empty() && !services::is_duty_name(options.once))
+        throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = why_not_run(exec_options(options).words.front()); !why.empty())
@@ -252,6 +261,10 @@ void add_subscribe(CLI::App& app, Globals& globals) {
     auto event_options = std::make_shared<SubscribeOptions>();
     CLI::App& events = *app.add_subcommand("events", "Show joins, failures and links as they come");
     add_stream_options(events, *event_options);
+    events
+        .add_flag("--once", event_options->once,
+                  "One of all hosts with this command, or this =NAME, runs it for each event")
+        ->needs("--exec");
     on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);
         Session session(globals);

@@ -32,6 +32,7 @@ void add_config(CLI::App& app, Globals& globals);  // config, reload
 void add_tags(CLI::App& app, Globals& globals);
 void add_ping(CLI::App& app, Globals& globals);
 void add_top(CLI::App& app, Globals& globals);
+void add_services(CLI::App& app, Globals& globals);  // services, duties, once, hold
 void add_control(CLI::App& app,
                  Globals& globals);  // connect, disconnect, forget, key, leave, version
 void add_doctor(CLI::App& app, Globals& globals);

@@ -19,8 +19,8 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 7> kHandlerKeys{"topic",   "from",   "run",  "user",
-                                                       "timeout", "answer", "again"};
+constexpr std::array<std::string_view, 8> kHandlerKeys{"topic",   "from",   "run",   "user",
+                                                       "timeout", "answer", "again", "once"};
 constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
@@ -208,6 +208,8 @@ private:
             take_flag(value, handler.answer);
         } else if (key == "again") {
             take_flag(value, handler.again);
+        } else if (key == "once") {
+            take_flag(value, handler.once);
         } else {
             std::string known;
             for (const std::string_view name : kHandlerKeys)

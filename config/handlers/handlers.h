@@ -24,6 +24,7 @@ struct Handler {
     bool answer = false;        // it runs for questions too: what it prints is the answer
     bool again = false;         // a run that was cut off begins again
     bool takes_orders = false;  // [[run]]: the command is what `hearsay run` says
+    bool once = false;          // of all hosts that have this handler, one runs it for a message
 
     bool operator==(const Handler&) const = default;
 };

@@ -18,6 +18,7 @@ from later_kinds import kept_network, later_kinds, questions
 from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
+from services_and_duties import services_and_duties
 from upgrade import there_and_back, upgrade
 
 LARGE = 300_000  # bytes: a message of many chunks, which neighbours ask each other for
@@ -123,4 +124,4 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages]
+             places_and_journal, kept_messages, services_and_duties]

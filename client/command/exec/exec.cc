@@ -10,6 +10,7 @@
 #include <cstring>
 #include <sstream>
 
+#include "client/command/exec/once_events.h"
 #include "client/command/shared/missing.h"
 #include "client/command/shared/sending.h"
 #include "client/command/shared/waiting.h"
@@ -42,26 +43,33 @@ int earlier(int one_ms, int other_ms) {
 
 // Until there is something to read, a command has ended or the time is over. Stops when nobody
 // reads what the commands print.
-void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool has_room) {
+void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool has_room,
+          const OnceEvents* once = nullptr) {
     std::vector<pollfd> descriptors{{has_room ? client.fd() : -1, POLLIN, 0}, output_reader()};
     pool.add_descriptors(descriptors);
-    const int until_next = earlier(wait_ms(limits.end), pool.wait_ms());
+    int until_next = earlier(wait_ms(limits.end), pool.wait_ms());
+    if (once != nullptr) {
+        descriptors.push_back({once->fd(), POLLIN, 0});
+        until_next = earlier(until_next, once->wait_ms());
+    }
     poll(descriptors.data(), descriptors.size(), bounded_wait(client, until_next));
     if (has_gone(descriptors[1])) throw Stop{128 + SIGPIPE, ""};
 }
 
 // How many came.
-std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limits, bool follows) {
+std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limits, bool follows,
+                     OnceEvents* once) {
     std::uint64_t seen = 0;
     while (limits.count == 0 || seen < limits.count) {
         pool.advance();
+        if (once != nullptr) once->advance(pool);
         const bool has_room = !follows || pool.has_room();
         const auto item = session.use([&](Client& client) {
             return has_room ? client.next(0) : std::optional<hearsay_item>();
         });
         if (!item) {
             if (limits.end && Clock::now() >= *limits.end) break;
-            wait(session.client(), pool, limits, has_room);
+            wait(session.client(), pool, limits, has_room, once);
         } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
             print_missing(*item);
         } else {
@@ -70,7 +78,10 @@ std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limit
             if (follows)
                 job.on_end = [&client = session.client(),
                               id = std::string(item->id)](const ExecEnd&) { client.confirm(id); };
-            pool.add(std::move(job));
+            if (once == nullptr)
+                pool.add(std::move(job));
+            else
+                once->add(*item, std::move(job));
             ++seen;
         }
     }
@@ -143,11 +154,13 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
                               " came within " + timeout};
 }
 
-void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits, bool follows) {
+void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits, bool follows,
+                  OnceEvents* once) {
     ExecPool pool(std::move(options));
     std::uint64_t seen = 0;
     try {
-        seen = listen(session, pool, limits, follows);
+        seen = listen(session, pool, limits, follows, once);
+        if (once != nullptr) once->finish(pool);
     } catch (const Stop& stop) {
         // The daemon has gone: what it has sent is still worked off.
         if (stop.exit_code == kExitNotRunning) pool.finish();

@@ -9,6 +9,8 @@
 
 namespace hearsay::client {
 
+class OnceEvents;
+
 // When to stop listening.
 struct ListenLimits {
     std::uint64_t count = 0;  // 0: never enough
@@ -31,7 +33,7 @@ ExecJob job_for_message(const hearsay_item& item);
 // With `follows` a message is confirmed when its command has ended, and none is ever dropped: those
 // for which there is no room stay with the daemon.
 void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits,
-                  bool follows = false);
+                  bool follows = false, OnceEvents* once = nullptr);
 
 // Runs the command for each question that comes, and answers with what it prints; with what it says
 // of its errors, too, if it fails. What it prints beyond 1 MiB is not read. Ends only by a Stop.

@@ -1,0 +1,28 @@
+#!/usr/bin/env python3
+"""`hearsay hold` when the network is split."""
+from hold_test import IN_ORDER, Holding
+from serving import lines_of, main, until
+
+
+class Split(Holding):
+    def test_each_side_has_its_own_until_they_meet(self):
+        a, _, _ = self.lan(3)
+        self.hold_everywhere(*IN_ORDER)
+        self.lab.unplug("h1")
+        self.expect("+h1 +h2")
+        self.lab.replug("h1", "br0")
+        self.expect("+h1 +h2 -h1 -h2 +h1")
+        self.assertIn("both have run the command since", a.said())
+
+    def test_among_leaves_it_to_the_larger_side(self):
+        a, _, _ = self.lan(3)
+        self.hold_everywhere("--among", "3", *IN_ORDER)
+        self.lab.unplug("h1")
+        until(lambda: sorted(lines_of(self.notes)) == ["+h1", "+h2", "-h1"], "only the two hold it")
+        self.assertIn("letting go: it takes 2 of 3 hosts", a.said())
+        self.assertEqual(a.once(self.notes, "backup", "--among", "3").wait(60), 1)
+        self.assertEqual(len(lines_of(self.notes)), 3)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""`hearsay hold`: one host runs the command, and then the next."""
+from serving import Served, is_running, lines_of, main, until
+
+IN_ORDER = ("--prefer", "h1,h2", "--prefer", "h3")
+
+
+class Holding(Served):
+    def expect(self, notes):
+        wanted = notes.split()
+        until(lambda: len(lines_of(self.notes)) >= len(wanted), notes)
+        self.assertEqual(lines_of(self.notes), wanted)
+
+    def hold_everywhere(self, *options):
+        """h1 first, so that no other begins before it stands."""
+        first, *others = self.machines
+        programs = [first.hold(self.notes, *options)]
+        until(lambda: first.values("duty/job"), "h1 stands")
+        programs += [machine.hold(self.notes, *options) for machine in others]
+        until(lambda: all("h1 holds it" in machine.said() for machine in others), "the others wait")
+        self.expect("+h1")
+        return programs
+
+
+class Hold(Holding):
+    def test_it_goes_to_the_next_and_back_to_the_preferred(self):
+        a, b, c = self.lan(3)
+        first, _, _ = self.hold_everywhere(*IN_ORDER)
+        self.assertEqual([(row["label"], row["state"]) for row in a.listed("duties")],
+                         [("h1", "holds"), ("h2", "waits"), ("h3", "waits")])
+        first.terminate()
+        self.expect("+h1 -h1 +h2")
+        self.assertEqual(first.wait(30), 0)
+        b.kill()
+        self.expect("+h1 -h1 +h2 +h3")
+        a.hold(self.notes, *IN_ORDER)
+        self.expect("+h1 -h1 +h2 +h3 -h3 +h1")
+        self.assertIn("h1 is preferred", c.said())
+        a.host.stop()
+        until(lambda: sorted(lines_of(self.notes)[6:]) == ["+h3", "-h1"], "a goodbye hands it on")
+
+    def test_all_start_at_once_with_one_name_and_twice_on_a_host(self):
+        machines = self.lan(4, starts=False, node={"name": "twin"})
+        for machine in machines * 2:
+            machine.hold(self.notes)
+        self.lab.start_all()
+        until(lambda: sum(m.said().count("holds it") for m in machines) >= 8 and lines_of(self.notes), "all know")
+        self.assertEqual(len(lines_of(self.notes)), 1)
+
+    def test_the_command_ends_in_every_case(self):
+        a, _ = self.lan(2)
+        self.assertEqual(a.hearsay("hold", "job", "--", "sh", "-c", "exit 7").wait(30), 7)
+        for count, end in enumerate(("terminate", "kill"), 1):
+            holder = a.hearsay("hold", "job", "--grace", "300ms", "--", "sh", "-c",
+                               "trap '' TERM; sleep 900 & echo $! >>$0; wait", self.notes)
+            until(lambda: len(lines_of(self.notes)) == count, "it runs")
+            getattr(holder, end)()
+            until(lambda: not is_running(lines_of(self.notes)[-1]), "what it has started has ended")
+        self.assertIn("has not ended in time", a.said())
+
+    def test_a_rule_takes_it_away(self):
+        a, b = self.lan(2)
+        self.hold_everywhere(*IN_ORDER)
+        self.keep_for("duty/job*", b)
+        until(lambda: sorted(lines_of(self.notes)) == ["+h1", "+h2", "-h1"], "it goes to who may")
+        self.assertIn("a rule keeps duty/job", a.said())
+
+
+if __name__ == "__main__":
+    main()
