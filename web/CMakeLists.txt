@@ -2,8 +2,8 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
 find_package(nlohmann_json REQUIRED)
 
 # The page is part of the program: there is no folder to find, and nothing to be out of step.
-# picture.js is the end of page.js: one file less to wait for.
-foreach(FILE page.html page.css page.js picture.js)
+# The other scripts are the end of page.js: fewer files to wait for.
+foreach(FILE page.html page.css page.js picture.js services.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "page/${FILE}")
   string(MAKE_C_IDENTIFIER "${FILE}" NAME)
   file(READ "page/${FILE}" ${NAME})
@@ -14,6 +14,6 @@ file(GLOB WEB_SOURCES CONFIGURE_DEPENDS *.cc)
 add_executable(hearsay-web ${WEB_SOURCES})
 hearsay_unite(hearsay-web)
 target_compile_options(hearsay-web PRIVATE -O1)  # the JSON library, as in client/
-target_link_libraries(hearsay-web PRIVATE hearsay_client hearsay_metrics hearsay_config
+target_link_libraries(hearsay-web PRIVATE hearsay_client hearsay_metrics hearsay_services hearsay_config
   PkgConfig::MICROHTTPD nlohmann_json::nlohmann_json)
 install(TARGETS hearsay-web RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -10,6 +10,8 @@
 
 #include "client/hearsay.hpp"
 #include "client/metrics/metrics.h"
+#include "services/duties/duty.h"
+#include "services/view/offers.h"
 
 namespace hearsay::web {
 namespace {
@@ -93,6 +95,16 @@ Json links_of(const Json& members, const Links::Answers& answers) {
     return has_any ? Json(pairs) : Json();
 }
 
+// A daemon whose clock is off may refuse them; its findings are needed all the more.
+services::Picture services_and_duties(client::Client& client) {
+    try {
+        return services::Picture::ask(client, {services::kServiceKeys, services::kDutyKeys});
+    } catch (const client::Error& error) {
+        if (error.code() != HEARSAY_REFUSED) throw;
+        return {};
+    }
+}
+
 Json state_of(client::Client& client, Links& links) {
     const auto ask = [&client](const char* request) {
         return Json::parse(client.request(request));
@@ -103,11 +115,14 @@ Json state_of(client::Client& client, Links& links) {
     for (const Json& member : known.at("members")) members.push_back(member_of(member));
     const Json& self = status.at("self");
     const bool has_kept = status.value("kept", Json::object()).value("messages", 0) > 0;
+    const services::Picture said = services_and_duties(client);
     return {{"running", true},
             {"version", self.at("version")},
             {"uptime", self.at("uptime")},
             {"network", status.at("network")},
             {"rates", status.at("rates")},
+            {"offers", Json::parse(services::services_json(said))},
+            {"duties", Json::parse(services::duties_json(said)).at("duties")},
             {"findings", status.value("findings", Json::array())},
             {"members", std::move(members)},
             {"topics", ask(R"({"op":"topics"})").at("topics")},

@@ -12,6 +12,7 @@
 #include "web/host_header.h"
 #include "web/page.h"
 #include "web/shared_text.h"
+#include "web/targets.h"
 
 namespace hearsay::web {
 namespace {
@@ -90,6 +91,7 @@ struct Server::Site {
     Site(const std::string& socket, std::vector<std::string> known)
         : names(std::move(known)),
           daemon(socket),
+          targets(socket),
           state([this] { return daemon.state(); }),
           metrics([this] { return daemon.metrics(); }),
           health([this] { return daemon.health(); }) {
@@ -127,6 +129,12 @@ struct Server::Site {
         return std::nullopt;
     }
 
+    Answer answer_targets(std::string_view service) const {
+        const auto json = targets.json(service);
+        if (!json) return refusal(MHD_HTTP_SERVICE_UNAVAILABLE, "hearsayd does not answer");
+        return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(*json)};
+    }
+
     Answer answer(MHD_Connection* connection, std::string_view path) const {
         for (const Place& place : places) {
             if (place.path != path) continue;
@@ -139,7 +147,9 @@ struct Server::Site {
                 answer.type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             return answer;
         }
-        return refusal(MHD_HTTP_NOT_FOUND, "there are /, /metrics and /healthz");
+        if (path == "/services") return answer_targets("");
+        if (path.starts_with("/services/")) return answer_targets(path.substr(path.rfind('/') + 1));
+        return refusal(MHD_HTTP_NOT_FOUND, "there are /, /services, /metrics and /healthz");
     }
 
     static MHD_Result handle(void* site, MHD_Connection* connection, const char* path,
@@ -161,6 +171,7 @@ struct Server::Site {
 
     std::vector<std::string> names;
     Daemon daemon;
+    mutable Targets targets;
     SharedText state;
     SharedText metrics;
     SharedText health;

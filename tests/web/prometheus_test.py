@@ -35,14 +35,14 @@ def dashboard_queries():
 
 
 class Prometheus:
-    def __init__(self, folder, targets):
+    def __init__(self, folder, targets, **job):
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
         config = folder / "prometheus.yml"
         config.write_text(json.dumps({  # JSON is YAML
             "global": {"scrape_interval": "1s", "scrape_timeout": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(RULES)],
-            "scrape_configs": [{"job_name": "hearsay", "static_configs": [{"targets": targets}]}]}))
+            "scrape_configs": [{"job_name": "hearsay", "static_configs": [{"targets": targets}], **job}]}))
         with (folder / "prometheus.log").open("w") as log:
             self.process = subprocess.Popen(
                 ["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/data",

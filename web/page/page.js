@@ -282,6 +282,7 @@ function show(state) {
   showTopics(state);
   showChanges(state);
   showKept(state);
+  showServices(state);
   showMembers(state);
   tellNews(state);
   if (answers.length === 1)  // painted after this frame: what `./dev bench page` measures

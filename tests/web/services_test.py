@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""Services and duties on the page, and as targets of Prometheus."""
+import json
+import pathlib
+import subprocess
+import unittest
+
+from browser import Browser
+from prometheus_test import Prometheus
+from viewed import Viewed, eventually
+
+MARKUP = "<img src=x onerror=\"document.title='taken'\">"
+
+
+class Services(Viewed):
+    def offer(self, daemon, name, **keys):
+        self.enterContext(daemon.api()).call("set", key=f"service/{name}", value=json.dumps(keys), while_connected=True)
+
+    def test_prometheus_finds_its_targets(self):
+        a, b = self.network_of("alpha", "beta")
+        web = self.web(a)
+        self.offer(b, "metrics", port=web.port)
+        self.offer(b, "other", port=web.port, why="ill")
+        eventually(lambda: len(json.loads(web.get("/services")[1])) == 2, "both as targets")
+        self.assertEqual([one["labels"]["__meta_hearsay_well"] for one in json.loads(web.get("/services/other")[1])],
+                         ["false"])
+        prometheus = Prometheus(pathlib.Path(self.folder), [], http_sd_configs=[{"url": web.url + "services/metrics"}],
+                                relabel_configs=[{"source_labels": ["__meta_hearsay_host"], "target_label": "host"}])
+        self.addCleanup(prometheus.stop)
+        eventually(lambda: prometheus.query('up{host="beta"} == 1'), "a scrape", 90)
+        a.stop()
+        eventually(lambda: web.get("/services")[0] == 503, "no empty list without a daemon")
+
+    def test_the_page_lists_them(self):
+        a, b = self.network_of("alpha", "beta")
+        self.offer(a, "shop", port=80)
+        self.offer(b, "shop", port=80, why=MARKUP)
+        holder = self.enterContext(subprocess.Popen(b.command_line("hold", "address", "--", "sleep", "200")))
+        self.addCleanup(holder.kill)
+        browser = Browser()
+        self.addCleanup(browser.close)
+        browser.open(self.web(a).url, 390)
+        eventually(lambda: browser.text("#duties tbody").split() == ["address", "beta", "holds"], "the duty")
+        out, well = browser.texts("#services tbody tr")
+        self.assertIn("shopbeta80out" + MARKUP, out)
+        self.assertIn("shopalpha80well", well)
+        self.assertLessEqual(browser.run("return document.documentElement.scrollWidth"), 390)
+        holder.terminate()
+        eventually(lambda: browser.run("return document.getElementById('duties-section').hidden"), "no empty table")
+        self.assertEqual(browser.complaints(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
