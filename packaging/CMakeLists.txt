@@ -3,6 +3,8 @@
 install(FILES man/hearsayd.8 man/hearsay-web.8 man/hearsay-handlers.8 DESTINATION "${CMAKE_INSTALL_MANDIR}/man8")
 install(FILES man/hearsay.1 DESTINATION "${CMAKE_INSTALL_MANDIR}/man1")
 install(FILES man/hearsay.toml.5 DESTINATION "${CMAKE_INSTALL_MANDIR}/man5")
+install(FILES man/hearsay-services.8 man/hearsay-dns.8 DESTINATION "${CMAKE_INSTALL_MANDIR}/man8")
+install(FILES man/hearsay-once.1 man/hearsay-hold.1 DESTINATION "${CMAKE_INSTALL_MANDIR}/man1")
 install(FILES completions/hearsay.bash
   DESTINATION "${CMAKE_INSTALL_DATADIR}/bash-completion/completions" RENAME hearsay)
 install(FILES completions/_hearsay DESTINATION "${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions")

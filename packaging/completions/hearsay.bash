@@ -9,6 +9,7 @@ _hearsay()
         kept withdraw run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
+    verbs+=" services duties once hold"
 
     case $prev in
         --socket)
@@ -78,6 +79,15 @@ _hearsay()
         links) choices="--json" ;;
         members) choices="--json --watch --reconnect" ;;
         top) choices="--reconnect --interval --count --json" ;;
+        services | duties) choices="--json --watch" ;;
+        once | hold)
+            case $prev in
+                --) choices=$(compgen -c -- "$cur") ;;
+                --prefer) choices=$(hearsay complete members "${socket[@]}" 2>/dev/null) ;;
+                --among | --within | --grace) ;;
+                *) choices="--prefer --among $([[ $verb == once ]] && echo --within || echo --grace)" ;;
+            esac
+            ;;
         ping)
             choices="--count --interval --json"
             [[ $sub ]] || choices+=" $(hearsay complete members "${socket[@]}" 2>/dev/null)"
@@ -100,7 +110,7 @@ _hearsay()
         subscribe)
             choices="$streams --raw --lines --since --ordered --follow $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
-        events) choices=$streams ;;
+        events) choices="$streams --once" ;;
         ask)
             choices="--to --timeout --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"

@@ -64,6 +64,10 @@ complete -c hearsay -n __hearsay_verb_is -a top -d 'Rates by topic and link, and
 complete -c hearsay -n __hearsay_verb_is -a metrics -d 'Figures for Prometheus'
 complete -c hearsay -n __hearsay_verb_is -a handlers -d 'Commands that run for messages'
 complete -c hearsay -n __hearsay_verb_is -a key -d 'The identity of this host'
+complete -c hearsay -n __hearsay_verb_is -a services -d 'Who offers what, and why somebody does not'
+complete -c hearsay -n __hearsay_verb_is -a duties -d 'Who holds what, and who ran what last'
+complete -c hearsay -n __hearsay_verb_is -a once -d 'One of all hosts runs a command'
+complete -c hearsay -n __hearsay_verb_is -a hold -d 'One host runs a command, the next when it fails'
 complete -c hearsay -n __hearsay_verb_is -a network -d 'Create, join and look after the network'
 complete -c hearsay -n __hearsay_verb_is -a config -d 'Check and show the configuration'
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive'
@@ -76,6 +80,17 @@ for verb in status doctor handlers members links ping tags publish kept withdraw
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
+for verb in services duties
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l watch -d 'Keep showing them'
+end
+for verb in once hold
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l prefer -x -d 'This host if it can'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l among -x -d 'Only where most of so many are seen'
+end
+complete -c hearsay -n '__hearsay_verb_is once' -l within -x -d 'Calls so near count as one'
+complete -c hearsay -n '__hearsay_verb_is hold' -l grace -x -d 'From SIGTERM to SIGKILL'
+complete -c hearsay -n '__hearsay_verb_is events' -l once -d 'One of all hosts runs the command'
 complete -c hearsay -n '__hearsay_verb_is ping' -a '(__hearsay_ask members)'
 complete -c hearsay -n '__hearsay_verb_is ping' -l count -x -d 'How many times'
 complete -c hearsay -n '__hearsay_verb_is ping' -l interval -x -a '100ms 1s'

@@ -81,6 +81,16 @@ check_codec() {
     fi
 }
 
+check_services() {
+    local root mode debs=("$deb" "$packages"/hearsay-services_*.deb)
+    root=$(make_root services-root systemd systemd-sysv dbus sudo adduser iproute2 bind9-dnsutils) ||
+        { fail "mmdebstrap could not make a root for services"; return; }
+    for mode in plain booted; do
+        heading "services by name on two $mode hosts"
+        "$here/world.sh" "$here/services.sh" "$mode" "$root" "${debs[@]}" || fail "the hosts could not be made"
+    done
+}
+
 check_life() {
     local root=$1
     heading "install, talk, remove, purge: two Debian roots in two namespaces"
@@ -145,6 +155,7 @@ check_lintian
 check_sandbox hearsay.service
 check_sandbox hearsay-web.service
 check_codec
+check_services
 heading "a clean Debian root"
 if root=$(clean_root); then
     pass "$suite, $(du -sh "$root" | cut -f1)"
