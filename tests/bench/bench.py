@@ -23,6 +23,8 @@ import catch_up  # noqa: E402
 import codecs_bench  # noqa: E402
 import decisions  # noqa: E402
 import detection  # noqa: E402
+import due_runs  # noqa: E402
+import failover  # noqa: E402
 import flood_burst  # noqa: E402
 import flood_loss  # noqa: E402
 import flood_max  # noqa: E402
@@ -37,6 +39,7 @@ import join  # noqa: E402
 import join_closed  # noqa: E402
 import kept  # noqa: E402
 import large_message  # noqa: E402
+import lookup  # noqa: E402
 import micro  # noqa: E402
 import page  # noqa: E402
 import relay_ceiling  # noqa: E402
@@ -54,11 +57,12 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan,
               "run_all": run_all,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
+              "failover": failover, "lookup": lookup, "due_runs": due_runs,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "rolling": rolling, "kept": kept, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"run_all", "soak", "at_once", "rolling"}
+LONG = {"run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

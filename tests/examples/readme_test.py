@@ -32,6 +32,8 @@ EVERYDAY = {
     "hearsay get 'db/*'": "db3",
     "hearsay handlers": "",
     "hearsay events": "member_updated gamma",
+    "hearsay services": "No host offers",
+    "hearsay once backup -- echo my turn": "my turn",
     "hearsay wait --members 3 --timeout 30s": "",
     "hearsay check --members 3": "3",
     "hearsay config check": "",
