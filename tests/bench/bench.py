@@ -19,6 +19,7 @@ sys.path[:0] = [str(ROOT / name) for name in ("tests/cluster", "tests/web", "tes
                                           "tests/bench/days", "tests/bench/peers")]
 import ask  # noqa: E402
 import at_once  # noqa: E402
+import before_after  # noqa: E402
 import catch_up  # noqa: E402
 import codecs_bench  # noqa: E402
 import decisions  # noqa: E402
@@ -54,7 +55,7 @@ from systems import Serf, version_of  # noqa: E402
 
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
               "ask": ask, "values": values, "detection": detection, "decisions": decisions,
-              "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan,
+              "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
               "run_all": run_all,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "failover": failover, "lookup": lookup, "due_runs": due_runs,
@@ -62,7 +63,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "rolling": rolling, "kept": kept, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

@@ -50,10 +50,9 @@ def is_carried(found, seconds):
         and found["drain_seconds"] <= seconds * 0.1
 
 
-def highest(system, namespace, publishers, seconds):
+def highest(system, namespace, publishers, seconds, rate=FIRST_RATE):
     """(messages a second, what was found at it); (0, last trial) when even the least is too much."""
     good, best, bad = 0, None, None
-    rate = FIRST_RATE
     while RATE_MIN <= rate <= RATE_MAX:
         found = offer(system, namespace, publishers, rate, seconds)
         if is_carried(found, seconds):
