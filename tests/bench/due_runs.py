@@ -15,7 +15,7 @@ HOSTS = 10
 RUNS = 1000
 PAUSE = 0.3  # between two that are due
 DUTIES = 100  # so each is due every 30 s at most
-OPEN_MAX = 10  # on one host; more would measure what the processors of this one machine bear
+OPEN_MAX = 25  # calls; more would measure what the processors of this one machine bear
 
 
 def call(machine, number, notes):
@@ -47,7 +47,7 @@ def run(lab, _):
         wait_for_each_other(machines)
         restart_at = time.monotonic() + 3
         for number in range(RUNS):
-            wait_until(lambda: max(map(open_calls, machines)) < OPEN_MAX, 120, "earlier calls end")
+            wait_until(lambda: sum(map(open_calls, machines)) < OPEN_MAX, 120, "earlier calls end")
             next_at = time.monotonic() + PAUSE
             for machine in random.sample(machines, HOSTS):
                 call(machine, number, notes)
