@@ -158,7 +158,8 @@ TEST_CASE("a call that finds another one under way says so and leaves it alone")
         CHECK(code == HEARSAY_TIMEOUT);
     });
     hearsay_code code = HEARSAY_OK;
-    while ((code = hearsay_unsubscribe(client.handle, nullptr, 0)) == HEARSAY_OK) continue;
+    while ((code = hearsay_unsubscribe(client.handle, nullptr, 0)) == HEARSAY_OK)
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));  // the listener's turn
     CHECK(code == HEARSAY_BAD_ARGUMENT);
     CHECK_THAT(hearsay_error_text(client.handle), Catch::Contains("another call"));
     hearsay_interrupt(client.handle);
