@@ -64,7 +64,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "rolling": rolling, "kept": kept, "follow": follow}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
-WITHOUT_NETWORK = {"decisions", "micro", "relay_ceiling", "page"}
+WITHOUT_NETWORK = {"join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",
                "large_message"}
