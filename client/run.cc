@@ -126,6 +126,9 @@ private:
     static constexpr std::size_t kHostsInQuestion = 16;     // words of `to`
     static constexpr std::size_t kQuestionsMax = 48;       // the daemon's 64, but one for each word
     static constexpr std::chrono::milliseconds kTurn{20};  // hosts of one turn share questions
+    // Each question costs every member a signature check, so a large network gets fewer, fuller
+    // ones.
+    static constexpr std::chrono::milliseconds kTurnPerMember{2};
     static constexpr std::chrono::milliseconds kRetry{400};
     static constexpr std::chrono::milliseconds kServiceBack{1500};  // its unit has RestartSec=1
     static constexpr std::chrono::seconds kDaemonBack{5};           // an upgrade takes one or two
@@ -226,7 +229,8 @@ private:
     }
 
     void take_turn() {
-        next_turn_ = Clock::now() + kTurn;
+        const auto members = static_cast<int>(at_once_ == 0 ? members_.size() : 0);
+        next_turn_ = Clock::now() + std::clamp(members * kTurnPerMember, kTurn, kRetry);
         if (ask_all_at_ && Clock::now() >= *ask_all_at_) {
             ask_all();
             ask_all_at_.reset();
