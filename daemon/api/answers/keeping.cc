@@ -53,12 +53,6 @@ std::string_view name_of(gossip::HasSecret secret) {
     return "";
 }
 
-void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts) {
-    json.key(key).begin_array();
-    for (const std::string& text : texts) json.text(text);
-    json.end_array();
-}
-
 // Null where there is none.
 void write_time(JsonWriter& json, std::string_view key, std::uint64_t ms) {
     json.key(key);

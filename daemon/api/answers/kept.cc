@@ -16,12 +16,6 @@ constexpr std::size_t kBriefListMax = 50;
 constexpr std::size_t kWaitingListedMax = 64;                   // for each of many messages
 constexpr std::size_t kKeptPayloadsMax = std::size_t{4} << 20;  // in one reply
 
-void write_words(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts) {
-    json.key(key).begin_array();
-    for (const std::string& text : texts) json.text(text);
-    json.end_array();
-}
-
 // The hosts that live or may come back.
 class Expected {
 public:
@@ -91,10 +85,10 @@ void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expecte
             keys.push_back(host->key);
         }
     }
-    write_words(json, "waiting", labels);
-    write_words(json, "waiting_ids", keys);
+    write_texts(json, "waiting", labels);
+    write_texts(json, "waiting_ids", keys);
     json.key("waiting_count").number(count);
-    write_words(json, "too_old", too_old);
+    write_texts(json, "too_old", too_old);
 }
 
 void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected) {
@@ -102,7 +96,7 @@ void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected
     json.key("id").text(message_id_text({message.uid, 0})).key("topic").text(message.topic);
     json.key("publisher").text(crypto::to_text(message.publisher)).key("name").text(message.name);
     json.key("label").text(expected.label_of(message.publisher, message.name));
-    write_words(json, "to", message.letter.to);
+    write_texts(json, "to", message.letter.to);
     json.key("created").time({message.created_ms}).key("until").time({message.ends_ms()});
     json.key("bytes").number(message.payload.size());
     json.key("for_here").flag(kept.is_for_here).key("held_back").flag(kept.is_held_back);
@@ -123,9 +117,9 @@ void write_kept_payload(JsonWriter& json, const gossip::ListedKept& kept,
 
 void KeptReach::write(JsonWriter& json) const {
     json.key("hosts").number(living);
-    write_words(json, "too_old", too_old);
-    write_words(json, "away", away);
-    write_words(json, "away_ids", away_ids);
+    write_texts(json, "too_old", too_old);
+    write_texts(json, "away", away);
+    write_texts(json, "away_ids", away_ids);
 }
 
 std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,

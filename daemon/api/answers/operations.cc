@@ -39,12 +39,6 @@ void change_tags(const ApiCall& to, decltype(set_tags) change) {
     answer_tags(to);
 }
 
-void write_list(JsonWriter& json, std::string_view key, const std::vector<std::string>& list) {
-    json.key(key).begin_array();
-    for (const std::string& entry : list) json.text(entry);
-    json.end_array();
-}
-
 }  // namespace
 
 void answer_ping(const ApiCall& to) { append_ok(to.out, to.request.id); }
@@ -195,10 +189,10 @@ void answer_reload(const ApiCall& to) {
         for (const std::string& problem : result.problems)
             message += (result.problems.size() > 1 ? "\n  " : " ") + problem;
         reply.error("bad_config", message);
-        write_list(reply.json(), "problems", result.problems);
+        write_texts(reply.json(), "problems", result.problems);
     }
-    write_list(reply.json(), "changed", result.changed);
-    write_list(reply.json(), "needs_restart", result.needs_restart);
+    write_texts(reply.json(), "changed", result.changed);
+    write_texts(reply.json(), "needs_restart", result.needs_restart);
     reply.end();
 }
 

@@ -33,6 +33,12 @@ void ApiReply::end() {
     out_ += '\n';
 }
 
+void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts) {
+    json.key(key).begin_array();
+    for (const std::string& text : texts) json.text(text);
+    json.end_array();
+}
+
 void append_ok(std::string& out, std::string_view id) { ApiReply(out, id, true).end(); }
 
 void append_error(std::string& out, std::string_view id, const ApiError& error) {

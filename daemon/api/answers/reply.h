@@ -33,6 +33,7 @@ private:
     JsonWriter json_;
 };
 
+void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts);
 void append_ok(std::string& out, std::string_view id);
 void append_error(std::string& out, std::string_view id, const ApiError& error);
 
