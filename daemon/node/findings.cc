@@ -37,6 +37,12 @@ std::string address_of(const Endpoint& at) {
     return text.substr(0, text.rfind(':'));
 }
 
+// As tcpdump takes it: without brackets and interface.
+std::string bare_address_of(const Endpoint& at) {
+    const std::string text = address_of(at);
+    return text.starts_with('[') ? text.substr(1, text.find_first_of("%]") - 1) : text;
+}
+
 class Judge {
 public:
     Judge(const NodeFacts& facts, const config::Config& config)
@@ -171,7 +177,7 @@ private:
                          " are heard, but it does not answer: UDP port " + port_ +
                          " is blocked there or on the way",
                      {"sudo hearsay doctor   # there: it looks at that host's packet filter",
-                      kWatchPort + port_ + " and host " + address_of(heard.at)});
+                      kWatchPort + port_ + " and host " + bare_address_of(heard.at)});
         if (!config_.discovery.beacon) return;
         if (!facts_.beacon_problem.empty())
             error("beacons_fail", facts_.beacon_problem,
