@@ -11,6 +11,7 @@ constexpr bool kFixed = false;
 constexpr std::uint64_t kKiB = 1 << 10;
 constexpr std::uint64_t kMiB = 1 << 20;
 constexpr std::uint64_t kGiB = 1 << 30;
+constexpr std::uint64_t kTiB = kGiB << 10;
 
 constexpr Bound kNoBound{0, 0};
 constexpr Bound between(Duration least, Duration most) {
@@ -165,6 +166,24 @@ constexpr Key kKeys[] = {
     {"log", "level", Kind::level, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.log.level; },
      "The least serious messages that are logged."},
+
+    {"files", "senders", Kind::names, {0, 256}, kReloadable,
+     [](Config& c) -> Field { return &c.files.senders; },
+     "Whose files this host takes: roles that the keeper gave, keys of hosts, or \"*\" for every"
+     " member. Empty: only its own."},
+    {"files", "folder", Kind::text, {1, 900}, kReloadable,
+     [](Config& c) -> Field { return &c.files.folder; },
+     "Where files land. An absolute path, which the user _hearsay-files may write to."},
+    {"files", "room", Kind::size, {kMiB, 1024 * kTiB}, kReloadable,
+     [](Config& c) -> Field { return &c.files.room; },
+     "Disk that all files may take together. While a file is replaced, both versions count."},
+    {"files", "rate", Kind::size, {0, 100 * kGiB}, kReloadable,
+     [](Config& c) -> Field { return &c.files.rate; },
+     "Bytes a second that files may come with, and again that they may be passed on with; at "
+     "least 64KiB. 0: no limit."},
+    {"files", "port", Kind::count, {0, 65535}, kReloadable,
+     [](Config& c) -> Field { return &c.files.port; },
+     "TCP port, on listen.addresses, where other hosts get pieces of files. 0: any free one."},
 };
 
 bool is_same_name(std::string_view name, std::string_view typed) {

@@ -82,6 +82,12 @@ std::string check_account(std::string_view name) {
                : in_quotes(name) + " is neither a user nor a group; \"alice\" and \"@wheel\" are";
 }
 
+std::string check_sender(std::string_view word) {
+    return word == "*" || is_name(word.substr(word.starts_with('@') ? 1 : 0), kLower, 52)
+               ? ""
+               : in_quotes(word) + " is neither a role nor a key; \"ops\" and \"*\" are allowed";
+}
+
 // Collects violations, a method for each section that has rules of its own.
 class Check {
 public:
@@ -96,6 +102,7 @@ public:
         names("wire.codecs", config_.wire.codecs, check_codec);
         names("wire.plugins", config_.wire.plugins, path_problem);
         api();
+        files();
         return violations_;
     }
 
@@ -224,6 +231,15 @@ private:
                 in_quotes(api.group) + " is no name of a group; 1 to 32 of A-Z a-z " + "0-9 . _ -");
         names("api.publishers", api.publishers, check_account);
         names("api.administrators", api.administrators, check_account);
+    }
+
+    void files() {
+        const Files& files = config_.files;
+        names("files.senders", files.senders, check_sender);
+        path("files.folder", files.folder);
+        if (files.rate != 0 && files.rate < 64 << 10)  // a piece has to come within seconds
+            add("files.rate",
+                format_size(files.rate) + " a second is too slow; 64KiB or more, or 0");
     }
 
     // Each entry passes `check` and stands once.

@@ -24,9 +24,11 @@ constexpr std::array<Unit, 7> kDurationUnits{{{"d", 86'400 * kSecond},
                                               {"ms", 1'000'000},
                                               {"us", 1'000},
                                               {"ns", 1}}};
-constexpr std::array<Unit, 7> kSizeUnits{{{"GiB", 1 << 30},
+constexpr std::array<Unit, 9> kSizeUnits{{{"TiB", 1ULL << 40},
+                                          {"GiB", 1 << 30},
                                           {"MiB", 1 << 20},
                                           {"KiB", 1 << 10},
+                                          {"TB", 1'000'000'000'000},
                                           {"GB", 1'000'000'000},
                                           {"MB", 1'000'000},
                                           {"kB", 1'000},
@@ -46,7 +48,7 @@ constexpr Spelling kDurationSpellings[] = {
 };
 // A letter alone is a power of 1024, as it is for dd, systemd and most others.
 constexpr Spelling kSizeSpellings[] = {
-    {"k", "KiB"}, {"m", "MiB"}, {"g", "GiB"}, {"byte", "B"}, {"bytes", "B"},
+    {"k", "KiB"}, {"m", "MiB"}, {"g", "GiB"}, {"t", "TiB"}, {"byte", "B"}, {"bytes", "B"},
 };
 
 constexpr std::uint64_t kDurationMax = std::numeric_limits<Duration::rep>::max();

@@ -27,8 +27,8 @@ Result<Duration, UnitError> parse_duration(std::string_view text);
 // Precondition: not negative.
 std::string format_duration(Duration duration);
 
-// "64MiB", "100kB", "4096" (bytes). Units: B kB MB GB (powers of 1000), KiB MiB GiB (of 1024), and
-// K M G, which are those of 1024.
+// "64MiB", "100kB", "4096" (bytes). Units: B kB MB GB TB (powers of 1000), KiB MiB GiB TiB (of
+// 1024), and K M G T, which are those of 1024.
 Result<std::uint64_t, UnitError> parse_size(std::string_view text);
 // The largest power of 1024 of which it is a whole number, else plain bytes: "64MiB", "1500B".
 std::string format_size(std::uint64_t bytes);

@@ -133,6 +133,16 @@ struct Log {
     bool operator==(const Log&) const = default;
 };
 
+// [files]: for hearsay-files, which asks the daemon for it.
+struct Files {
+    std::vector<std::string> senders;  // roles, keys, "*"; empty: nobody
+    std::string folder = "/var/lib/hearsay-files";
+    std::uint64_t room = std::uint64_t{10} << 30;
+    std::uint64_t rate = 0;             // bytes a second; 0: no limit
+    std::uint16_t port = kDefaultPort;  // of TCP; 0: any free one
+    bool operator==(const Files&) const = default;
+};
+
 // What the protocol core is configured with.
 struct Gossip {
     Link link;
@@ -153,6 +163,7 @@ struct Config {
     Wire wire;
     Api api;
     Log log;
+    Files files;
 
     Gossip gossip() const { return {link, flood, limits, wire, discovery}; }
     bool operator==(const Config&) const = default;

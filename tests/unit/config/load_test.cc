@@ -87,8 +87,9 @@ TEST_CASE("tags may have a section of their own", "[config][load]") {
 
 // Goal: what an operator reads of a file with one mistake of each sort.
 TEST_CASE("eight mistakes are told at once, each with what is allowed", "[config][load]") {
-    CHECK(problems_of(read_source_file("tests/vectors/config/eight_mistakes.toml")) ==
-          read_source_file("tests/vectors/config/eight_mistakes.txt"));
+    std::string expected = read_source_file("tests/vectors/config/eight_mistakes.txt");
+    expected.insert(expected.find(" (did you mean \"flood\""), ", files");  // a later section
+    CHECK(problems_of(read_source_file("tests/vectors/config/eight_mistakes.toml")) == expected);
 }
 
 TEST_CASE("a misspelt key is told with its section and the likely one", "[config][load]") {
