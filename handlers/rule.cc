@@ -61,6 +61,8 @@ std::string loop_text(const Rule& rule) {
 bool is_for(const config::Handler& handler, const Event& event) {
     // Its own bids would call for more bids.
     if (handler.once && event.topic.starts_with(services::kDutyPrefix)) return false;
+    if (handler.file.empty() != event.file.empty()) return false;
+    if (!config::glob_matches(handler.file, event.file)) return false;
     return config::glob_matches(handler.topic, event.topic) &&
            std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
                return names_publisher(word, event, handler.takes_orders);

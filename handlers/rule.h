@@ -32,6 +32,7 @@ struct Event {
     std::string publisher;  // its key
     std::string name;       // what that host calls itself
     std::string label;
+    std::string file;  // its name, if this says that a shared file is whole
     std::uint64_t created_ms;  // Unix time, by its publisher's clock
     std::uint64_t lifetime_ms;
     bool is_own;  // this host has published it

@@ -7,6 +7,7 @@
 #include "client/json_scan.h"
 #include "config/text/glob.h"
 #include "handlers/log.h"
+#include "handlers/whole_file.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -28,7 +29,7 @@ int likeness(config::Handler old, const config::Handler& next) {
     old.line = next.line;
     if (old.takes_orders != next.takes_orders) return 0;
     if (old == next) return has_same_file ? kLikenessMax : 1;
-    if (has_same_file && old.topic == next.topic) return 3;
+    if (has_same_file && old.topic == next.topic && old.file == next.file) return 3;
     return has_same_place ? 2 : 0;
 }
 
@@ -78,6 +79,7 @@ void Runner::set_handlers(const std::vector<Listed>& handlers) {
 void Runner::update(Rule& rule, const Listed& listed) {
     const bool takes_others = std::exchange(rule.is_removed, false) ||
                               rule.handler.topic != listed.handler.topic ||
+                              rule.handler.file != listed.handler.file ||
                               rule.handler.from != listed.handler.from;
     rule.handler = listed.handler;
     rule.is_held = listed.is_missing;
@@ -116,6 +118,7 @@ bool Runner::owes_missed() const {
 void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
     auto event = std::make_shared<Event>(item);
     if (event->is_own && event->created_ms < since_ms) return;  // one clock, so this is exact
+    read_whole_file(client_, *event);
     if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
     event->is_followed |= since_ms == 0;
     const bool is_behind_another =

@@ -31,7 +31,7 @@ Json json_of(const Rule& rule) {
         {"run", handler.run},        {"user", handler.user},           {"answer", handler.answer},
         {"running", rule.is_busy()}, {"waiting", rule.waiting.size()}, {"runs", rule.runs},
         {"failed", rule.failed},     {"dropped", rule.dropped},        {"cut_off", rule.cut_off},
-        {"last", json_of(rule.last)}};
+        {"last", json_of(rule.last)}, {"file", handler.file}};
 }
 
 }  // namespace

@@ -10,7 +10,8 @@ install(FILES completions/hearsay.bash
 install(FILES completions/_hearsay DESTINATION "${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions")
 install(FILES completions/hearsay.fish
   DESTINATION "${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d")
-install(FILES firewalld/hearsay.xml DESTINATION lib/firewalld/services)
+install(FILES man/hearsay-files.8 DESTINATION "${CMAKE_INSTALL_MANDIR}/man8")
+install(FILES firewalld/hearsay.xml firewalld/hearsay-files.xml DESTINATION lib/firewalld/services)
 install(FILES "${PROJECT_SOURCE_DIR}/wire/flatbuffers/hearsay.fbs"
   DESTINATION "${CMAKE_INSTALL_DATADIR}/hearsay")
 install(FILES monitoring/grafana-dashboard.json monitoring/prometheus-rules.yml

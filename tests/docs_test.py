@@ -107,7 +107,8 @@ def check_links():
 @functools.cache
 def sources():
     """Every file of the tree that is no document: path -> text."""
-    tops = ["base", "client", "config", "crypto", "daemon", "handlers", "packaging", "services", "tests", "wire"]
+    tops = ["base", "client", "config", "crypto", "daemon", "files", "handlers", "packaging", "services",
+            "tests", "wire"]
     paths = [path for top in tops for path in (ROOT / top).rglob("*") if path.is_file()]
     return {path.relative_to(ROOT): path.read_text(encoding="utf-8", errors="replace")
             for path in [*paths, ROOT / "dev", ROOT / "CMakeLists.txt"]

@@ -50,6 +50,11 @@ MAY_INCLUDE = {
     "daemon/api/questions": rooms("api/answers api/lines node gossip/told"),
     "daemon/api": rooms("api/answers api/lines api/questions node loop state gossip/told"),
     "daemon": rooms("api node loop"),
+    "files/local": {"base", "daemon/loop"},  # of that file_descriptor.h alone
+    "files/store": {"base", "client/command/shared", "files/local"},
+    "files/transfer": {"base", "config/text", "files/local", "files/store"},
+    "files": {"base", "client", "client/command/shared", "config", "config/text", "config/values",
+              "files/local", "files/store", "files/transfer"},
     "client": {"base", "config"},  # of config the version alone
     "services/view": {"base", "client", "config", "config/text"},
     "services/process": set(),
@@ -58,10 +63,10 @@ MAY_INCLUDE = {
     "services/checker": {"config", "config/text", "services/names", "services/process", "services/view"},
     "services/dns": {"base", "config", "config/text", "services/names"},
     "client/metrics": {"base"},
-    "client/command/shared": {"base", "client", "config", "config/text", "config/values"},
+    "client/command/shared": {"base", "client", "config", "config/text", "config/values", "files/local"},
     "client/command/doctor": {"base", "client/command/shared", "config/text", "config/values"},
     "client/command/exec": {"base", "client", "client/command/shared"},
-    "client/command": {"base", "client", "client/command/doctor", "client/command/exec",
+    "client/command": {"base", "client", "files/local", "client/command/doctor", "client/command/exec",
                        "client/command/shared", "client/metrics", "config", "config/text",
                        "config/values"},
     "handlers": {"base", "client", "client/command/exec", "client/command/shared", "config",
@@ -74,6 +79,8 @@ for user in ("client/command", "client/command/exec", "handlers", "web"):
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},
     "sodium": {"crypto"},
+    "openssl/": {"files/store", "files/transfer"},
+    "utf8proc.h": {"files/store"},
     "flatbuffers/": {"wire"},
     "google/protobuf/": {"wire/protobuf"},
     "toml++/": {"config"},

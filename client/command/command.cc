@@ -52,6 +52,7 @@ void build(CLI::App& app, Globals& globals) {
     add_run(app, globals);
     add_values(app, globals);
     add_services(app, globals);
+    add_files(app, globals);
     add_network(app, globals);
     add_control(app, globals);
     add_config(app, globals);

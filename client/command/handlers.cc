@@ -53,7 +53,9 @@ void print_handlers(const Json& status, const Painter& paint) {
     };
     for (const Json& handler : status["handlers"])
         table.row({printable(handler["name"].get<std::string>()),
-                   printable(handler["topic"].get<std::string>()),
+                   printable(handler.value("file", "").empty()
+                                 ? handler.value("topic", "")
+                                 : "file " + handler.value("file", "")),
                    printable(handler["user"].get<std::string>()), count(handler["runs"]),
                    count(handler["failed"]), count(handler["waiting"]), count(handler["dropped"]),
                    count(handler["cut_off"]), last_text(handler)});

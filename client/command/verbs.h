@@ -24,6 +24,7 @@ void add_run(CLI::App& app, Globals& globals);
 void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb);
 void add_values(CLI::App& app, Globals& globals);  // set, get, unset
 void add_kept(CLI::App& app, Globals& globals);    // kept, withdraw
+void add_files(CLI::App& app, Globals& globals);   // share, files
 void add_network(CLI::App& app, Globals& globals);
 // To the verbs of `network`: ban, unban, accept, role, allow, rules, keeper.
 void add_keeping(CLI::App& network, Globals& globals);

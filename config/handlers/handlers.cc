@@ -19,8 +19,8 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 8> kHandlerKeys{"topic",   "from",   "run",   "user",
-                                                       "timeout", "answer", "again", "once"};
+constexpr std::array<std::string_view, 9> kHandlerKeys{
+    "topic", "from", "run", "user", "timeout", "answer", "again", "once", "file"};
 constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
@@ -161,6 +161,11 @@ private:
         const std::size_t before = result_.problems.size();
         Handler handler = begin_table(table, "on");
         for (const Value& value : table.items) take(value, handler);
+        if (!handler.file.empty()) {
+            if (!handler.topic.empty() || handler.answer || handler.once)
+                report(table.line, table.column, "on", "file goes without topic, answer and once");
+            handler.topic = "hearsay/files/whole";  // files/local/line.h
+        }
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;
         const std::pair<std::string_view, bool> needed[] = {{"topic", handler.topic.empty()},
@@ -190,6 +195,10 @@ private:
             if (const auto bare = trimmed(handler.topic); bare != handler.topic)
                 note_dead(value, in_quotes(handler.topic) + " has a blank at its edge; write " +
                                      in_quotes(bare));
+        } else if (key == "file") {
+            take_text(value, handler.file);
+            if (handler.file.find('/') != std::string::npos)
+                refuse(value, "this is the name that it is shared under, without a folder");
         } else if (key == "user") {
             take_text(value, handler.user);
         } else if (key == "from") {

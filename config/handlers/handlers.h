@@ -25,6 +25,7 @@ struct Handler {
     bool again = false;         // a run that was cut off begins again
     bool takes_orders = false;  // [[run]]: the command is what `hearsay run` says
     bool once = false;          // of all hosts that have this handler, one runs it for a message
+    std::string file = {};      // a pattern: it runs for shared files of such names, when whole
 
     bool operator==(const Handler&) const = default;
 };

@@ -6,7 +6,7 @@ _hearsay()
     _init_completion -n := || return
 
     local verbs="status doctor members links ping tags connect disconnect forget publish subscribe events ask
-        kept withdraw run
+        kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     verbs+=" services duties once hold"
@@ -119,6 +119,11 @@ _hearsay()
             choices="--to --later --at-once --timeout --results --stop --json"
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
+        share)
+            choices="--to --lifetime --as --no-wait --json"
+            [[ $cur == -* ]] || { _filedir; return; }
+            ;;
+        files) choices="--remove --everywhere --json" ;;
         answer) choices="--exec-jobs --exec" ;;
         set)
             choices="--for --json --while-running"

@@ -61,6 +61,8 @@ complete -c hearsay -n __hearsay_verb_is -a set -d 'Leave a value for all hosts'
 complete -c hearsay -n __hearsay_verb_is -a get -d 'What hosts have set'
 complete -c hearsay -n __hearsay_verb_is -a unset -d 'Take back a value of this host'
 complete -c hearsay -n __hearsay_verb_is -a top -d 'Rates by topic and link, and what is refused'
+complete -c hearsay -n __hearsay_verb_is -a share -d 'Give a file to all hosts, or some'
+complete -c hearsay -n __hearsay_verb_is -a files -d 'The shared files here'
 complete -c hearsay -n __hearsay_verb_is -a metrics -d 'Figures for Prometheus'
 complete -c hearsay -n __hearsay_verb_is -a handlers -d 'Commands that run for messages'
 complete -c hearsay -n __hearsay_verb_is -a key -d 'The identity of this host'
@@ -76,7 +78,7 @@ complete -c hearsay -n __hearsay_verb_is -a reload -d 'Let the daemon read its f
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Of this command and of the daemon'
 
-for verb in status doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
+for verb in status share files doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
@@ -122,9 +124,15 @@ for verb in subscribe events
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-jobs -x -d 'So many at once at most'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-timeout -x -a '5s 10s 30s 1min'
 end
-for verb in publish ask
+for verb in publish ask share
     complete -c hearsay -n "__hearsay_verb_is $verb" -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'
 end
+complete -c hearsay -n '__hearsay_verb_is share' -F
+complete -c hearsay -n '__hearsay_verb_is share' -l lifetime -x -a '1d 7d 30d' -d 'How long hosts that are off can get it'
+complete -c hearsay -n '__hearsay_verb_is share' -l as -x -d 'The name it lands under'
+complete -c hearsay -n '__hearsay_verb_is share' -l no-wait -d 'End when it is on its way'
+complete -c hearsay -n '__hearsay_verb_is files' -l remove -x -d 'Delete it here'
+complete -c hearsay -n '__hearsay_verb_is files' -l everywhere -d 'Remove it on all hosts'
 complete -c hearsay -n '__hearsay_verb_is ask' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is ask' -l timeout -x -a '1s 5s 30s 1min' -d 'How long a host may be silent'
 complete -c hearsay -n '__hearsay_verb_is run' -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'

@@ -10,6 +10,7 @@ from typed import Typed
 
 from handlers_test import Handlers
 from harness import eventually
+from sharing import FileHost
 
 # What each command of "Everyday" prints, and which go on until they are stopped.
 EVERYDAY = {
@@ -30,6 +31,8 @@ EVERYDAY = {
     "hearsay tags set role=web": "",
     "hearsay set db/primary db3": "",
     "hearsay get 'db/*'": "db3",
+    "hearsay share lab.img": "3 hosts have it",
+    "hearsay files": "lab.img",
     "hearsay handlers": "",
     "hearsay events": "member_updated gamma",
     "hearsay services": "No host offers",
@@ -65,6 +68,11 @@ class Readme(Typed):
                  for line in printed("README.md", "Everyday").splitlines()]
         self.assertEqual(sorted(lines), sorted(EVERYDAY), "say what it prints, in this file")
         (a.folder / "app.log").write_text("one line\n")
+        (a.folder / "lab.img").write_text("an image")
+        for host in map(FileHost, (a, b, c)):
+            self.addCleanup(host.kill)
+            host.configure()
+            host.start()
         b.call("tags.set", tags=["role=web"])
         a.call("network.role", member="alpha", name="ops")
         allowing = printed("docs/OPERATIONS.md", "A command on all hosts", "toml").replace("root", getpass.getuser())

@@ -141,6 +141,7 @@ if [ "${1:-}" = repo ]; then
     check_lintian
     check_sandbox hearsay.service
     check_sandbox hearsay-web.service
+    check_sandbox hearsay-files.service
     check_repo "$2"
     check_again
     closing_line
@@ -154,6 +155,7 @@ fi
 check_lintian
 check_sandbox hearsay.service
 check_sandbox hearsay-web.service
+check_sandbox hearsay-files.service
 check_codec
 check_services
 heading "a clean Debian root"

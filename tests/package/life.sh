@@ -104,6 +104,18 @@ handler() {
     expect "a: until a file allows it" wait_for 10 on_root a 'hearsay run id -un | grep nobody' || true
 }
 
+shared_file() {
+    [ "$mode" = booted ] || return 0
+    expect "a: hearsay-files is off until it is wanted" on_root a '! systemctl is-active hearsay-files' || true
+    local name
+    for name in a b; do
+        on_root "$name" 'printf "[files]\nsenders = [\"*\"]\n" >/etc/hearsay/conf.d/files.toml
+            hearsay reload && systemctl enable --now hearsay-files'
+    done
+    expect "a: a person shares a file" wait_for 20 on a 'hearsay share /usr/bin/hearsay' || return 0
+    expect "b: has it" on b 'cmp /usr/bin/hearsay /var/lib/hearsay-files/hearsay' || true
+}
+
 # Every file that is no log, cache or register of the system's own.
 files_of() {
     (cd "${disk[$1]}" && find . -xdev \( -path ./proc -o -path ./sys -o -path ./run -o -path ./dev \
@@ -149,6 +161,7 @@ rest_of_life() {
     local key
     page
     handler
+    shared_file
     key=$(key_of a)
     expect "a: reloads its configuration" reloads a || true
     expect "a: names what is wrong with a bad one, and keeps its own" refuses_bad_configuration a ||

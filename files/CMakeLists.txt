@@ -1,0 +1,19 @@
+find_package(OpenSSL 3 REQUIRED)
+pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+  add_compile_definitions(_FILE_OFFSET_BITS=64)
+endif()
+
+# What the command needs to hand a file to the service.
+file(GLOB FILES_LOCAL_SOURCES CONFIGURE_DEPENDS local/*.cc)
+add_library(hearsay_files_local STATIC ${FILES_LOCAL_SOURCES})
+hearsay_unite(hearsay_files_local)
+target_link_libraries(hearsay_files_local PUBLIC hearsay_base)
+
+file(GLOB FILES_SOURCES CONFIGURE_DEPENDS *.cc store/*.cc transfer/*.cc)
+add_executable(hearsay-files ${FILES_SOURCES})
+hearsay_unite(hearsay-files AS_ONE)
+# Its time goes into OpenSSL and the kernel.
+target_compile_options(hearsay-files PRIVATE -O1)
+target_link_libraries(hearsay-files PRIVATE hearsay_command OpenSSL::SSL PkgConfig::UTF8PROC Threads::Threads)
+install(TARGETS hearsay-files RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

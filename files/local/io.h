@@ -1,0 +1,37 @@
+#pragma once
+
+#include <chrono>
+#include <stdexcept>
+#include <string>
+
+#include "base/bytes.h"
+#include "daemon/loop/file_descriptor.h"
+
+// Calls to the system that do all of their work, or say in words why not.
+namespace hearsay::files {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+using host::FileDescriptor;
+
+// Ends one errand (a connection, a fetch, a command), never the service. Names stand in it as they
+// are: whoever prints it makes it printable.
+struct Trouble : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
+
+// Throws `what` with the words for errno behind it.
+[[noreturn]] void fail(const std::string& what);
+
+// Follows no link at the end of the path, and does not wait for a pipe.
+FileDescriptor open_file(const std::string& path, int flags, unsigned mode = 0644);
+void read_at(const FileDescriptor& file, std::uint64_t offset, MutableBytes into);
+void write_at(const FileDescriptor& file, std::uint64_t offset, ByteView bytes);
+void move_path(const std::string& from, const std::string& to);
+// A file's bytes or a folder's names outlast a loss of power.
+void make_durable(const std::string& path);
+bool is_there(const std::string& path);
+
+bool is_zeros(ByteView bytes);
+
+}  // namespace hearsay::files
