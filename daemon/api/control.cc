@@ -4,15 +4,17 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
+#include <functional>
 #include <optional>
 #include <utility>
 
-#include "daemon/api/connection.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/places.h"
 #include "daemon/api/readers/readers_file.h"
+#include "daemon/api/session.h"
 #include "daemon/api/user_names.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
@@ -20,12 +22,96 @@
 namespace hearsay::host {
 namespace {
 
+constexpr std::size_t kReadSize = std::size_t{64} << 10;
+
 constexpr int kAcceptsPerTurn = 16;
 constexpr Duration kRatesInterval = std::chrono::seconds(10);
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
 // Of readers' places while somebody is held up by it: room for 100,000 confirmations a second.
 constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
+
+// Of a socket that does not block: nothing is wrong, there is only nothing to do.
+bool would_block(int error) {
+    return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
+}
+
+// One program at the local API: its socket, and the bytes between that and its session.
+struct Connection {
+    Connection(Loop& loop, FileDescriptor socket, ApiHub& hub, Peer peer,
+               std::function<void(Connection&)> on_dirty)
+        : fd(std::move(socket)),
+          session(hub, std::move(peer)),
+          mark_dirty(std::move(on_dirty)),
+          poll(loop, fd.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
+        session.on_output = [this] { touch(); };
+        watch(true, false);
+    }
+
+    void touch() {
+        if (!is_dirty) mark_dirty(*this);
+        is_dirty = true;
+    }
+    void handle_ready(Poll::Ready ready);
+    void read_some();
+    // Until the socket or the outbox is at its end.
+    void write_some();
+    bool wants_turn() const { return takes_input ? session.wants_turn() : session.can_follow(); }
+    // Watches what there is to wait for.
+    void settle() { watch(takes_input && session.wants_input(), !session.outbox().empty()); }
+    void watch(bool readable, bool writable);
+
+    FileDescriptor fd;
+    ApiSession session;
+    std::function<void(Connection&)> mark_dirty;
+    bool takes_input = true;
+    bool is_dirty = false;
+    bool is_broken = false;
+    bool watches_readable = false;
+    bool watches_writable = false;
+    Poll poll;
+};
+
+void Connection::watch(bool readable, bool writable) {
+    if (readable == watches_readable && writable == watches_writable) return;
+    poll.watch(readable, writable);
+    watches_readable = readable;
+    watches_writable = writable;
+}
+
+void Connection::handle_ready(Poll::Ready ready) {
+    if (ready.failed) watches_readable = watches_writable = false;
+    if (ready.readable && takes_input && session.wants_input()) read_some();
+    touch();  // writing is left to the end of the turn
+}
+
+void Connection::read_some() {
+    static std::array<std::uint8_t, kReadSize> buffer;  // one thread
+    const ssize_t size = recv(fd.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+    if (size > 0) {
+        session.receive(ByteView(buffer).first(static_cast<std::size_t>(size)));
+    } else if (size == 0) {
+        session.receive_end();
+    } else if (!would_block(errno)) {
+        is_broken = true;
+    }
+}
+
+void Connection::write_some() {
+    session.follow();
+    session.flush_batch();
+    ApiOutbox& outbox = session.outbox();
+    while (!is_broken && !outbox.empty()) {
+        const std::string_view bytes = outbox.pending();
+        const ssize_t size =
+            send(fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (size < 0) {
+            is_broken = !would_block(errno);
+            return;
+        }
+        outbox.consume(static_cast<std::size_t>(size));
+    }
+}
 
 }  // namespace
 

@@ -2,8 +2,8 @@
 #include <set>
 
 #include "base/insist.h"
+#include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/neighbour/loss_recovery.h"
-#include "daemon/gossip/neighbour/packet_ranges.h"
 #include "tests/fuzz/program.h"
 
 // One session's packets, of which some arrive, and acks for them that are late, repeated or made

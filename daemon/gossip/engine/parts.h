@@ -3,7 +3,7 @@
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
-#include "daemon/gossip/messages/publish_queue.h"
+#include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/repair.h"
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"

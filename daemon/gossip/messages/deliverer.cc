@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/messages/publishing.h"
 
 namespace hearsay::gossip {
 namespace {

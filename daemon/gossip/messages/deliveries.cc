@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/insist.h"
 #include "wire/limits.h"
 
 namespace hearsay::gossip {
@@ -287,6 +288,165 @@ bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
     if (patient_until_) patient_until_ = now + kPatience;
     if (awaited_.empty()) patient_until_.reset();
     return true;
+}
+
+// ---- the log of one order -----------------------------------------------------------------------
+
+void DeliveryLog::add(Entry entry, Instant now) {
+    entry.number = end_++;
+    entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
+    entries_.push_back(entry);
+    while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
+    // One that lives long keeps those behind it from being forgotten above.
+    if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
+    const std::uint64_t kept_from = end_ - std::min<std::uint64_t>(kRemembered, end_);
+    std::erase_if(entries_,
+                  [&](const Entry& old) { return old.number < kept_from && forget(old, now); });
+    kept_count_ = static_cast<std::size_t>(std::ranges::count_if(entries_, &Entry::is_kept));
+}
+
+std::uint64_t DeliveryLog::restore(Entry entry) {
+    entry.number = end_++;
+    entries_.push_back(entry);
+    awaited_count_ += entry.is_awaited ? 1 : 0;
+    return entry.number;
+}
+
+void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
+    const auto found = std::lower_bound(
+        entries_.begin(), entries_.end(), number,
+        [](const Entry& entry, std::uint64_t wanted) { return entry.number < wanted; });
+    if (found == entries_.end() || found->number != number) return;
+    found->slot = batch.slot;
+    found->generation = batch.generation;
+    found->is_awaited = false;
+    awaited_count_ -= std::min<std::size_t>(awaited_count_, 1);
+}
+
+// Whether it may go; notes what is lost with it.
+bool DeliveryLog::forget(const Entry& entry, Instant now) {
+    if (entry.is_kept) return !is_held_(entry.uid);
+    if (batch_of(entry) != nullptr) return false;
+    if (entry.is_awaited && entry.deadline > now) return false;
+    if (entry.deadline > now) {
+        lost_to_ = std::max(lost_to_, entry.number);
+        lost_deadline_ = std::max(lost_deadline_, entry.deadline);
+    }
+    return true;
+}
+
+const DeliveryLog::Entry* DeliveryLog::at_or_after(std::uint64_t number) const {
+    const auto found = std::lower_bound(
+        entries_.begin(), entries_.end(), number,
+        [](const Entry& entry, std::uint64_t wanted) { return entry.number < wanted; });
+    return found == entries_.end() ? nullptr : &*found;
+}
+
+const DeliveryLog::Entry* DeliveryLog::find(const crypto::Uid& uid) const {
+    const auto found = std::find_if(entries_.rbegin(), entries_.rend(),
+                                    [&](const Entry& entry) { return entry.uid == uid; });
+    return found == entries_.rend() ? nullptr : &*found;
+}
+
+std::uint64_t DeliveryLog::first_since(Instant since) const {
+    const auto found =
+        std::lower_bound(entries_.begin(), entries_.end(), since,
+                         [](const Entry& entry, Instant wanted) { return entry.at < wanted; });
+    return found == entries_.begin() ? 0 : std::prev(found)->number + 1;
+}
+
+void DeliveryLog::check_invariants() const {
+    for (std::size_t i = 1; i < entries_.size(); ++i)
+        INSIST(entries_[i - 1].number < entries_[i].number && entries_[i - 1].at <= entries_[i].at);
+    INSIST(entries_.empty() || entries_.back().number < end_);
+}
+
+// ---- each publisher's order ---------------------------------------------------------------------
+
+void PublisherOrder::add(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch,
+                         Instant now) {
+    const bool is_late = seq <= stream.passed;
+    if (is_late) return ordered_.add(batch, now);
+    const bool is_alone = held_.empty() || !held_.contains(stream.key);
+    if (!is_alone || has_gap(stream, seq)) return hold(stream, seq, batch, now);
+    stream.passed = seq;
+    ordered_.add(batch, now);
+}
+
+// Whether a number between what was passed on and `seq` may still come.
+bool PublisherOrder::has_gap(const Stream& stream, std::uint64_t seq) {
+    if (seq == stream.passed + 1) return false;
+    const auto missing = stream.settled.next_missing(stream.passed);
+    return missing && missing->first < seq;
+}
+
+void PublisherOrder::hold(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch,
+                          Instant now) {
+    const Instant until = now + (stream.passed == 0 ? kFirstPatience : kPatience);
+    Queue& queue = held_[stream.key];
+    queue.emplace(seq, Held{batch, until});
+    by_time_.emplace(until, stream.key, seq);
+    const bool is_full = queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax;
+    if (is_full) release_to(stream.key, queue.begin()->first, now);
+    release_ready(stream.key, now);
+}
+
+void PublisherOrder::release_first(Queues::iterator queue, Stream* stream, Instant now) {
+    const auto first = queue->second.begin();
+    const auto& [seq, held] = *first;
+    ordered_.add(held.batch, now);
+    if (stream != nullptr) stream->passed = std::max(stream->passed, seq);
+    by_time_.erase({held.until, queue->first, seq});
+    queue->second.erase(first);
+    if (queue->second.empty()) held_.erase(queue);
+}
+
+// Everything held of the stream up to `seq`: what is missing among it is no longer waited for.
+void PublisherOrder::release_to(const StreamKey& key, std::uint64_t seq, Instant now) {
+    Stream* const stream = streams_.find(key);
+    if (stream != nullptr && stream->passed > 0) core_.count(Counter::order_given_up);
+    for (auto queue = held_.find(key); queue != held_.end() && queue->second.begin()->first <= seq;
+         queue = held_.find(key))
+        release_first(queue, stream, now);
+}
+
+// What waits for nothing any more.
+void PublisherOrder::release_ready(const StreamKey& key, Instant now) {
+    Stream* const stream = streams_.find(key);
+    for (auto queue = held_.find(key); queue != held_.end(); queue = held_.find(key)) {
+        if (stream != nullptr && has_gap(*stream, queue->second.begin()->first)) return;
+        release_first(queue, stream, now);
+    }
+}
+
+void PublisherOrder::handle_timeout(Instant now) {
+    while (!by_time_.empty() && std::get<Instant>(*by_time_.begin()) <= now) {
+        const auto [until, key, seq] = *by_time_.begin();
+        release_to(key, seq, now);
+        release_ready(key, now);
+    }
+    if (!std::exchange(has_skipped_, false)) return;
+    for (auto queue = held_.begin(); queue != held_.end();) {
+        const StreamKey key = queue->first;
+        release_ready(key, now);
+        queue = held_.upper_bound(key);
+    }
+}
+
+std::optional<Instant> PublisherOrder::next_deadline() const {
+    if (by_time_.empty()) return std::nullopt;
+    return has_skipped_ ? Instant{} : std::get<Instant>(*by_time_.begin());
+}
+
+void PublisherOrder::check_invariants() const {
+    INSIST(by_time_.size() <= kHeldInAllMax);
+    std::size_t count = 0;
+    for (const auto& [key, queue] : held_) {
+        INSIST(!queue.empty() && queue.size() <= kHeldMax);
+        count += queue.size();
+        for (const auto& [seq, held] : queue) INSIST(by_time_.contains({held.until, key, seq}));
+    }
+    INSIST(count == by_time_.size());
 }
 
 }  // namespace hearsay::gossip

@@ -1,11 +1,16 @@
 #include "daemon/gossip/statements/accusations.h"
 
+#include <algorithm>
+
 #include "base/insist.h"
 #include "daemon/gossip/statements/own_presence.h"
 
 namespace hearsay::gossip {
+namespace {
 
 using namespace std::chrono_literals;
+
+}  // namespace
 
 Accusations::Accusations(Core& core, Members& members, Publications& publications)
     : core_(core), members_(members), publications_(publications), accusers_(core.hash_key) {}
@@ -196,6 +201,33 @@ void Accusations::check_invariants() const {
         if (known.fail_at) ++failing;
     }
     INSIST(failing == failing_.size());
+}
+
+// ---- who is believed ----------------------------------------------------------------------------
+
+bool Accusers::note(const crypto::NodeId& accuser, Instant now) {
+    if (busy_until_.size() >= clear_at_) {
+        std::erase_if(busy_until_, [&](const auto& entry) { return entry.second <= now; });
+        clear_at_ = std::max<std::size_t>(64, 2 * busy_until_.size());
+    }
+    Instant& until = busy_until_[accuser];
+    if (until - now > kAheadMax) return false;
+    until = std::max(until, now) + kPause;
+    if (until - now <= kAheadMax) return false;
+    until = now + kAheadMax + kDoubtedFor;
+    return true;
+}
+
+bool Accusers::is_believed(const crypto::NodeId& accuser, Instant now) const {
+    const auto found = busy_until_.find(accuser);
+    return found == busy_until_.end() || found->second - now <= kAheadMax;
+}
+
+bool Accusers::is_ignored(const crypto::NodeId& accuser, Instant now) const {
+    const auto found = busy_until_.find(accuser);
+    if (found == busy_until_.end()) return false;
+    const Duration left = found->second - now - kAheadMax;  // of the doubt
+    return left > kDoubtSpreads && left <= kDoubtedFor - kDoubtSpreads;
 }
 
 }  // namespace hearsay::gossip

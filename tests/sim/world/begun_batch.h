@@ -1,7 +1,7 @@
 #pragma once
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/messages/publishing.h"
 
 namespace hearsay::sim {
 

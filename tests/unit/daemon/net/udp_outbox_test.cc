@@ -1,4 +1,4 @@
-#include "daemon/net/udp/outbox.h"
+#include "daemon/net/udp/socket.h"
 
 #include <algorithm>
 #include <deque>

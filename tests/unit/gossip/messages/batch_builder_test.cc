@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/batch_builder.h"
+#include "daemon/gossip/messages/publishing.h"
 
 #include <random>
 

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/expiry_wheel.h"
+#include "daemon/gossip/messages/dedup_cache.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/publish_queue.h"
+#include "daemon/gossip/messages/publishing.h"
 
 #include "tests/catch.h"
 #include "tests/unit/gossip/ground.h"

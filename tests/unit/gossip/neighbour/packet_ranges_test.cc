@@ -1,4 +1,4 @@
-#include "daemon/gossip/neighbour/packet_ranges.h"
+#include "daemon/gossip/neighbour/channel.h"
 
 #include <limits>
 #include <random>

@@ -1,4 +1,4 @@
-#include "daemon/gossip/statements/accusers.h"
+#include "daemon/gossip/statements/accusations.h"
 
 #include "tests/catch.h"
 #include "tests/unit/gossip/ground.h"

@@ -1,4 +1,4 @@
-#include "daemon/gossip/store/range_set.h"
+#include "daemon/gossip/store/streams.h"
 
 #include <limits>
 #include <random>

@@ -1,4 +1,4 @@
-#include "daemon/gossip/store/stream_window.h"
+#include "daemon/gossip/store/streams.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,0 +1,265 @@
+#include "daemon/gossip/messages/publishing.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/byte_io.h"
+#include "base/insist.h"
+#include "crypto/leaves/leaf_hashes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+std::vector<CutChunk> cut(std::span<const ByteView> payloads, std::size_t chunk_max) {
+    std::vector<CutChunk> chunks(1);
+    std::size_t at = 0;
+    for (std::size_t i = 0; i < payloads.size(); ++i) {
+        const auto index = static_cast<std::uint32_t>(i);
+        const std::size_t begin = at;
+        const std::size_t end = begin + wire::kMessageOverhead + payloads[i].size();
+        while (at < end) {
+            if (at - chunks.back().begin == chunk_max) {
+                const std::size_t lead = at == begin ? 0 : std::min(end - at, chunk_max);
+                chunks.push_back({index, static_cast<std::uint16_t>(lead), at, at});
+            }
+            at = std::min(end, chunks.back().begin + chunk_max);
+            chunks.back().end = at;
+        }
+    }
+    return chunks;
+}
+
+void hash_chunks(BuiltBatch& batch) {
+    std::vector<crypto::Leaf> leaves;
+    leaves.reserve(batch.chunks.size());
+    for (std::size_t i = 0; i < batch.chunks.size(); ++i) {
+        const CutChunk& chunk = batch.chunks[i];
+        leaves.push_back(
+            {{static_cast<std::uint16_t>(i), chunk.first_message, chunk.lead}, batch.bytes(i)});
+    }
+    std::vector<crypto::Hash> hashes(leaves.size());
+    crypto::hash_leaves(leaves, hashes);
+    batch.tree = crypto::PartialTree(hashes);
+    batch.root = batch.tree.root();
+}
+
+double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
+// What was said a second ago counts half.
+double faded(double bytes, Duration since) { return bytes * std::exp2(-seconds(since)); }
+
+}  // namespace
+
+std::vector<ByteView> PublishQueue::Batch::payloads() const {
+    std::vector<ByteView> result;
+    result.reserve(sizes.size());
+    ByteView rest = bytes;
+    for (const std::size_t size : sizes) {
+        result.push_back(rest.first(size));
+        rest = rest.subspan(size);
+    }
+    return result;
+}
+
+bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
+    const std::size_t size = wire::kMessageOverhead + payload_size;
+    if (size > room) return false;
+    room -= size;
+    return true;
+}
+
+PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
+                                               std::uint32_t lifetime_ms, Bytes letter, Now now) {
+    std::size_t open_count = 0;
+    Waiting* oldest_open = nullptr;
+    // Newest first: whoever publishes much mostly finds its batch at once.
+    for (auto waiting = waiting_.rbegin(); waiting != waiting_.rend(); ++waiting) {
+        if (!waiting->is_open) continue;
+        const Batch& batch = waiting->batch;
+        if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter) {
+            if (waiting->take_room(payload_size)) return *waiting;
+            waiting->is_open = false;  // full; nothing may come between it and the next
+            break;
+        }
+        oldest_open = &*waiting;
+        if (++open_count == kOpenMax) {
+            oldest_open->is_open = false;
+            break;
+        }
+    }
+    Waiting& fresh = waiting_.emplace_back(
+        Waiting{{std::string(topic), lifetime_ms, now, {}, {}, {}, std::move(letter)},
+                kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax)});
+    if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
+    // One message that alone is more than that is a batch of its own.
+    fresh.is_open = fresh.take_room(payload_size);
+    fresh.is_large = !fresh.is_open;
+    return fresh;
+}
+
+void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+                        PublishTicket ticket, Now now, Bytes letter) {
+    INSIST(has_room(payload.size()));
+    Batch& batch = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now).batch;
+    batch.bytes.insert(batch.bytes.end(), payload.begin(), payload.end());
+    batch.sizes.push_back(payload.size());
+    batch.tickets.push_back(ticket);
+    ++message_count_;
+    byte_count_ += payload.size();
+}
+
+Instant PublishQueue::due_at(Duration delay) const {
+    const bool is_full = !waiting_.front().is_open;
+    if (is_full || !last_left_) return {};
+    return *last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_);
+}
+
+void PublishQueue::note_lateness(Duration delay, Instant now) {
+    const Instant due = std::max(due_at(delay), waiting_.front().batch.created.monotonic);
+    stretch_ = now - due > delay / 4 ? std::min(stretch_ * kStretchGrowth, kStretchMax)
+                                     : std::max(stretch_ * kStretchDecay, 1.0);
+}
+
+std::optional<PublishQueue::Batch> PublishQueue::take(Duration delay, Instant now) {
+    if (waiting_.empty() || due_at(delay) > now) return std::nullopt;
+    // The delay is over for all that wait, however many batches they are.
+    if (waiting_.front().is_open) {
+        note_lateness(delay, now);
+        for (Waiting& waiting : waiting_) waiting.is_open = false;
+    }
+    Batch batch = std::move(waiting_.front().batch);
+    waiting_.pop_front();
+    message_count_ -= batch.sizes.size();
+    byte_count_ -= batch.bytes.size();
+    last_left_ = now;
+    return batch;
+}
+
+std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
+    if (waiting_.empty()) return std::nullopt;
+    return due_at(delay);
+}
+
+// ---- cutting a batch ----------------------------------------------------------------------------
+
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size) {
+    BuiltBatch batch;
+    ByteWriter writer(batch.body);
+    for (const ByteView payload : payloads) {
+        writer.u32(static_cast<std::uint32_t>(payload.size()));
+        writer.bytes(payload);
+    }
+    // A deeper tree leaves less room per chunk, so try the shallow ones first.
+    for (std::size_t depth = 0; depth <= wire::kPathSizeMax; ++depth) {
+        const std::size_t count_max = std::size_t{1} << depth;
+        batch.chunks = cut(payloads, wire::chunk_bytes_max(topic_size, count_max));
+        if (batch.chunks.size() <= count_max) break;
+    }
+    INSIST(batch.chunks.size() <= wire::kChunksPerBatchMax);
+    hash_chunks(batch);
+    return batch;
+}
+
+BuiltBatch build_record(ByteView body) {
+    BuiltBatch batch;
+    batch.body.assign(body.begin(), body.end());
+    batch.chunks.push_back({0, 0, 0, body.size()});
+    hash_chunks(batch);
+    return batch;
+}
+
+bool split_body(ByteView body, std::vector<ByteView>& payloads) {
+    payloads.clear();
+    ByteReader reader(body);
+    while (!reader.rest().empty()) {
+        const std::uint32_t size = reader.u32();
+        if (size > wire::kPayloadSizeMax || payloads.size() >= kMessagesPerBatchMax) return false;
+        payloads.push_back(reader.bytes(size));
+        if (!reader.ok()) return false;
+    }
+    return !payloads.empty();
+}
+
+// ---- the pace -----------------------------------------------------------------------------------
+
+PublishPace::Other& PublishPace::other_of(const crypto::NodeId& publisher, Instant now) {
+    const auto found = std::find_if(others_.begin(), others_.end(),
+                                    [&](const Other& other) { return other.id == publisher; });
+    if (found != others_.end()) return *found;
+    const Other fresh{.id = publisher, .least_since = now, .speaks_since = now, .heard_at = now};
+    if (others_.size() < kPublishersMax) return others_.emplace_back(fresh);
+    return *std::min_element(others_.begin(), others_.end(), [](const auto& a, const auto& b) {
+        return a.heard_at < b.heard_at;
+    }) = fresh;
+}
+
+bool PublishPace::is_quiet(const Other& other, Instant now) const {
+    return kQuieter * other.bytes < faded(own_bytes_, now - published_at_);
+}
+
+void PublishPace::note_heard(const crypto::NodeId& publisher, std::uint64_t created_ms,
+                             std::size_t bytes, Now now) {
+    Other& other = other_of(publisher, now.monotonic);
+    other.bytes = faded(other.bytes, now.monotonic - other.heard_at) + static_cast<double>(bytes);
+    if (now.monotonic - other.heard_at >= kHeardFor) other.speaks_since = now.monotonic;
+    other.heard_at = now.monotonic;
+    const auto age = static_cast<std::int64_t>(now.wall.ms - created_ms);
+    if (now.monotonic - other.least_since >= kLeastFor) {
+        other.least_before_ms = std::exchange(other.least_ms, INT64_MAX);
+        other.least_since = now.monotonic;
+    }
+    other.least_ms = std::min(other.least_ms, age);
+    heard_at_ = now.monotonic;
+    if (!is_quiet(other, now.monotonic)) return;
+    quiet_heard_at_ = now.monotonic;
+    if (!rate_ && now.monotonic - other.speaks_since >= kKnownAfter) {
+        const double lately = faded(own_bytes_, now.monotonic - published_at_) * std::log(2);
+        rate_ = std::max(kRateMin, kFirstShare * lately);
+    }
+    const std::int64_t least = std::min(other.least_ms, other.least_before_ms);
+    const Duration late = std::chrono::milliseconds(age - least);
+    if (late < kNotOursAfter) {
+        late_ += kWeight * (seconds(late) - late_);
+        has_heard_ = true;
+    }
+    end_step_if_due(now.monotonic);
+}
+
+void PublishPace::end_step_if_due(Instant now) {
+    if (now - step_since_ < kStep) return;
+    const double taken = step_bytes_ / seconds(now - step_since_);
+    if (has_heard_ && late_ > seconds(kLateAfter)) {
+        has_slowed_ = true;
+        const double share = std::max(kShareMin, seconds(kLateAfter) / late_);
+        rate_ = std::max(kRateMin, share * std::min(taken, rate_.value_or(taken)));
+    } else if (rate_) {
+        *rate_ *= has_slowed_ ? kGrowth : kFirstGrowth;
+    }
+    has_heard_ = false;
+    step_since_ = now;
+    step_bytes_ = 0;
+}
+
+void PublishPace::note_published(std::size_t bytes, Instant now) {
+    const auto amount = static_cast<double>(bytes);
+    own_bytes_ = faded(own_bytes_, now - published_at_);
+    if (own_bytes_ < kBeginner && now - heard_at_ < kHeardFor) {
+        rate_ = kRateMin;
+        quiet_heard_at_ = now;  // until we know
+        step_since_ = now;
+    }
+    if (now - quiet_heard_at_ >= kHeardFor) {
+        rate_.reset();
+        has_slowed_ = false;
+        late_ = 0;
+    }
+    end_step_if_due(now);
+    own_bytes_ += amount;
+    published_at_ = now;
+    step_bytes_ += amount;
+    if (!rate_) return;
+    const std::chrono::duration<double> pause(amount / *rate_);
+    next_at_ = std::max(next_at_, now) + std::chrono::duration_cast<Duration>(pause);
+}
+
+}  // namespace hearsay::gossip

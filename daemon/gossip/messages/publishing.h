@@ -1,0 +1,207 @@
+#pragma once
+
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "crypto/partial_tree.h"
+#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/told/outputs.h"
+#include "wire/limits.h"
+
+namespace hearsay::gossip {
+
+// Between messages and the body of a batch: repeat(length u32 | payload), cut into chunks.
+
+struct CutChunk {
+    std::uint32_t first_message = 0;  // index of the message its bytes begin in or with
+    std::uint16_t lead = 0;           // leading bytes that continue a message begun earlier
+    std::size_t begin = 0;            // in the body
+    std::size_t end = 0;
+};
+
+struct BuiltBatch {
+    Bytes body;
+    std::vector<CutChunk> chunks;
+    crypto::Hash root;
+    crypto::PartialTree tree;
+
+    ByteView bytes(std::size_t chunk) const {
+        return ByteView(body).subspan(chunks[chunk].begin,
+                                      chunks[chunk].end - chunks[chunk].begin);
+    }
+};
+
+// Fills chunks to the last byte, wherever in a message that is: a batch is delivered when it is
+// whole, so a cut between messages would bring nobody anything sooner, and small messages would
+// leave a tenth of each chunk empty.
+// Precondition: each payload at most wire::kPayloadSizeMax, their body at most kBodySizeMax.
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size);
+
+// A record's body is one chunk as it is, without lengths.
+BuiltBatch build_record(ByteView body);
+
+// The payloads in a body; false when it is not exactly a list of one or more messages within the
+// limits. Views into `body`.
+bool split_body(ByteView body, std::vector<ByteView>& payloads);
+
+inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
+
+// How fast this node publishes while others speak who say little. A publisher that is only held
+// back by room takes every processor of the network, and then the message of anybody else waits for
+// one at each hop. So who says much watches how late the others' messages come, and slows down
+// until they are in time: LEDBAT (RFC 6817) for a flood, with messages in place of packets.
+//
+// Late is measured as there: by the time a message says it was made and the clock here, against the
+// least difference of the last minutes, so clocks need not agree. It counts from publishers that
+// say less than a kQuieter-th of what we say; two who both say much do not make way for each other.
+// While nobody else speaks nothing is slowed. When somebody quieter speaks up we do not wait until
+// messages are late, as ten would be by then, but soon go on at kFirstShare and see. Who begins to
+// publish while somebody does begins slowly, as each of the first messages costs most (Tree).
+//
+// Messages may be late through no fault of ours, on a radio link or from a busy host, and a member
+// may date them wrongly. That slows us down to kRateMin, which no host notices, and no further.
+// Bounds: kPublishersMax others, the one not heard for longest forgotten.
+class PublishPace {
+public:
+    static constexpr std::size_t kPublishersMax = 32;
+    static constexpr std::size_t kQuieter = 8;
+    // On average: single ones are late on every busy host, and to obey each of them cost two thirds
+    // of the rate.
+    static constexpr Duration kLateAfter = std::chrono::microseconds(2500);
+    static constexpr double kWeight = 0.1;    // of one message in that average
+    static constexpr double kShareMin = 0.8;  // that is left of the rate in one step
+    // What is later than this an outage has held up, or a clock was put right.
+    static constexpr Duration kNotOursAfter = std::chrono::seconds(1);
+    static constexpr Duration kStep = std::chrono::milliseconds(100);
+    static constexpr Duration kHeardFor = std::chrono::seconds(2);
+    // The least difference is that of this span and the one before.
+    static constexpr Duration kLeastFor = std::chrono::minutes(1);
+    // Bytes of messages a second: some 18,000 messages of 100 bytes.
+    static constexpr double kRateMin = 2e6;
+    static constexpr double kBeginner = 50e3;    // bytes, lately: who has said less only begins
+    static constexpr double kFirstShare = 0.5;   // of the rate so far, when a quieter one speaks up
+    static constexpr double kFirstGrowth = 1.1;  // a step, until messages have been late
+    static constexpr double kGrowth = 1.05;      // a step from then on
+    // So long somebody speaks before we know that it will not say as much as we do.
+    static constexpr Duration kKnownAfter = std::chrono::milliseconds(50);
+
+    // A batch of another publisher has come first from somebody.
+    void note_heard(const crypto::NodeId& publisher, std::uint64_t created_ms, std::size_t bytes,
+                    Now now);
+    void note_published(std::size_t bytes, Instant now);
+    // Before that the next batch waits.
+    Instant next_at() const { return next_at_; }
+    // Bytes a second; nullopt: as fast as there is room.
+    std::optional<double> rate() const { return rate_; }
+
+private:
+    struct Other {
+        crypto::NodeId id;
+        std::int64_t least_ms = INT64_MAX;  // their clock behind ours, and the way
+        std::int64_t least_before_ms = INT64_MAX;
+        Instant least_since;
+        Instant speaks_since;  // without a pause of kHeardFor
+        Instant heard_at;
+        double bytes = 0;  // lately: what is a second old counts half
+    };
+
+    Other& other_of(const crypto::NodeId& publisher, Instant now);
+    bool is_quiet(const Other& other, Instant now) const;
+    void end_step_if_due(Instant now);
+
+    std::vector<Other> others_;
+    std::optional<double> rate_;
+    bool has_slowed_ = false;  // since rate_ was set
+    Instant next_at_{};
+    Instant published_at_{};
+    double own_bytes_ = 0;      // lately, as of published_at_
+    Instant heard_at_{};        // anybody
+    Instant quiet_heard_at_{};  // somebody quieter than us
+    Instant step_since_{};
+    double step_bytes_ = 0;  // published in this step
+    double late_ = 0;        // seconds: the moving mean of their messages
+    bool has_heard_ = false;  // any of them in this step
+};
+
+// Messages that local applications have published and that wait to be signed: those of one topic,
+// lifetime and letter share a batch, and with it a signature.
+//
+// When a batch leaves (as Nagle did for TCP, RFC 896, but bounded in time): at once if the last
+// one left at least `delay` ago, so that a lone message never waits; else when `delay` has passed,
+// or as soon as it fills kChunksMax chunks. So messages wait for company only while they have any.
+//
+// Where processors are short, batches leave late; then the delay stretches, up to kStretchMax
+// times, and more messages share what each batch costs every node. With 16 nodes on two cores and
+// four of them publishing 30,000 messages a second together that halved what half of the messages
+// took.
+//
+// Order: messages of one topic and lifetime leave in the order they came in. Those of different
+// topics may overtake each other by one batch.
+//
+// Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
+class PublishQueue {
+public:
+    static constexpr std::size_t kMessagesMax = 16'384;
+    static constexpr std::size_t kBytesMax = 16 << 20;
+    static constexpr std::size_t kChunksMax = wire::kFloodedChunksMax;
+    // Batches that are still open to more messages, one for each topic and lifetime.
+    static constexpr std::size_t kOpenMax = 16;
+    static constexpr double kStretchMax = 4;
+    static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
+    static constexpr double kStretchDecay = 0.97;   // with any other
+
+    struct Batch {
+        std::string topic;
+        std::uint32_t lifetime_ms = 0;
+        // Of its first message: a clock that steps while they wait must not date them.
+        Now created;
+        Bytes bytes;  // of all payloads, one after the other
+        std::vector<std::size_t> sizes;
+        std::vector<PublishTicket> tickets;
+        Bytes letter;  // encoded; none: for everybody
+
+        std::vector<ByteView> payloads() const;
+    };
+
+    bool has_room(std::size_t payload_size) const {
+        return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
+    }
+    // Precondition: has_room(), and a topic and payload within the protocol's limits.
+    void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+              PublishTicket ticket, Now now, Bytes letter = {});
+    // The next batch, if it is due; it counts as having left at `now`.
+    std::optional<Batch> take(Duration delay, Instant now);
+    std::optional<Instant> next_deadline(Duration delay) const;
+    bool is_empty() const { return waiting_.empty(); }
+    // The next batch is one message of more than kChunksMax chunks.
+    bool is_next_large() const { return !waiting_.empty() && waiting_.front().is_large; }
+    std::size_t size() const { return message_count_; }
+
+private:
+    struct Waiting {
+        Batch batch;
+        std::size_t room;  // bytes of its body that still fit kChunksMax chunks
+        bool is_open = true;
+        bool is_large = false;
+
+        // False when a payload of so many bytes no longer fits: nothing has changed then.
+        bool take_room(std::size_t payload_size);
+    };
+
+    Waiting& batch_for(std::string_view topic, std::size_t payload_size, std::uint32_t lifetime_ms,
+                       Bytes letter, Now now);
+    Instant due_at(Duration delay) const;
+    void note_lateness(Duration delay, Instant now);
+
+    std::deque<Waiting> waiting_;  // in the order they were begun
+    std::optional<Instant> last_left_;
+    double stretch_ = 1;  // of the delay
+    std::size_t message_count_ = 0;
+    std::size_t byte_count_ = 0;
+};
+
+}  // namespace hearsay::gossip
