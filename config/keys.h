@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 // The one table of keys. Loading, checking, `hearsay config show`, reloading and the tests of the
 // documents all read it, so that they cannot differ.

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "config/settings/config.h"
 #include "config/text/problem.h"
-#include "config/values/config.h"
 
 // From files to a Config, with everything wrong with them told at once.
 namespace hearsay::config {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 namespace hearsay::config {
 

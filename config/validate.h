@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 namespace hearsay::config {
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "client/hearsay.hpp"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "files/store/offer.h"
 #include "files/transfer/peers.h"
 

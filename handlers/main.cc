@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <string_view>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "config/version.h"
 #include "handlers/service.h"
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <map>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "handlers/log.h"
 #include "handlers/status.h"

@@ -12,7 +12,7 @@ import sys
 
 # A room (a folder with all below it that is no room of its own) may include itself and what is
 # listed here, nothing else. docs/ARCHITECTURE.md says what each is for.
-LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/values"}
+LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/settings"}
 GOSSIP = "daemon/gossip/"
 
 
@@ -29,9 +29,9 @@ MAY_INCLUDE = {
     "crypto": {"base"},
     "wire": {"base", "crypto"},
     "wire/protobuf": {"base", "crypto", "wire"},
-    "config/values": {"base", "crypto"},
-    "config/text": {"base", "crypto", "config/values"},
-    "config": {"base", "crypto", "config/text", "config/values"},
+    "config/settings": {"base", "crypto"},
+    "config/text": {"base", "crypto", "config/settings"},
+    "config": {"base", "crypto", "config/text", "config/settings"},
     "daemon/gossip/told": LIBRARIES,
     "daemon/gossip/core": parts("told"),
     "daemon/gossip/store": parts("told core"),
@@ -53,7 +53,7 @@ MAY_INCLUDE = {
     "files/local": {"base", "daemon/loop"},  # of that file_descriptor.h alone
     "files/store": {"base", "client/command/shared", "files/local"},
     "files/transfer": {"base", "config/text", "files/local", "files/store"},
-    "files": {"base", "client", "client/command/shared", "config", "config/text", "config/values",
+    "files": {"base", "client", "client/command/shared", "config", "config/text", "config/settings",
               "files/local", "files/store", "files/transfer"},
     "client": {"base", "config"},  # of config the version alone
     "services/view": {"base", "client", "config", "config/text"},
@@ -63,14 +63,14 @@ MAY_INCLUDE = {
     "services/checker": {"config", "config/text", "services/names", "services/process", "services/view"},
     "services/dns": {"base", "config", "config/text", "services/names"},
     "client/metrics": {"base"},
-    "client/command/shared": {"base", "client", "config", "config/text", "config/values", "files/local"},
-    "client/command/doctor": {"base", "client/command/shared", "config/text", "config/values"},
+    "client/command/shared": {"base", "client", "config", "config/text", "config/settings", "files/local"},
+    "client/command/doctor": {"base", "client/command/shared", "config/text", "config/settings"},
     "client/command/exec": {"base", "client", "client/command/shared"},
     "client/command": {"base", "client", "files/local", "client/command/doctor", "client/command/exec",
                        "client/command/shared", "client/metrics", "config", "config/text",
-                       "config/values"},
+                       "config/settings"},
     "handlers": {"base", "client", "client/command/exec", "client/command/shared", "config",
-                 "config/text", "config/values"},
+                 "config/text", "config/settings"},
     "web": {"base", "client", "client/metrics", "config", "config/text"},
 }
 for user in ("client/command", "client/command/exec", "handlers", "web"):

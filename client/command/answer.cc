@@ -3,7 +3,7 @@
 
 #include "client/command/exec/exec.h"
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -32,10 +32,10 @@ void answer(const Globals& globals, const AnswerOptions& options) {
         throw Stop{kExitUsage, why};
     std::vector<std::string> topics;
     for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));
-    Session session(globals);
-    session.client().set_reconnect();
-    session.use([&](Client& client) { client.answer(topics); });
-    answer_each(session, {words, options.jobs});
+    Visit visit(globals);
+    visit.client().set_reconnect();
+    visit.use([&](Client& client) { client.answer(topics); });
+    answer_each(visit, {words, options.jobs});
 }
 
 }  // namespace

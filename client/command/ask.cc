@@ -4,7 +4,7 @@
 
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
@@ -100,11 +100,11 @@ void show_answer(const hearsay_item& item, const Globals& globals, const AskOpti
 }
 
 // Until all are accounted for. Returns how many have answered well.
-std::size_t collect(Session& session, const Globals& globals, const AskOptions& options,
+std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& options,
                     const Reach& reach, Others& others) {
     std::size_t answered = 0;
     while (true) {
-        const auto item = session.use([&](Client& client) {
+        const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
             std::fflush(stdout);  // before waiting, not for each of many that come at once
@@ -132,12 +132,11 @@ void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
     const std::string question = typed_payload(options.question);
     const std::string topic = typed_text(options.topic);
-    Session session(globals);
-    session.use(
-        [&](Client& client) { return client.ask(topic, question, options.to, timeout_ms); });
-    const Reach reach = reach_of(session.client());
+    Visit visit(globals);
+    visit.use([&](Client& client) { return client.ask(topic, question, options.to, timeout_ms); });
+    const Reach reach = reach_of(visit.client());
     Others others;
-    const std::size_t answered = collect(session, globals, options, reach, others);
+    const std::size_t answered = collect(visit, globals, options, reach, others);
     tell_too_old(reach);
     if (!others.away.empty())
         tell_hosts("not there to be asked:",

@@ -2,7 +2,7 @@
 #include <cstdio>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -73,7 +73,7 @@ Conclusion conclusion_of(const Json& status, int wanted) {
 void check_host(const Globals& globals, const CheckOptions& options) {
     Json status;
     try {
-        status = Session(globals, kCheckTimeoutMs).ask("status");
+        status = Visit(globals, kCheckTimeoutMs).ask("status");
     } catch (const Stop& stop) {
         const bool is_down = stop.exit_code == kExitNotRunning;
         conclude({is_down ? Verdict::critical : Verdict::unknown, sentence_of(stop)}, nullptr,

@@ -10,7 +10,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/screen.h"
 #include "client/command/shared/serf_names.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"

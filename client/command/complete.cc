@@ -4,7 +4,7 @@
 #include <set>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -49,18 +49,17 @@ void print_recipients(const Json& list) {
 
 void complete(const Globals& globals, const CompleteOptions& options) {
     try {
-        Session session(globals);
-        session.client().set_timeout(kCompleteTimeoutMs);
-        if (options.what == "topics") print_names(session.ask("topics")["topics"], "topic");
-        if (options.what == "members") print_members(session.ask("members")["members"]);
-        if (options.what == "recipients") print_recipients(session.ask("members")["members"]);
-        if (options.what == "keys") print_names(session.ask("get")["values"], "key");
-        if (options.what == "kept")
-            print_names(session.ask("kept", {{"brief", true}})["kept"], "id");
-        if (options.what == "neighbours") print_members(session.ask("links")["links"]);
-        if (options.what == "hosts") print_names(session.ask("network.rules")["hosts"], "name");
+        Visit visit(globals);
+        visit.client().set_timeout(kCompleteTimeoutMs);
+        if (options.what == "topics") print_names(visit.ask("topics")["topics"], "topic");
+        if (options.what == "members") print_members(visit.ask("members")["members"]);
+        if (options.what == "recipients") print_recipients(visit.ask("members")["members"]);
+        if (options.what == "keys") print_names(visit.ask("get")["values"], "key");
+        if (options.what == "kept") print_names(visit.ask("kept", {{"brief", true}})["kept"], "id");
+        if (options.what == "neighbours") print_members(visit.ask("links")["links"]);
+        if (options.what == "hosts") print_names(visit.ask("network.rules")["hosts"], "name");
         if (options.what == "tags") {
-            const Json tags = session.ask("tags")["tags"];
+            const Json tags = visit.ask("tags")["tags"];
             for (const auto& [key, value] : tags.items())
                 std::printf("%s\n", printable(key).c_str());
         }

@@ -10,7 +10,7 @@
 
 #include "client/command/handler_facts.h"
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "config/keys.h"
 #include "config/load.h"
@@ -222,7 +222,7 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
         if (!loaded.is_good()) throw Stop{kExitRefused, "the configuration is not good"};
         return std::move(loaded.config);
     }
-    const Json reply = Session(globals).ask("config.show");
+    const Json reply = Visit(globals).ask("config.show");
     config::Loaded loaded = config::load_text(reply["text"].get<std::string>(), "hearsayd");
     if (!loaded.is_good())
         throw Stop{kExitRefused,
@@ -238,7 +238,7 @@ void show(const Globals& globals, const ConfigOptions& options) {
 }
 
 void reload(const Globals& globals, const ConfigOptions& options) {
-    const Json reply = Session(globals).ask("reload");
+    const Json reply = Visit(globals).ask("reload");
     if (options.is_json) return print_json(reply);
     for (const Json& key : reply["changed"])
         std::printf("%s: changed\n", key.get<std::string>().c_str());

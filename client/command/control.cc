@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "config/text/endpoint.h"
 
@@ -16,7 +16,7 @@ struct ControlOptions {
 };
 
 void show_key(const Globals& globals, const ControlOptions& options) {
-    const Json reply = Session(globals).ask("key");
+    const Json reply = Visit(globals).ask("key");
     if (options.is_json) return print_json(reply);
     std::printf("%s\n", reply["node"].get<std::string>().c_str());
 }
@@ -33,10 +33,10 @@ void check_name(const std::string& target) {
 }
 
 void connect_to(const Globals& globals, const ControlOptions& options) {
-    Session session(globals);
+    Visit visit(globals);
     check_name(options.target);
     tell_port_doubt(options.target);
-    session.ask("connect", {{"address", options.target}});
+    visit.ask("connect", {{"address", options.target}});
     std::fprintf(stderr, "Dialling. If it answers it appears in: sudo hearsay links\n");
 }
 
@@ -45,7 +45,7 @@ void show_version(const Globals& globals, const ControlOptions& options) {
     Json versions{{"client", hearsay_library_version()}, {"daemon", nullptr}, {"api", nullptr}};
     std::string missing;
     try {
-        const Json reply = Session(globals).ask("version");
+        const Json reply = Visit(globals).ask("version");
         versions["daemon"] = reply["version"];
         versions["api"] = reply["api"];
     } catch (const Stop& stop) {
@@ -78,7 +78,7 @@ void add_control(CLI::App& app, Globals& globals) {
                     "Its name, address, key, or the beginning of its key")
         ->required();
     on_run(disconnect_verb, disconnect, [&globals](const ControlOptions& chosen) {
-        Session(globals).ask("disconnect", {{"member", chosen.target}});
+        Visit(globals).ask("disconnect", {{"member", chosen.target}});
     });
 
     auto forget = std::make_shared<ControlOptions>();
@@ -87,7 +87,7 @@ void add_control(CLI::App& app, Globals& globals) {
     forget_verb.add_option("MEMBER", forget->target, "Its name, key, or the beginning of its key")
         ->required();
     on_run(forget_verb, forget, [&globals](const ControlOptions& chosen) {
-        Session(globals).ask("member.forget", {{"member", chosen.target}});
+        Visit(globals).ask("member.forget", {{"member", chosen.target}});
     });
 
     CLI::App& key = *app.add_subcommand("key", "The identity of this host");
@@ -101,7 +101,7 @@ void add_control(CLI::App& app, Globals& globals) {
     auto leave = std::make_shared<ControlOptions>();
     CLI::App& leave_verb =
         *app.add_subcommand("leave", "Say goodbye and stop the daemon until it is started again");
-    on_run(leave_verb, leave, [&globals](const ControlOptions&) { Session(globals).ask("leave"); });
+    on_run(leave_verb, leave, [&globals](const ControlOptions&) { Visit(globals).ask("leave"); });
 
     auto version = std::make_shared<ControlOptions>();
     CLI::App& version_verb = *app.add_subcommand("version", "Of this command and of the daemon");

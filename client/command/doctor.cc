@@ -4,7 +4,7 @@
 #include "client/command/doctor/local_facts.h"
 #include "client/command/handler_facts.h"
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -24,9 +24,9 @@ struct Examination {
 };
 
 // None where there is no network, or a daemon that knows no rules.
-Json rules_of(Session& session) {
+Json rules_of(Visit& visit) {
     try {
-        return session.ask("network.rules");
+        return visit.ask("network.rules");
     } catch (const Stop&) {
         return {{"topics", Json::array()}, {"hosts", Json::array()}};
     }
@@ -35,11 +35,11 @@ Json rules_of(Session& session) {
 Examination examine(const Globals& globals) {
     Examination result;
     try {
-        Session session(globals);
-        result.facts = session.ask("doctor");
+        Visit visit(globals);
+        result.facts = visit.ask("doctor");
         if (!result.facts.contains("findings"))
-            result.facts["health"] = session.ask("status")["health"];
-        result.notes = unheard_handlers(std::string(config::kHandlersFolder), rules_of(session));
+            result.facts["health"] = visit.ask("status")["health"];
+        result.notes = unheard_handlers(std::string(config::kHandlersFolder), rules_of(visit));
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitNotRunning) throw;
         result.findings.push_back(

@@ -33,9 +33,9 @@ struct FilesOptions {
     bool is_json = false;
 };
 
-void with_files(const Globals& globals, const std::function<void(Session&)>& work) try {
-    Session session(globals);
-    session.use([&](Client&) { work(session); });
+void with_files(const Globals& globals, const std::function<void(Visit&)>& work) try {
+    Visit visit(globals);
+    visit.use([&](Client&) { work(visit); });
 } catch (const files::Line::Closed& closed) {
     throw Stop{kExitNotRunning, closed.what()};
 } catch (const files::Trouble& trouble) {
@@ -58,21 +58,21 @@ std::string last_name_in(const std::string& path) {
 }
 
 // The id of the message.
-std::string publish_offer(Session& session, const Json& offer, const std::vector<std::string>& to,
+std::string publish_offer(Visit& visit, const Json& offer, const std::vector<std::string>& to,
                           Milliseconds lifetime) {
-    Client& client = session.client();
+    Client& client = visit.client();
     const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime.count()), 0};
     return to.empty() ? client.publish(files::kOffersTopic, offer.dump(), options)
                       : client.publish_to(to, files::kOffersTopic, offer.dump(), options);
 }
 
 // Else a file that is shared every hour would use up what this host may have kept.
-void withdraw_replaced(Session& session, const Json& old_id, const Json& new_id) {
-    const Json old = session.ask("kept", {{"message", old_id}}).at("kept");
-    const Json fresh = session.ask("kept", {{"message", new_id}}).at("kept");
+void withdraw_replaced(Visit& visit, const Json& old_id, const Json& new_id) {
+    const Json old = visit.ask("kept", {{"message", old_id}}).at("kept");
+    const Json fresh = visit.ask("kept", {{"message", new_id}}).at("kept");
     if (old.empty() || fresh.empty() || old[0].at("publisher") != fresh[0].at("publisher")) return;
     if (fresh[0].at("to").empty() || fresh[0].at("to") == old[0].at("to"))
-        session.ask("withdraw", {{"message", old_id}});
+        visit.ask("withdraw", {{"message", old_id}});
 }
 
 Json hand_over(FilesDesk& desk, const files::Original& original, bool is_json) {
@@ -89,8 +89,8 @@ Json hand_over(FilesDesk& desk, const files::Original& original, bool is_json) {
 }
 
 // Whether all have done it.
-bool await_arrival(Session& session, Arrival& arrival, bool is_json) {
-    session.client().set_reconnect();
+bool await_arrival(Visit& visit, Arrival& arrival, bool is_json) {
+    visit.client().set_reconnect();
     for (LiveLines live(!is_json);;) {
         const auto next = std::chrono::steady_clock::now() + Milliseconds(500);
         arrival.look();
@@ -107,11 +107,11 @@ bool await_arrival(Session& session, Arrival& arrival, bool is_json) {
     return arrival.is_complete();
 }
 
-void share_file(Session& session, const ShareOptions& options, Milliseconds lifetime) {
+void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime) {
     const files::Original original(options.path);
-    FilesDesk desk(session.client());
-    const std::string own_key = session.ask("key").at("node");
-    Arrival arrival(session, options.to);
+    FilesDesk desk(visit.client());
+    const std::string own_key = visit.ask("key").at("node");
+    Arrival arrival(visit, options.to);
     arrival.look();
     const bool is_held = !options.to.empty() && !arrival.is_meant(own_key);
 
@@ -126,13 +126,13 @@ void share_file(Session& session, const ShareOptions& options, Milliseconds life
     if (is_held) to.push_back(own_key);  // its own service has to hear of it
     std::string message;
     try {
-        message = publish_offer(session, words.at("offer"), to, lifetime);
+        message = publish_offer(visit, words.at("offer"), to, lifetime);
     } catch (const Error& error) {
         if (error.code() == HEARSAY_REFUSED) desk.line().send(Bytes{files::Line::kNotPublished});
         throw;
     }
     if (const Json& old = words.at("replaces"); !old.is_null()) {
-        withdraw_replaced(session, old.at("message"), message);
+        withdraw_replaced(visit, old.at("message"), message);
         if (old.value("publisher", "") != own_key)
             std::fprintf(stderr, "hearsay: it takes the place of the one from %s\n",
                          label_of(old).c_str());
@@ -144,33 +144,33 @@ void share_file(Session& session, const ShareOptions& options, Milliseconds life
                    "no host is meant by " + all_of(options.to) +
                        "; one that comes gets it, unless you type: hearsay withdraw " + message};
     if (!options.is_detached) {
-        if (!await_arrival(session, arrival, options.is_json)) throw Stop{kExitRefused, ""};
+        if (!await_arrival(visit, arrival, options.is_json)) throw Stop{kExitRefused, ""};
     } else if (options.is_json) {
         print_json_line(arrival.json());
     }
 }
 
-bool remove_file(Session& session, const FilesOptions& options, std::string name) {
+bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
     if (name.ends_with('/')) name.pop_back();
-    const std::string folder = config_in_force(session.client()).files.folder + "/";
+    const std::string folder = config_in_force(visit.client()).files.folder + "/";
     if (name.starts_with(folder)) name.erase(0, folder.size());
     const Stop unknown{kExitRefused, "no file \"" + printable(name) +
                                          "\" is here; `hearsay files` shows their names"};
     if (name.empty() || name.find('/') != name.npos) throw unknown;
     const Json words =
-        FilesDesk(session.client()).ask({{"op", "remove"}, {"name", typed_file_name(name)}});
+        FilesDesk(visit.client()).ask({{"op", "remove"}, {"name", typed_file_name(name)}});
     const Json& old = words.at("replaces");
     if (old.is_null() && !options.is_everywhere) throw unknown;
 
     std::vector<std::string> to;
-    if (!options.is_everywhere) to.push_back(session.ask("key").at("node"));
+    if (!options.is_everywhere) to.push_back(visit.ask("key").at("node"));
     const std::string message =
-        publish_offer(session, words.at("offer"), to,
+        publish_offer(visit, words.at("offer"), to,
                       options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
-    if (!old.is_null()) withdraw_replaced(session, old.at("message"), message);
-    Arrival arrival(session, to);
+    if (!old.is_null()) withdraw_replaced(visit, old.at("message"), message);
+    Arrival arrival(visit, to);
     arrival.follow(words.at("offer"), message);
-    return await_arrival(session, arrival, options.is_json);
+    return await_arrival(visit, arrival, options.is_json);
 }
 
 std::string local_minute(const Json& time) {
@@ -192,8 +192,8 @@ std::string how_far(const Json& file) {
            "%";
 }
 
-void list_files(Session& session, const Globals& globals, bool is_json) {
-    const Json list = FilesDesk(session.client()).ask({{"op", "list"}});
+void list_files(Visit& visit, const Globals& globals, bool is_json) {
+    const Json list = FilesDesk(visit.client()).ask({{"op", "list"}});
     if (is_json) return print_json(list);
     Table table({"NAME", "SIZE", "FROM", "HERE", "OFFERED UNTIL"});
     table.right_align(1);
@@ -227,7 +227,7 @@ void add_share(CLI::App& app, Globals& globals) {
         if (lifetime < std::chrono::seconds(1) || lifetime > kOfferLifetimeMax)
             throw CLI::ValidationError("--lifetime",
                                        printable(chosen.lifetime) + " is out of bounds; 1s to 30d");
-        with_files(globals, [&](Session& session) { share_file(session, chosen, lifetime); });
+        with_files(globals, [&](Visit& visit) { share_file(visit, chosen, lifetime); });
     });
 }
 
@@ -243,11 +243,11 @@ void add_files(CLI::App& app, Globals& globals) {
         ->needs(remove);
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const FilesOptions& chosen) {
-        with_files(globals, [&](Session& session) {
-            if (chosen.remove.empty()) return list_files(session, globals, chosen.is_json);
+        with_files(globals, [&](Visit& visit) {
+            if (chosen.remove.empty()) return list_files(visit, globals, chosen.is_json);
             bool is_complete = true;
             for (const std::string& name : chosen.remove)
-                is_complete = remove_file(session, chosen, name) && is_complete;
+                is_complete = remove_file(visit, chosen, name) && is_complete;
             if (!is_complete) throw Stop{kExitRefused, ""};
         });
     });

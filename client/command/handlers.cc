@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "config/handlers/handlers.h"
 

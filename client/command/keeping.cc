@@ -4,8 +4,8 @@
 #include <iostream>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
 #include "client/command/shared/token_input.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
@@ -65,9 +65,9 @@ bool is_recent(const Json& host) {
 
 // A thief may have invited others before the ban.
 void ban(const Globals& globals, const KeepingOptions& options) {
-    Session session(globals);
-    session.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
-    const Json rules = session.ask("network.rules");
+    Visit visit(globals);
+    visit.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
+    const Json rules = visit.ask("network.rules");
     std::fprintf(stderr,
                  "%s is out, on every host. Tokens handed out so far let nobody in any more; a new "
                  "one: sudo hearsay network token --new\n",
@@ -84,21 +84,21 @@ void ban(const Globals& globals, const KeepingOptions& options) {
 }
 
 void accept(const Globals& globals, const KeepingOptions& options) {
-    Session(globals).ask("network.accept", {{"member", options.host}});
+    Visit(globals).ask("network.accept", {{"member", options.host}});
 }
 
 void set_role(const Globals& globals, const KeepingOptions& options) {
-    Session session(globals);
+    Visit visit(globals);
     for (const std::string& host : options.hosts)
-        session.ask("network.role",
-                    {{"name", options.role}, {"member", host}, {"on", !options.is_removed}});
+        visit.ask("network.role",
+                  {{"name", options.role}, {"member", host}, {"on", !options.is_removed}});
 }
 
 void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
         throw Stop{kExitUsage, "say who may publish there: one or more roles, or --everyone"};
-    Session(globals).ask("network.allow",
-                         {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
+    Visit(globals).ask("network.allow",
+                       {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
 }
 
 std::string joining_text(const Json& rules) {
@@ -119,7 +119,7 @@ std::string keeper_text(const Json& rules) {
 }
 
 void show_rules(const Globals& globals, const KeepingOptions& options) {
-    const Json rules = Session(globals).ask("network.rules");
+    const Json rules = Visit(globals).ask("network.rules");
     if (options.is_json) return print_json(rules);
     std::printf("kept by  %s\njoining  %s\n\n", keeper_text(rules).c_str(),
                 joining_text(rules).c_str());
@@ -159,7 +159,7 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
             "say whose: sudo hearsay network keeper follow KEY, as `sudo hearsay network keeper` "
             "prints it on the host that keeps the network"};
     }
-    const Json reply = Session(globals).ask("network.keeper", request);
+    const Json reply = Visit(globals).ask("network.keeper", request);
     if (options.is_json) return print_json(reply);
     if (options.step == "export") {
         std::printf("%s\n", printed(reply["token"]).c_str());

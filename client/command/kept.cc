@@ -3,7 +3,7 @@
 
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -18,8 +18,8 @@ struct KeptOptions {
     bool is_json = false;
 };
 
-Json kept_of(Session& session, const KeptOptions& options) {
-    return Json::parse(session.use([&](Client& client) { return client.kept(options.topics); }));
+Json kept_of(Visit& visit, const KeptOptions& options) {
+    return Json::parse(visit.use([&](Client& client) { return client.kept(options.topics); }));
 }
 
 std::string waiting_words(const Json& kept, std::size_t shown) {
@@ -34,8 +34,8 @@ std::string waiting_words(const Json& kept, std::size_t shown) {
 }
 
 void list_kept(const Globals& globals, const KeptOptions& options) {
-    Session session(globals);
-    const Json all = kept_of(session, options);
+    Visit visit(globals);
+    const Json all = kept_of(visit, options);
     if (options.is_json) return print_json({{"kept", all}});
     Table table({"ID", "TOPIC", "SIZE", "FROM", "UNTIL", "WAITS FOR"});
     table.right_align(2);
@@ -53,10 +53,10 @@ void list_kept(const Globals& globals, const KeptOptions& options) {
         std::fputs(table.text(globals.paint).c_str(), stdout);
 }
 
-std::vector<std::string> own_kept_ids(Session& session, const KeptOptions& options) {
-    const Json self = session.ask("key")["node"];
+std::vector<std::string> own_kept_ids(Visit& visit, const KeptOptions& options) {
+    const Json self = visit.ask("key")["node"];
     std::vector<std::string> ids;
-    for (const Json& kept : kept_of(session, options))
+    for (const Json& kept : kept_of(visit, options))
         if (kept["publisher"] == self) ids.push_back(kept["id"].get<std::string>());
     if (ids.empty())
         throw Stop{kExitRefused, "no kept message of this host has the topic " +
@@ -68,15 +68,15 @@ std::vector<std::string> own_kept_ids(Session& session, const KeptOptions& optio
 void withdraw(const Globals& globals, const KeptOptions& options) {
     if (options.ids.empty() && options.topics.empty())
         throw Stop{kExitUsage, "give the ID that `hearsay kept` shows, or --topic TOPIC"};
-    Session session(globals);
-    const auto ids = options.ids.empty() ? own_kept_ids(session, options) : options.ids;
+    Visit visit(globals);
+    const auto ids = options.ids.empty() ? own_kept_ids(visit, options) : options.ids;
     std::vector<std::string> withdrawn;
     for (const std::string& id : ids) {
         try {
-            session.client().withdraw(id);
+            visit.client().withdraw(id);
             withdrawn.push_back(id);
         } catch (const Error& error) {
-            if (error.code() != HEARSAY_REFUSED) throw session.stop_for(error);
+            if (error.code() != HEARSAY_REFUSED) throw visit.stop_for(error);
             std::fprintf(stderr, "hearsay: %s: %s\n", printable(id).c_str(), error.what());
         }
     }

@@ -2,7 +2,7 @@
 
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/screen.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
@@ -81,13 +81,13 @@ std::string neighbours_text(const Json& reply, const Painter& paint) {
 
 // Prints on every event, and each second, as ages change.
 void watch_members(const Globals& globals) {
-    Session session(globals);
+    Visit visit(globals);
     Screen screen;
-    session.use([](Client& client) { client.events(); });
+    visit.use([](Client& client) { client.events(); });
     while (true) {
-        screen.show(members_text(session.ask("members"), globals.paint));
+        screen.show(members_text(visit.ask("members"), globals.paint));
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
-        session.use([](Client& client) {
+        visit.use([](Client& client) {
             client.next(1000);
             while (client.next(0)) continue;
         });
@@ -104,7 +104,7 @@ void add_members(CLI::App& app, Globals& globals) {
     add_reconnect_flag(members, options->reconnects)->needs("--watch");
     on_run(members, options, [&globals](const MembersOptions& chosen) {
         if (chosen.is_watch) keep_showing([&] { watch_members(globals); }, chosen.reconnects);
-        const Json reply = Session(globals).ask("members");
+        const Json reply = Visit(globals).ask("members");
         if (chosen.is_json) return print_json(reply);
         std::fputs(members_text(reply, globals.paint).c_str(), stdout);
     });
@@ -113,7 +113,7 @@ void add_members(CLI::App& app, Globals& globals) {
     CLI::App& links = *app.add_subcommand("links", "The neighbours this host talks to directly");
     add_json_flag(links, link_options->is_json);
     on_run(links, link_options, [&globals](const MembersOptions& chosen) {
-        const Json reply = Session(globals).ask("links");
+        const Json reply = Visit(globals).ask("links");
         if (chosen.is_json) return print_json(reply);
         std::fputs(neighbours_text(reply, globals.paint).c_str(), stdout);
     });

@@ -3,15 +3,15 @@
 #include <cstdio>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
 namespace {
 
 std::string ask_for_metrics(const Globals& globals) {
-    Session session(globals);
-    return session.use([](Client& client) {
+    Visit visit(globals);
+    return visit.use([](Client& client) {
         const std::string status = client.request(R"({"op":"status"})");
         return metrics_text(status, client.request(R"({"op":"links"})"));
     });

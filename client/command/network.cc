@@ -3,8 +3,8 @@
 #include <thread>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
 #include "client/command/shared/token_input.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -30,7 +30,7 @@ void print_token(const Json& reply, bool is_json) {
 }
 
 void create(const Globals& globals, const NetworkOptions& options) {
-    const Json reply = Session(globals).ask("network.create", {{"name", options.name}});
+    const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
     print_token(reply, options.is_json);
     std::fputs("Whoever has this token can join. On the other hosts: sudo hearsay network join\n",
                stderr);
@@ -43,7 +43,7 @@ void create(const Globals& globals, const NetworkOptions& options) {
 }
 
 void open(const Globals& globals, const NetworkOptions& options) {
-    Session(globals).ask("network.open", {{"name", options.name}});
+    Visit(globals).ask("network.open", {{"name", options.name}});
     std::fprintf(stderr,
                  "Warning: the network \"%s\" is open: anyone who can reach this host can join it, "
                  "read every message and publish.\n",
@@ -54,14 +54,14 @@ void join(const Globals& globals, const NetworkOptions& options) {
     for (const std::string& seed : options.seeds) tell_port_doubt(seed);
     const std::string token = read_token(options.file);
     const Json reply =
-        Session(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
+        Visit(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
     if (options.is_json) return print_json(reply);
     std::fprintf(stderr, "Joined the network \"%s\". Who is there: sudo hearsay members\n",
                  printable(reply["network"]["name"].get<std::string>()).c_str());
 }
 
 void show_network(const Globals& globals, const NetworkOptions& options) {
-    const Json reply = Session(globals).ask("network.show");
+    const Json reply = Visit(globals).ask("network.show");
     if (options.is_json) return print_json(reply);
     const Json& network = reply["network"];
     if (network.is_null()) {
@@ -90,12 +90,12 @@ CLI::App& add(CLI::App& parent, Globals& globals, const char* name, const char* 
     return verb;
 }
 
-void invite(Session& session, const NetworkOptions& options) {
+void invite(Visit& visit, const NetworkOptions& options) {
     Json request{{"roles", options.roles}, {"passing", options.is_passing}};
     if (!options.expires.empty())
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
-    print_token(session.ask("network.invite", request), options.is_json);
+    print_token(visit.ask("network.invite", request), options.is_json);
     std::fputs(
         "Whoever has this token can join, and nobody with an older one. On the new host: "
         "sudo hearsay network join\n",
@@ -103,9 +103,9 @@ void invite(Session& session, const NetworkOptions& options) {
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
-bool is_let_in_by_hand(Session& session) {
+bool is_let_in_by_hand(Visit& visit) {
     try {
-        const Json rules = session.ask("network.rules");
+        const Json rules = visit.ask("network.rules");
         return rules["closed"].get<bool>() &&
                (rules["invitations"].empty() || !rules["is_keeper"].get<bool>());
     } catch (const Stop&) {
@@ -114,11 +114,11 @@ bool is_let_in_by_hand(Session& session) {
 }
 
 void token(const Globals& globals, const NetworkOptions& options) {
-    Session session(globals);
-    if (options.is_new) return invite(session, options);
-    const Json reply = session.ask("network.token");
+    Visit visit(globals);
+    if (options.is_new) return invite(visit, options);
+    const Json reply = visit.ask("network.token");
     print_token(reply, options.is_json);
-    if (is_let_in_by_hand(session))
+    if (is_let_in_by_hand(visit))
         std::fputs(
             "Who joins with it waits to be accepted. One that lets in at once, on a host "
             "that keeps the network: sudo hearsay network token --new\n",
@@ -127,10 +127,10 @@ void token(const Globals& globals, const NetworkOptions& options) {
 
 // Until the goodbye is said: then the host can join another network.
 void leave(const Globals& globals, const NetworkOptions&) {
-    Session session(globals);
-    session.ask("network.leave");
+    Visit visit(globals);
+    visit.ask("network.leave");
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;
-    while (session.ask("network.show").value("leaving", false) &&
+    while (visit.ask("network.show").value("leaving", false) &&
            std::chrono::steady_clock::now() < end)
         std::this_thread::sleep_for(kLeavingPause);
 }

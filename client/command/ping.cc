@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -79,12 +79,12 @@ void print_summary_json(Json reply, const Times& times) {
 
 void ping(const Globals& globals, const PingOptions& options) {
     const Milliseconds interval = duration_argument("--interval", options.interval);
-    Session session(globals);
+    Visit visit(globals);
     Times times;
     Json reply;
     for (int number = 1; number <= options.count; ++number) {
         if (number > 1) std::this_thread::sleep_for(interval);
-        reply = session.ask("member.ping", {{"member", options.member}});
+        reply = visit.ask("member.ping", {{"member", options.member}});
         if (reply["self"].get<bool>())
             throw Stop{kExitRefused, label_of(reply) + " is this host itself"};
         if (!reply["linked"].get<bool>() && reply["rtt"].is_null()) break;

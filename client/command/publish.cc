@@ -14,7 +14,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/lines.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
 
@@ -96,14 +96,14 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     const std::string payload = payload_of(options);
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
         std::fputs("hearsay: the payload is not UTF-8: programs get it in base64\n", stderr);
-    Session session(globals);
+    Visit visit(globals);
     Json sent{{"schema", 1}};
-    sent["message"] = session.use([&](Client& client) {
+    sent["message"] = visit.use([&](Client& client) {
         const std::string topic = typed_text(options.topic);
         if (options.to.empty()) return client.publish(topic, payload, publish_options(options));
         return client.publish_to(options.to, topic, payload, publish_options(options));
     });
-    tell_reach(session.client(), options, sent);
+    tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
 }
 
@@ -144,7 +144,7 @@ std::size_t publish_together(Client& client, const PublishOptions& options,
 
 // In one request. What a daemon that ends has not said yes to goes to the next one, so a line may
 // come twice but none is lost. Returns how many were accepted; fewer than all: `reason` says why.
-std::size_t publish_some(Session& session, const PublishOptions& options,
+std::size_t publish_some(Visit& visit, const PublishOptions& options,
                          std::span<const std::string> lines, std::string& reason) {
     const auto end = Clock::now() + kAwayMax;
     std::size_t accepted = 0;
@@ -152,18 +152,18 @@ std::size_t publish_some(Session& session, const PublishOptions& options,
         const std::vector<std::string> left(lines.begin() + static_cast<std::ptrdiff_t>(accepted),
                                             lines.end());
         try {
-            accepted += publish_together(session.client(), options, left);
+            accepted += publish_together(visit.client(), options, left);
             if (accepted == lines.size()) return accepted;
-            const bool is_ending = session.client().last_code() == "leaving";
+            const bool is_ending = visit.client().last_code() == "leaving";
             if (!is_ending || Clock::now() >= end) {
-                reason = session.client().last_error();
+                reason = visit.client().last_error();
                 return accepted;
             }
         } catch (const Error& error) {
             const bool is_away =
                 error.code() == HEARSAY_CLOSED || error.code() == HEARSAY_NOT_RUNNING;
             if (is_away && Clock::now() < end) continue;
-            Stop stop = session.stop_for(error);
+            Stop stop = visit.stop_for(error);
             stop.text = std::to_string(left.size()) + " lines were not published: " + stop.text;
             throw stop;
         }
@@ -173,8 +173,8 @@ std::size_t publish_some(Session& session, const PublishOptions& options,
 
 // Lines go out as they come, those that came together in one request.
 void publish_lines(const Globals& globals, const PublishOptions& options) {
-    Session session(globals);
-    session.client().set_reconnect();
+    Visit visit(globals);
+    visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;
     std::string reason;
@@ -190,13 +190,13 @@ void publish_lines(const Globals& globals, const PublishOptions& options) {
         for (std::span<const std::string> rest(lines); !rest.empty();) {
             const auto some = rest.first(std::min(rest.size(), most));
             const bool is_first = reason.empty();
-            const std::size_t accepted = publish_some(session, options, some, reason);
+            const std::size_t accepted = publish_some(visit, options, some, reason);
             published += accepted;
             refused += some.size() - accepted;
             rest = rest.subspan(some.size());
             if (accepted == some.size()) continue;
             // Nothing will be accepted until somebody does something.
-            const std::string code = session.client().last_code();
+            const std::string code = visit.client().last_code();
             is_end |= code == "no_network" || code == "no_such_member" ||
                       code == "kept_share_full" || code == "kept_full";
             if (is_first && !is_end)
@@ -206,7 +206,7 @@ void publish_lines(const Globals& globals, const PublishOptions& options) {
     refused += text.too_long();
     if (reason.empty()) reason = "longer than 1048576 bytes (1 MiB)";
     Json sent{{"schema", 1}, {"accepted", published}, {"refused", refused}};
-    if (published > 0) tell_reach(session.client(), options, sent);
+    if (published > 0) tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
     if (refused > 0)
         throw Stop{kExitRefused, std::to_string(refused) + " of " +

@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 // `network rotate`: changes the secret, over the network or in three steps by hand.
@@ -35,11 +35,11 @@ bool lives_without_secret(const Json& host) {
 bool is_a_step_behind(const Json& host) { return host["here"] == true && secret_at(host) == "yes"; }
 
 // Those that belong and are still so after that time; none as soon as there is none.
-Json hosts_that_stay(Session& session, HostClaim is_so, Milliseconds time) {
+Json hosts_that_stay(Visit& visit, HostClaim is_so, Milliseconds time) {
     const auto end = std::chrono::steady_clock::now() + time;
     while (true) {
         Json hosts = Json::array();
-        for (const Json& host : session.ask("network.rules").value("hosts", Json::array()))
+        for (const Json& host : visit.ask("network.rules").value("hosts", Json::array()))
             if (host["standing"] == "in" && is_so(host)) hosts.push_back(host);
         if (hosts.empty() || std::chrono::steady_clock::now() >= end) return hosts;
         std::this_thread::sleep_for(kRotatePause);
@@ -73,24 +73,24 @@ void tell_cut_off(const Json& lacking) {
                  with_reasons(lacking).c_str());
 }
 
-Json wait_for_everybody(Session& session, Milliseconds wait) {
+Json wait_for_everybody(Visit& visit, Milliseconds wait) {
     const auto began = std::chrono::steady_clock::now();
-    hosts_that_stay(session, lives_without_secret, kStepTime);
+    hosts_that_stay(visit, lives_without_secret, kStepTime);
     const auto left =
         wait - std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now() - began);
-    Json lacking = hosts_that_stay(session, may_lack_secret, {});
+    Json lacking = hosts_that_stay(visit, may_lack_secret, {});
     if (lacking.empty() || left <= Milliseconds{}) return lacking;
     std::fprintf(stderr, "Waiting for %s\n", with_reasons(lacking).c_str());
-    return hosts_that_stay(session, may_lack_secret, left);
+    return hosts_that_stay(visit, may_lack_secret, left);
 }
 
 void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
     const Milliseconds wait = duration_argument("--wait", options.wait);
-    Session session(globals);
-    session.ask("network.secret", {{"step", "offer"}});
-    const Json lacking = wait_for_everybody(session, wait);
+    Visit visit(globals);
+    visit.ask("network.secret", {{"step", "offer"}});
+    const Json lacking = wait_for_everybody(visit, wait);
     if (!lacking.empty() && !options.is_forced) {
-        print_rotated(session.ask("network.token"), lacking, options);
+        print_rotated(visit.ask("network.token"), lacking, options);
         throw Stop{kExitRefused,
                    "the old secret still counts, as these are not known to have the new one: " +
                        with_reasons(lacking) +
@@ -101,11 +101,11 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
     }
     Json behind;
     for (const char* const step : {"use", "retire"}) {
-        session.ask("network.secret", {{"step", step}});
-        behind = hosts_that_stay(session, is_a_step_behind, kStepTime);
+        visit.ask("network.secret", {{"step", step}});
+        behind = hosts_that_stay(visit, is_a_step_behind, kStepTime);
     }
-    const Json cut_off = hosts_that_stay(session, may_lack_secret, {});
-    print_rotated(session.ask("network.token"), cut_off, options);
+    const Json cut_off = hosts_that_stay(visit, may_lack_secret, {});
+    print_rotated(visit.ask("network.token"), cut_off, options);
     std::fputs("The secret is changed. This token replaces all before it.\n", stderr);
     if (!behind.empty())
         std::fprintf(stderr, "Still taking the old secret too: %s\n", with_reasons(behind).c_str());
@@ -113,27 +113,27 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
 }
 
 // Who may be cut off by `finish`; stops if a living host is known to be.
-Json look_before_finish(Session& session, const RotateOptions& options) {
-    const Json network = session.ask("network.show").value("network", Json());
+Json look_before_finish(Visit& visit, const RotateOptions& options) {
+    const Json network = visit.ask("network.show").value("network", Json());
     // A daemon that tells no id knows no network.rules either.
     if (!network.contains("id") || network["secrets"] == 1) return Json::array();
     const Json living = options.is_forced
                             ? Json::array()
-                            : hosts_that_stay(session, lives_without_secret, kTokenHeardTime);
+                            : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);
     if (!living.empty())
         throw Stop{kExitRefused,
                    "nothing was changed, as this would cut off " + with_reasons(living) +
                        "\nBring them what `sudo hearsay network token` prints, or let `sudo "
                        "hearsay network rotate` do it all."
                        "\nIf it is meant: sudo hearsay network rotate finish --force"};
-    return hosts_that_stay(session, may_lack_secret, {});
+    return hosts_that_stay(visit, may_lack_secret, {});
 }
 
 void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
-    Session session(globals);
+    Visit visit(globals);
     const Json lacking =
-        options.step == "finish" ? look_before_finish(session, options) : Json::array();
-    print_rotated(session.ask("network.rotate", {{"step", options.step}}), lacking, options);
+        options.step == "finish" ? look_before_finish(visit, options) : Json::array();
+    print_rotated(visit.ask("network.rotate", {{"step", options.step}}), lacking, options);
     const char* next =
         "Only the secret of this token is left, the first one this host had: the new one if it was "
         "promoted, else the old one. On every other host, with this token: sudo hearsay network "

@@ -12,7 +12,7 @@
 
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
 #include "client/run_protocol.h"
@@ -224,7 +224,7 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
         nullptr, 0, run_time_ms("--timeout", options.timeout, "1s", "1d"),
         run_time_ms("--later", options.later, "1h", "30d"), options.at_once};
     RunTally tally;
-    Session(globals).use([&](Client& client) {
+    Visit(globals).use([&](Client& client) {
         note_run_signals();
         if (id.empty())
             id = client.run(options.command, options.to, chosen);

@@ -8,7 +8,7 @@
 #include "client/command/exec/exec.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/screen.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
@@ -112,7 +112,7 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
     verb.add_flag("--watch", options->is_watch,
                   "Keep showing them; with --json, a line for each change");
     on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
-        const Json reply = Json::parse(Session(globals).use([&](Client& client) {
+        const Json reply = Json::parse(Visit(globals).use([&](Client& client) {
             return listing.json(services::Picture::ask(client, {listing.keys}));
         }));
         if (chosen.is_watch) watch_listing(globals, listing, chosen.is_json);

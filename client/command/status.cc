@@ -3,7 +3,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/findings.h"
 #include "client/command/shared/refusals.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -139,7 +139,7 @@ void add_status(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand("status", "This host: network, links, rates, health");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const StatusOptions& chosen) {
-        const Json status = Session(globals).ask("status");
+        const Json status = Visit(globals).ask("status");
         chosen.is_json ? print_json(status) : print_status(status, globals.paint);
     });
 }

@@ -7,7 +7,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/missing.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
@@ -108,7 +108,7 @@ ExecOptions exec_options(const SubscribeOptions& options) {
 }
 
 // Prints what comes until there was enough or the time is over.
-void listen(Session& session, const SubscribeOptions& options, const Globals& globals) {
+void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
     std::optional<Clock::time_point> end;
     if (!options.timeout.empty())
         end = Clock::now() + duration_argument("--timeout", options.timeout);
@@ -117,12 +117,12 @@ void listen(Session& session, const SubscribeOptions& options, const Globals& gl
         once.emplace(globals.socket, options.once == "true" ? "" : options.once,
                      exec_options(options).words);
     if (options.exec)
-        return run_for_each(session, exec_options(options), {options.count, end, options.timeout},
+        return run_for_each(visit, exec_options(options), {options.count, end, options.timeout},
                             options.follows(), once ? &*once : nullptr);
     std::uint64_t seen = 0;
     std::vector<std::string> printed;  // and not confirmed
     while (options.count == 0 || seen < options.count) {
-        const auto item = session.use([&](Client& client) {
+        const auto item = visit.use([&](Client& client) {
             auto ready = printed.size() < kPrintedMax ? client.next(0) : std::nullopt;
             if (ready) return ready;
             std::fflush(stdout);  // before waiting, not for each line of a burst
@@ -146,7 +146,7 @@ void listen(Session& session, const SubscribeOptions& options, const Globals& gl
         ++seen;
     }
     std::fflush(stdout);
-    if (options.follows()) session.use([](Client& client) { client.confirm(); });
+    if (options.follows()) visit.use([](Client& client) { client.confirm(); });
     if (seen < options.count) throw too_few(seen, options.count, options.timeout);
 }
 
@@ -245,17 +245,17 @@ void add_subscribe(CLI::App& app, Globals& globals) {
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);
         const hearsay_subscribe_options how = subscribe_options(chosen);
-        Session session(globals);
-        session.client().set_reconnect(chosen.reconnects);
+        Visit visit(globals);
+        visit.client().set_reconnect(chosen.reconnects);
         std::vector<std::string> topics;
         for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
-        session.use([&](Client& client) {
+        visit.use([&](Client& client) {
             if (chosen.follows())
                 client.follow(topics, follow_options(chosen));
             else
                 client.subscribe(topics, how);
         });
-        listen(session, chosen, globals);
+        listen(visit, chosen, globals);
     });
 
     auto event_options = std::make_shared<SubscribeOptions>();
@@ -267,10 +267,10 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         ->needs("--exec");
     on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);
-        Session session(globals);
-        session.client().set_reconnect(chosen.reconnects);
-        session.use([](Client& client) { client.events(); });
-        listen(session, chosen, globals);
+        Visit visit(globals);
+        visit.client().set_reconnect(chosen.reconnects);
+        visit.use([](Client& client) { client.events(); });
+        listen(visit, chosen, globals);
     });
 }
 

@@ -2,7 +2,7 @@
 #include <sstream>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -51,7 +51,7 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
         const std::vector<std::string> words = checked(chosen.words);
-        print_tags(Session(globals).ask(op, {{"tags", words}}), chosen);
+        print_tags(Visit(globals).ask(op, {{"tags", words}}), chosen);
     });
 }
 
@@ -64,7 +64,7 @@ void add_tags(CLI::App& app, Globals& globals) {
     add_json_flag(tags, options->is_json);
     on_run(tags, options, [&globals, &tags](const TagsOptions& chosen) {
         if (!tags.get_subcommands().empty()) return;  // that one has run
-        print_tags(Session(globals).ask("tags"), chosen);
+        print_tags(Visit(globals).ask("tags"), chosen);
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
     change(tags, globals, "set", "tags.set", "TAG",

@@ -9,7 +9,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/refusals.h"
 #include "client/command/shared/screen.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
@@ -35,8 +35,8 @@ struct Sample {
     Clock::time_point at;
 };
 
-Sample take(Session& session) {
-    return {session.ask("status"), session.ask("links")["links"], session.ask("topics")["topics"],
+Sample take(Visit& visit) {
+    return {visit.ask("status"), visit.ask("links")["links"], visit.ask("topics")["topics"],
             Clock::now()};
 }
 
@@ -196,12 +196,12 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
     const bool is_terminal = isatty(STDOUT_FILENO) == 1;
     const std::uint64_t count = options.count == 0 && !is_terminal ? 1 : options.count;
     const std::size_t most = is_terminal ? kRowsOnTerminal : SIZE_MAX;
-    Session session(globals);
+    Visit visit(globals);
     Screen screen;
-    Sample before = take(session);
+    Sample before = take(visit);
     for (; count == 0 || shown < count; ++shown) {
         std::this_thread::sleep_for(interval);
-        Sample now = take(session);
+        Sample now = take(visit);
         const Rates rates(before, now);
         if (options.is_json)
             std::printf("%s\n", rates_json(now, rates)

@@ -6,7 +6,7 @@
 #include "client/command/exec/while_running.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/sending.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
@@ -43,16 +43,16 @@ void set(const Globals& globals, const SetOptions& options) {
     const hearsay_set_options how = set_options(options);
     const std::string key = typed_text(options.key);
     const std::string value = typed_text(options.value);
-    Session session(globals);
-    session.use([&](Client& client) { client.set(key, value, how); });
+    Visit visit(globals);
+    visit.use([&](Client& client) { client.set(key, value, how); });
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", value}});
     if (options.command.empty()) return;
     std::fflush(stdout);
-    session.client().set_reconnect();
-    const int exit_code = run_in_our_place(options.command, session.client());
+    visit.client().set_reconnect();
+    const int exit_code = run_in_our_place(options.command, visit.client());
     try {
-        session.client().set_timeout(1000);
-        session.client().unset(key);  // before we end, so that nobody finds it after that
+        visit.client().set_timeout(1000);
+        visit.client().unset(key);  // before we end, so that nobody finds it after that
     } catch (const Error&) {
         // Gone with the connection.
     }
@@ -160,12 +160,12 @@ private:
 // First what there is, then each change.
 void watch(const Globals& globals, const GetOptions& options,
            const std::vector<std::string>& keys) {
-    Session session(globals);
-    session.client().set_reconnect(options.reconnects);
-    session.use([&](Client& client) { client.watch(keys); });
+    Visit visit(globals);
+    visit.client().set_reconnect(options.reconnects);
+    visit.use([&](Client& client) { client.watch(keys); });
     ShownValues shown;
     while (true) {
-        const auto item = session.use([&](Client& client) {
+        const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
             if (client.fd() < 0) shown.note_restart();
@@ -189,7 +189,7 @@ void get(const Globals& globals, const GetOptions& options) {
     const bool is_all = keys.empty();
     if (is_all) keys.emplace_back("*");
     if (options.is_watch) watch(globals, options, keys);
-    const Json reply = Session(globals).ask("get", {{"keys", keys}});
+    const Json reply = Visit(globals).ask("get", {{"keys", keys}});
     if (reply.value("clock_skewed", false))
         std::fputs(
             "hearsay: values may be missing: this host's clock is too far from its neighbours'; "
@@ -204,7 +204,7 @@ void get(const Globals& globals, const GetOptions& options) {
 
 void unset(const Globals& globals, const SetOptions& options) {
     const std::string key = typed_text(options.key);
-    Session(globals).ask("unset", {{"key", key}});
+    Visit(globals).ask("unset", {{"key", key}});
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", nullptr}});
 }
 

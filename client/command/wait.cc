@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "client/command/shared/arguments.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 
 namespace hearsay::client {
@@ -24,13 +24,13 @@ int alive_in(const Json& status) { return status["members"]["alive"].get<int>();
 
 // Looks again at every event, and now and then in case one was missed.
 void wait_in(const Globals& globals, int members, Clock::time_point end, int& seen) {
-    Session session(globals);
-    session.use([](Client& client) { client.events(); });
+    Visit visit(globals);
+    visit.use([](Client& client) { client.events(); });
     while (true) {
-        seen = alive_in(session.ask("status"));
+        seen = alive_in(visit.ask("status"));
         if (seen >= members || Clock::now() >= end) return;
         const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());
-        session.use([&](Client& client) {
+        visit.use([&](Client& client) {
             client.next(static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 500)));
             while (client.next(0)) continue;
         });

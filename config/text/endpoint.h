@@ -6,7 +6,7 @@
 
 #include "base/endpoint.h"
 #include "base/result.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 // Addresses as people write them. An IPv6 address with a port stands in brackets (RFC 3986
 // 3.2.2); a link-local one carries its interface index after '%' (RFC 4007 11).

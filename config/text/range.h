@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 // Ranges of addresses as people write them (RFC 4632 3.1, RFC 4291 2.3): "10.1.2.0/24".
 namespace hearsay::config {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/api/account.h"
 
 namespace hearsay::host {

@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "daemon/api/control_socket.h"
+#include "daemon/api/conversation.h"
 #include "daemon/api/places.h"
 #include "daemon/api/readers/readers_file.h"
-#include "daemon/api/session.h"
 #include "daemon/api/user_names.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
@@ -36,15 +36,15 @@ bool would_block(int error) {
     return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
 }
 
-// One program at the local API: its socket, and the bytes between that and its session.
+// One program at the local API: its socket, and the bytes between that and its conversation.
 struct Connection {
     Connection(Loop& loop, FileDescriptor socket, ApiHub& hub, Peer peer,
                std::function<void(Connection&)> on_dirty)
         : fd(std::move(socket)),
-          session(hub, std::move(peer)),
+          conversation(hub, std::move(peer)),
           mark_dirty(std::move(on_dirty)),
           poll(loop, fd.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
-        session.on_output = [this] { touch(); };
+        conversation.on_output = [this] { touch(); };
         watch(true, false);
     }
 
@@ -54,15 +54,19 @@ struct Connection {
     }
     void handle_ready(Poll::Ready ready);
     void read_some();
-    // Until the socket or the outbox is at its end.
+    // Until the socket or the backlog is at its end.
     void write_some();
-    bool wants_turn() const { return takes_input ? session.wants_turn() : session.can_follow(); }
+    bool wants_turn() const {
+        return takes_input ? conversation.wants_turn() : conversation.can_follow();
+    }
     // Watches what there is to wait for.
-    void settle() { watch(takes_input && session.wants_input(), !session.outbox().empty()); }
+    void settle() {
+        watch(takes_input && conversation.wants_input(), !conversation.backlog().empty());
+    }
     void watch(bool readable, bool writable);
 
     FileDescriptor fd;
-    ApiSession session;
+    Conversation conversation;
     std::function<void(Connection&)> mark_dirty;
     bool takes_input = true;
     bool is_dirty = false;
@@ -81,7 +85,7 @@ void Connection::watch(bool readable, bool writable) {
 
 void Connection::handle_ready(Poll::Ready ready) {
     if (ready.failed) watches_readable = watches_writable = false;
-    if (ready.readable && takes_input && session.wants_input()) read_some();
+    if (ready.readable && takes_input && conversation.wants_input()) read_some();
     touch();  // writing is left to the end of the turn
 }
 
@@ -89,27 +93,27 @@ void Connection::read_some() {
     static std::array<std::uint8_t, kReadSize> buffer;  // one thread
     const ssize_t size = recv(fd.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size > 0) {
-        session.receive(ByteView(buffer).first(static_cast<std::size_t>(size)));
+        conversation.receive(ByteView(buffer).first(static_cast<std::size_t>(size)));
     } else if (size == 0) {
-        session.receive_end();
+        conversation.receive_end();
     } else if (!would_block(errno)) {
         is_broken = true;
     }
 }
 
 void Connection::write_some() {
-    session.follow();
-    session.flush_batch();
-    ApiOutbox& outbox = session.outbox();
-    while (!is_broken && !outbox.empty()) {
-        const std::string_view bytes = outbox.pending();
+    conversation.follow();
+    conversation.flush_batch();
+    ApiBacklog& backlog = conversation.backlog();
+    while (!is_broken && !backlog.empty()) {
+        const std::string_view bytes = backlog.pending();
         const ssize_t size =
             send(fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (size < 0) {
             is_broken = !would_block(errno);
             return;
         }
-        outbox.consume(static_cast<std::size_t>(size));
+        backlog.consume(static_cast<std::size_t>(size));
     }
 }
 
@@ -279,7 +283,7 @@ void Control::Parts::admit(FileDescriptor accepted, Peer peer) {
     } catch (const StartupError& error) {  // a limit of the system
         return warn_once(error.what());
     }
-    connections.back()->session.on_leave = [this] { is_leave_wanted = true; };
+    connections.back()->conversation.on_leave = [this] { is_leave_wanted = true; };
     places.enter(user);
     user_names.name_of(user);  // so that it is known when it is needed
     if (!places.is_full()) warned.clear();
@@ -318,16 +322,16 @@ void Control::Parts::end_turn() {
     for (Connection* const connection : touched) {
         connection->is_dirty = false;
         connection->write_some();
-        const ApiSession& session = connection->session;
+        const Conversation& conversation = connection->conversation;
         if (connection->is_broken ||
-            (session.is_finished() && connection->session.outbox().empty())) {
-            places.leave(session.peer().uid);
+            (conversation.is_finished() && connection->conversation.backlog().empty())) {
+            places.leave(conversation.peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
             continue;
         }
         connection->settle();
         if (connection->wants_turn()) resume_soon();
-        if (session.is_waiting_for_room() && !retry_timer.due())
+        if (conversation.is_waiting_for_room() && !retry_timer.due())
             retry_timer.start_in(kRetryInterval);
     }
     if (is_leave_wanted) leave_soon();
@@ -355,8 +359,8 @@ void Control::Parts::resume_soon() {
 
 void Control::Parts::resume_all() {
     for (const auto& connection : connections) {
-        if (!connection->wants_turn() && !connection->session.is_waiting_for_room()) continue;
-        if (connection->takes_input) connection->session.resume();
+        if (!connection->wants_turn() && !connection->conversation.is_waiting_for_room()) continue;
+        if (connection->takes_input) connection->conversation.resume();
         connection->touch();
     }
 }
@@ -370,7 +374,7 @@ void Control::Parts::leave_soon() {
 
 void Control::Parts::handle_room() {
     if (std::any_of(connections.begin(), connections.end(), [](const auto& connection) {
-            return connection->session.is_waiting_for_room();
+            return connection->conversation.is_waiting_for_room();
         }))
         resume_soon();
 }
@@ -399,7 +403,7 @@ void Control::take_no_more() {
     parts_->socket.reset();
     for (const auto& connection : parts_->connections) {
         connection->takes_input = false;
-        connection->session.end_named();
+        connection->conversation.end_named();
         connection->touch();
     }
 }

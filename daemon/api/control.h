@@ -4,7 +4,7 @@
 #include <memory>
 #include <string_view>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 namespace hearsay::host {
 
@@ -12,7 +12,7 @@ class Loop;
 class NodeCommands;
 
 // The local API of docs/API.md on its Unix socket: accepts, reads, writes, closes. What requests
-// mean is session.h's and hub.h's. Everything on the loop's thread.
+// mean is conversation.h's and hub.h's. Everything on the loop's thread.
 //
 // Memory: [api] clients connections, each with at most one payload (1 MiB) and one read (64 KiB)
 // on its way in; on its way out [api] subscriber_queue bytes, one more reply, and at most 1 MiB of

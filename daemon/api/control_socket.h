@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/api/access.h"
 #include "daemon/loop/file_descriptor.h"
 

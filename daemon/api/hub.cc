@@ -5,7 +5,7 @@
 
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/members.h"
-#include "daemon/api/session.h"
+#include "daemon/api/conversation.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -45,39 +45,43 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
       access_(target.config().api, environment_.own_user, environment_.names),
       access_of_(target.config().api) {}
 
-void ApiHub::remove(ApiSession& session) {
-    asked_.remove(session);
-    answering_.remove(session, now().monotonic);
+void ApiHub::remove(Conversation& conversation) {
+    asked_.remove(conversation);
+    answering_.remove(conversation, now().monotonic);
     for (const auto& [key, holder] : holders_)
-        if (holder == &session) released_.push_back(key);
-    std::erase_if(holders_, [&](const auto& entry) { return entry.second == &session; });
-    std::erase(sessions_, &session);
-    std::erase_if(waiting_, [&](const auto& entry) { return entry.second.session == &session; });
-    std::erase_if(pings_, [&](const auto& entry) { return entry.second.session == &session; });
+        if (holder == &conversation) released_.push_back(key);
+    std::erase_if(holders_, [&](const auto& entry) { return entry.second == &conversation; });
+    std::erase(conversations_, &conversation);
+    std::erase_if(waiting_,
+                  [&](const auto& entry) { return entry.second.conversation == &conversation; });
+    std::erase_if(pings_,
+                  [&](const auto& entry) { return entry.second.conversation == &conversation; });
     for (auto* const list : {&confirmations_, &being_saved_})
-        std::erase_if(*list, [&](const auto& entry) { return entry.session == &session; });
-    lagged_before_ += session.outbox().missed_total();
-    missed_before_ += session.missed();
+        std::erase_if(*list,
+                      [&](const auto& entry) { return entry.conversation == &conversation; });
+    lagged_before_ += conversation.backlog().missed_total();
+    missed_before_ += conversation.missed();
 }
 
 void ApiHub::wake_followers() {
     if (follower_count_ == 0) return;
-    for (ApiSession* const session : sessions_)
-        if (session->can_follow() && session->on_output) session->on_output();
+    for (Conversation* const conversation : conversations_)
+        if (conversation->can_follow() && conversation->on_output) conversation->on_output();
 }
 
-void ApiHub::await(gossip::PublishTicket ticket, ApiSession& session,
+void ApiHub::await(gossip::PublishTicket ticket, Conversation& conversation,
                    std::shared_ptr<ApiPublish> publish, std::size_t index) {
-    waiting_.insert_or_assign(ticket, Waiting{&session, std::move(publish), index});
+    waiting_.insert_or_assign(ticket, Waiting{&conversation, std::move(publish), index});
 }
 
-void ApiHub::await_ping(gossip::PublishTicket ticket, ApiSession& session, const std::string& id) {
-    pings_.insert_or_assign(ticket, Asked{&session, id});
+void ApiHub::await_ping(gossip::PublishTicket ticket, Conversation& conversation,
+                        const std::string& id) {
+    pings_.insert_or_assign(ticket, Asked{&conversation, id});
 }
 
-void ApiHub::await_saving(ApiSession& session, const std::string& id) {
-    confirmations_.push_back({&session, id});
-    if (confirmations_.size() >= ApiSession::kUnacceptedMax / 2) urge_saving();
+void ApiHub::await_saving(Conversation& conversation, const std::string& id) {
+    confirmations_.push_back({&conversation, id});
+    if (confirmations_.size() >= Conversation::kUnacceptedMax / 2) urge_saving();
 }
 
 void ApiHub::begin_saving() {
@@ -92,7 +96,7 @@ void ApiHub::answer_confirmations(bool is_saved) {
             append_ok(line, asked.id);
         else
             append_error(line, asked.id, error_of(refusals::kCannotWriteState));
-        asked.session->answer_later(line);
+        asked.conversation->answer_later(line);
     }
 }
 
@@ -120,12 +124,12 @@ std::vector<std::string> ApiHub::access_problems() const {
 void ApiHub::sample_rates() { rates_.sample(target_.snapshot().counters, now().monotonic); }
 
 ApiContext ApiHub::context() {
-    ApiUse use{sessions_.size(), 0, lagged_before_, missed_before_, {}};
+    ApiUse use{conversations_.size(), 0, lagged_before_, missed_before_, {}};
     if (environment_.crowd) use.crowd = environment_.crowd();
-    for (ApiSession* const session : sessions_) {
-        use.subscribers += session->is_subscribed() ? 1 : 0;
-        use.lagged += session->outbox().missed_total();
-        use.missed += session->missed();
+    for (Conversation* const conversation : conversations_) {
+        use.subscribers += conversation->is_subscribed() ? 1 : 0;
+        use.lagged += conversation->backlog().missed_total();
+        use.missed += conversation->missed();
     }
     return {target_, rates_, topics_, use, now().monotonic};
 }
@@ -174,12 +178,12 @@ void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
         delivered_at_ = now().monotonic;
     }
     topics_.note(delivery.topic, delivery.payload.size(), delivered_at_);
-    const bool is_wanted = std::any_of(sessions_.begin(), sessions_.end(), [](ApiSession* session) {
-        return session->is_subscribed();
-    });
+    const bool is_wanted =
+        std::any_of(conversations_.begin(), conversations_.end(),
+                    [](Conversation* conversation) { return conversation->is_subscribed(); });
     if (!is_wanted) return;
     is_written_ = false;
-    for (ApiSession* const session : sessions_) session->deliver(delivery);
+    for (Conversation* const conversation : conversations_) conversation->deliver(delivery);
 }
 
 const ApiMessage& ApiHub::written(const gossip::Delivery& delivery) {
@@ -197,7 +201,7 @@ void ApiHub::handle_accepted(const gossip::Event& event) {
     if (found == waiting_.end()) return;  // whoever published it has gone
     const Waiting waiting = std::move(found->second);
     waiting_.erase(found);
-    waiting.session->accept(*waiting.publish, waiting.index, event.id);
+    waiting.conversation->accept(*waiting.publish, waiting.index, event.id);
 }
 
 void ApiHub::handle_pinged(const gossip::Event& event) {
@@ -209,7 +213,7 @@ void ApiHub::handle_pinged(const gossip::Event& event) {
     ApiReply reply(line, ping.id, true);
     write_ping(reply.json(), target_.snapshot(), event.member, event.round_trip);
     reply.end();
-    ping.session->answer_later(line);
+    ping.conversation->answer_later(line);
 }
 
 void ApiHub::handle_event(const gossip::Event& event) {
@@ -236,7 +240,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
         json.key("message").text(message_id_text(event.id));
     json.key("text").text(event.text).end_object();
     line_ += '\n';
-    for (ApiSession* const session : sessions_) session->tell(line_);
+    for (Conversation* const conversation : conversations_) conversation->tell(line_);
 }
 
 // ---- questions and values -----------------------------------------------------------------------
@@ -261,7 +265,7 @@ void ApiHub::answer_here(const gossip::Letter& answer, ByteView payload) {
     asked_.handle_answer(delivery, now().monotonic);
 }
 
-void ApiHub::note_holder(const std::string& key, ApiSession* holder) {
+void ApiHub::note_holder(const std::string& key, Conversation* holder) {
     if (holder != nullptr)
         holders_[key] = holder;
     else
@@ -300,7 +304,8 @@ void ApiHub::serve_letters() {
     for (const std::string& key : std::exchange(released_, {})) target_.unset_value(key);
     tell_again_at_.reset();
     if (std::exchange(are_values_told_, true)) return;
-    for (ApiSession* const session : sessions_) are_values_told_ &= session->tell_values();
+    for (Conversation* const conversation : conversations_)
+        are_values_told_ &= conversation->tell_values();
     if (!are_values_told_) tell_again_at_ = at + kReaderPause;
 }
 

@@ -19,7 +19,7 @@
 
 namespace hearsay::host {
 
-class ApiSession;
+class Conversation;
 struct ApiPublish;
 
 // What the connections of the local API share: the daemon behind them, who listens, which
@@ -50,13 +50,14 @@ public:
     // One sentence for each entry of [api] that names nobody.
     std::vector<std::string> access_problems() const;
 
-    // ---- for sessions
-    void add(ApiSession& session) { sessions_.push_back(&session); }
-    void remove(ApiSession& session);
-    const std::vector<ApiSession*>& sessions() const { return sessions_; }
-    void await(gossip::PublishTicket ticket, ApiSession& session,
+    // ---- for conversations
+    void add(Conversation& conversation) { conversations_.push_back(&conversation); }
+    void remove(Conversation& conversation);
+    const std::vector<Conversation*>& conversations() const { return conversations_; }
+    void await(gossip::PublishTicket ticket, Conversation& conversation,
                std::shared_ptr<ApiPublish> publish, std::size_t index);
-    void await_ping(gossip::PublishTicket ticket, ApiSession& session, const std::string& id);
+    void await_ping(gossip::PublishTicket ticket, Conversation& conversation,
+                    const std::string& id);
     // The delivery under way as it is written, once for all who want it; until the next one.
     const ApiMessage& written(const gossip::Delivery& delivery);
     // The same of one that is read from the store.
@@ -66,7 +67,7 @@ public:
     }
     // Who reads under a name. A confirmation is answered once it is on disk.
     NamedReaders& readers() { return readers_; }
-    void await_saving(ApiSession& session, const std::string& id);
+    void await_saving(Conversation& conversation, const std::string& id);
     bool has_confirmations() const { return !confirmations_.empty(); }
     // A new reader has no place on disk yet, somebody has connected only to confirm, or so many
     // confirmations wait that their connection will soon be read no further.
@@ -84,7 +85,7 @@ public:
     // An answer to a question that was asked here.
     void answer_here(const gossip::Letter& answer, ByteView payload);
     // Who holds a key's value by being connected; null: nobody any more.
-    void note_holder(const std::string& key, ApiSession* holder);
+    void note_holder(const std::string& key, Conversation* holder);
     WatchedValues::Names naming(const crypto::NodeId& host);
 
     // Questions and answers that have come, and values that have changed: a turn of their own
@@ -103,7 +104,7 @@ public:
 
 private:
     struct Waiting {
-        ApiSession* session;
+        Conversation* conversation;
         std::shared_ptr<ApiPublish> publish;
         std::size_t index;
     };
@@ -126,11 +127,11 @@ private:
     Environment environment_;
     ApiAccess access_;
     config::Api access_of_;  // what it was made from
-    std::vector<ApiSession*> sessions_;
+    std::vector<Conversation*> conversations_;
     std::unordered_map<gossip::PublishTicket, Waiting> waiting_;
     // A request that is answered later.
     struct Asked {
-        ApiSession* session;
+        Conversation* conversation;
         std::string id;
     };
     std::unordered_map<gossip::PublishTicket, Asked> pings_;
@@ -140,7 +141,7 @@ private:
     AskedQuestions asked_;
     Answering answering_;
     std::vector<Answering::Question> questions_;  // that have just come
-    std::map<std::string, ApiSession*> holders_;
+    std::map<std::string, Conversation*> holders_;
     std::vector<std::string> released_;  // keys whose holder has gone
     bool are_values_told_ = true;
     std::optional<Instant> tell_again_at_;  // values that a reader had no room for

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 namespace hearsay::host {
 

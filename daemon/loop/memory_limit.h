@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 
 namespace hearsay::host {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/loop.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/loop/background.h"
 
 namespace hearsay::host {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/loop/log.h"
 #include "daemon/net/resolver.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/short_hash.h"
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/outputs.h"

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "wire/codec.h"
 
 // Codecs from shared objects (wire/codec_plugin.h). A shared object stays loaded until the

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/ids.h"
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/keeping.h"

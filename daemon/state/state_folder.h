@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/network.h"
 #include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/log.h"

@@ -4,20 +4,20 @@
 #include <cstdint>
 
 #include "base/insist.h"
-#include "daemon/api/session.h"
+#include "daemon/api/conversation.h"
 #include "wire/limits.h"
 
 using namespace hearsay;
 using host::ApiReader;
-using host::ApiSession;
+using host::Conversation;
 
 namespace {
 
 void compare_parsers(std::string_view line) {
     host::ApiRequest fast;
-    if (!host::parse_publish_fast(line, ApiSession::operations(), fast)) return;
+    if (!host::parse_publish_fast(line, Conversation::operations(), fast)) return;
     host::ApiRequest slow;
-    INSIST(!host::parse_api_request_slow(line, ApiSession::operations(), slow));
+    INSIST(!host::parse_api_request_slow(line, Conversation::operations(), slow));
     INSIST(fast == slow);
 }
 
@@ -53,7 +53,7 @@ void drain(ApiReader& reader, Digest& digest) {
 }
 
 Digest read_in_pieces(std::string_view input, std::size_t piece) {
-    ApiReader reader(ApiSession::operations());
+    ApiReader reader(Conversation::operations());
     Digest digest;
     while (!input.empty()) {
         const std::string_view part = input.substr(0, piece);

@@ -57,26 +57,26 @@ void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool
 }
 
 // How many came.
-std::uint64_t listen(Session& session, ExecPool& pool, const ListenLimits& limits, bool follows,
+std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, bool follows,
                      OnceEvents* once) {
     std::uint64_t seen = 0;
     while (limits.count == 0 || seen < limits.count) {
         pool.advance();
         if (once != nullptr) once->advance(pool);
         const bool has_room = !follows || pool.has_room();
-        const auto item = session.use([&](Client& client) {
+        const auto item = visit.use([&](Client& client) {
             return has_room ? client.next(0) : std::optional<hearsay_item>();
         });
         if (!item) {
             if (limits.end && Clock::now() >= *limits.end) break;
-            wait(session.client(), pool, limits, has_room, once);
+            wait(visit.client(), pool, limits, has_room, once);
         } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
             print_missing(*item);
         } else {
             ExecJob job =
                 item->kind == HEARSAY_MESSAGE ? job_for_message(*item) : job_for_event(*item);
             if (follows)
-                job.on_end = [&client = session.client(),
+                job.on_end = [&client = visit.client(),
                               id = std::string(item->id)](const ExecEnd&) { client.confirm(id); };
             if (once == nullptr)
                 pool.add(std::move(job));
@@ -154,12 +154,12 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
                               " came within " + timeout};
 }
 
-void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits, bool follows,
+void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits, bool follows,
                   OnceEvents* once) {
     ExecPool pool(std::move(options));
     std::uint64_t seen = 0;
     try {
-        seen = listen(session, pool, limits, follows, once);
+        seen = listen(visit, pool, limits, follows, once);
         if (once != nullptr) once->finish(pool);
     } catch (const Stop& stop) {
         // The daemon has gone: what it has sent is still worked off.
@@ -167,21 +167,21 @@ void run_for_each(Session& session, ExecOptions options, const ListenLimits& lim
         throw;
     }
     pool.finish();
-    if (follows) session.use([](Client& client) { client.confirm(); });
+    if (follows) visit.use([](Client& client) { client.confirm(); });
     if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
     if (pool.failed() + pool.dropped() > 0)
         throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed, " +
                                      std::to_string(pool.dropped()) + " dropped"};
 }
 
-void answer_each(Session& session, ExecOptions options) {
+void answer_each(Visit& visit, ExecOptions options) {
     const std::string command = printable(options.words[0]);
     options.timeout = std::chrono::hours(1);  // no question lasts longer
     ExecPool pool(std::move(options));
-    Client& client = session.client();
+    Client& client = visit.client();
     while (true) {
         pool.advance();
-        const auto item = session.use([](Client& used) { return used.next(0); });
+        const auto item = visit.use([](Client& used) { return used.next(0); });
         if (item && item->kind == HEARSAY_QUESTION &&
             !pool.add(job_that_replies(client, *item, command)))
             send_reply(client, item->id, "busy", true);

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/command/exec/exec_pool.h"
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace hearsay::client {
 
@@ -32,11 +32,11 @@ ExecJob job_for_message(const hearsay_item& item);
 // still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.
 // With `follows` a message is confirmed when its command has ended, and none is ever dropped: those
 // for which there is no room stay with the daemon.
-void run_for_each(Session& session, ExecOptions options, const ListenLimits& limits,
+void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
                   bool follows = false, OnceEvents* once = nullptr);
 
 // Runs the command for each question that comes, and answers with what it prints; with what it says
 // of its errors, too, if it fails. What it prints beyond 1 MiB is not read. Ends only by a Stop.
-[[noreturn]] void answer_each(Session& session, ExecOptions options);
+[[noreturn]] void answer_each(Visit& visit, ExecOptions options);
 
 }  // namespace hearsay::client

@@ -14,7 +14,7 @@
 #include <cstdio>
 #include <cstring>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace hearsay::client {
 namespace {

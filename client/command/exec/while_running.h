@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace hearsay::client {
 

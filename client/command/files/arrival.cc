@@ -32,14 +32,14 @@ void Arrival::follow(const Json& offer, const std::string& message) {
     about_["version"] = offer.at("version");
     size_ = offer.value("size", std::uint64_t{0});
     is_removal_ = offer.value("remove", false);
-    too_old_ = reach_of(session_.client()).too_old;
-    std::istringstream away(session_.client().away());
+    too_old_ = reach_of(visit_.client()).too_old;
+    std::istringstream away(visit_.client().away());
     for (std::string label; std::getline(away >> std::ws, label, ',');) away_.push_back(label);
 }
 
 // False: one of them is no member, as a host that has been off for long.
 bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked) {
-    Client& client = session_.client();
+    Client& client = visit_.client();
     try {
         client.ask(files::kOffersTopic, about_.dump(), to, 5000);
     } catch (const Error& error) {

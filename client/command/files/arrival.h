@@ -3,15 +3,14 @@
 #include <chrono>
 #include <map>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace hearsay::client {
 
 // How far the hosts are with an offer of `hearsay share` or `hearsay files --remove`.
 class Arrival {
 public:
-    Arrival(Session& session, std::vector<std::string> to)
-        : session_(session), to_(std::move(to)) {}
+    Arrival(Visit& visit, std::vector<std::string> to) : visit_(visit), to_(std::move(to)) {}
 
     // Right after it was published. Before this, look() only finds out who is meant.
     void follow(const Json& offer, const std::string& message);
@@ -52,7 +51,7 @@ private:
     std::vector<std::string> labels(Verdict wanted) const;
     std::vector<Host> all() const;
 
-    Session& session_;
+    Visit& visit_;
     std::vector<std::string> to_;
     Json about_ = Json::object();
     std::uint64_t size_ = 0;

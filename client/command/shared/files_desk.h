@@ -2,7 +2,7 @@
 
 #include "client/command/shared/json.h"
 #include "client/hearsay.hpp"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "files/local/line.h"
 
 namespace hearsay::client {

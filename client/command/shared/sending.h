@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace CLI {
 class App;

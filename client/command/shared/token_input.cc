@@ -10,7 +10,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "config/text/encoding.h"
 
 namespace hearsay::client {

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 namespace hearsay::client {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/api/answers/reply.h"
 
 // What tags become when somebody changes them at run time. The rules are those of [node] tags.

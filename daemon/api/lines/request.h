@@ -22,15 +22,15 @@ inline constexpr std::size_t kApiMessagesPerPublishMax = 1024;
 
 struct ApiCall;
 struct ApiRequest;
-class ApiSession;
+class Conversation;
 
 enum class ApiRight { read, publish, administer };
 
-// All there is to know of one operation: a row of ApiSession::operations().
+// All there is to know of one operation: a row of Conversation::operations().
 struct ApiOperation {
     enum class Payloads { none, one, many };
     using ByNode = void (*)(const ApiCall&);
-    using ByConnection = void (ApiSession::*)(const ApiRequest&);
+    using ByConnection = void (Conversation::*)(const ApiRequest&);
 
     std::string_view name;
     ApiRight right;

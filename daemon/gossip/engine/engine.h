@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "base/result.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/network.h"
 #include "crypto/session.h"
 #include "crypto/signing.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/ids.h"
 
 // The bodies of records, fixed layout, little-endian: signed, so independent of any codec.

@@ -8,7 +8,7 @@
 
 #include "base/endpoint.h"
 #include "base/time.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/gossip/told/letter.h"
 #include "daemon/gossip/told/refusal.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "daemon/gossip/told/message_id.h"
 
 namespace hearsay::gossip {

@@ -6,7 +6,7 @@
 
 #include "base/endpoint.h"
 #include "base/time.h"
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "crypto/ids.h"
 #include "daemon/gossip/told/counters.h"
 #include "daemon/gossip/told/kept.h"

@@ -53,9 +53,9 @@ UdpSocket::UdpSocket(Loop& loop, FileDescriptor fd,
       receives_together_(shape.may_offload && turn_on_coalescing(fd_.get())),
       inbox_(receives_together_ ? kLargeBatch : shape.batch,
              receives_together_ ? kLargeSlot : kDatagramMax),
-      outbox_(family_),
+      send_queue_(family_),
       poll_(loop, fd_.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
-    outbox_.segments = shape.may_offload && can_segment(fd_.get());
+    send_queue_.segments = shape.may_offload && can_segment(fd_.get());
     watch();
 }
 
@@ -125,17 +125,17 @@ void UdpSocket::receive_message(std::size_t i) {
 
 bool UdpSocket::send(const Endpoint& to, const LocalAddress& from, ByteView datagram) {
     if (family_ == AF_INET && !to.is_ipv4()) return false;
-    if (datagram.size() > kDatagramMax || !outbox_.has_room_for(datagram.size())) {
+    if (datagram.size() > kDatagramMax || !send_queue_.has_room_for(datagram.size())) {
         ++counts_.send_dropped;
         return true;
     }
-    outbox_.add(to, from, datagram);
+    send_queue_.add(to, from, datagram);
     return true;
 }
 
 void UdpSocket::flush() {
-    while (!is_blocked_ && outbox_.waiting() > 0) {
-        const auto messages = outbox_.fill();
+    while (!is_blocked_ && send_queue_.waiting() > 0) {
+        const auto messages = send_queue_.fill();
         ++counts_.send_calls;
         const int sent = sendmmsg(fd_.get(), messages.data(),
                                   static_cast<unsigned>(messages.size()), MSG_DONTWAIT);
@@ -152,29 +152,29 @@ void UdpSocket::flush() {
 
 void UdpSocket::note_sent(std::size_t messages) {
     for (std::size_t i = 0; i < messages; ++i) {
-        const std::size_t count = outbox_.datagrams_in(i);
+        const std::size_t count = send_queue_.datagrams_in(i);
         counts_.sent += count;
         if (count > 1) counts_.sent_together += count;
     }
     // What was refused together goes one by one: so it was not the datagram.
-    if (std::exchange(doubts_segments_, false) && outbox_.datagrams_in(0) == 1)
-        outbox_.segments = false;
-    outbox_.remove(messages);
+    if (std::exchange(doubts_segments_, false) && send_queue_.datagrams_in(0) == 1)
+        send_queue_.segments = false;
+    send_queue_.remove(messages);
 }
 
 // A device without checksum offload refuses segments with EIO, one too small for them with EINVAL
 // (or EMSGSIZE); the latter refuses the datagrams by themselves too.
 void UdpSocket::note_failed(int error) {
-    const std::size_t count = outbox_.datagrams_in(0);
+    const std::size_t count = send_queue_.datagrams_in(0);
     if (count > 1 && (error == EIO || error == EINVAL || error == EMSGSIZE)) {
         doubts_segments_ = true;
-        outbox_.send_singly(count);
+        send_queue_.send_singly(count);
         return;
     }
     doubts_segments_ = false;
-    const Endpoint to = outbox_.destination_of(0);
-    const std::size_t size = outbox_.first_size();
-    outbox_.remove_first_datagram();
+    const Endpoint to = send_queue_.destination_of(0);
+    const std::size_t size = send_queue_.first_size();
+    send_queue_.remove_first_datagram();
     if (error == EMSGSIZE) {
         ++counts_.send_too_large;
         if (on_too_large) on_too_large(to, size);
@@ -227,7 +227,7 @@ const sockaddr* UdpInbox::from(std::size_t i) const {
 
 // The places used last are used first: they are in the processor's cache, and a queue that is
 // never long touches little memory.
-std::uint32_t UdpOutbox::take_item() {
+std::uint32_t UdpSendQueue::take_item() {
     if (!free_.empty()) {
         const std::uint32_t item = free_.back();
         free_.pop_back();
@@ -239,7 +239,7 @@ std::uint32_t UdpOutbox::take_item() {
     return static_cast<std::uint32_t>(items_.size() - 1);
 }
 
-UdpOutbox::Route& UdpOutbox::route_for(const Endpoint& to, const LocalAddress& from) {
+UdpSendQueue::Route& UdpSendQueue::route_for(const Endpoint& to, const LocalAddress& from) {
     const auto fits = [&](const Route& route) { return route.to == to && route.from == from; };
     if (last_used_ >= first_route_ && last_used_ < route_count_ && fits(routes_[last_used_]))
         return routes_[last_used_];
@@ -262,7 +262,7 @@ UdpOutbox::Route& UdpOutbox::route_for(const Endpoint& to, const LocalAddress& f
     return route;
 }
 
-void UdpOutbox::add(const Endpoint& to, const LocalAddress& from, ByteView datagram) {
+void UdpSendQueue::add(const Endpoint& to, const LocalAddress& from, ByteView datagram) {
     INSIST(has_room_for(datagram.size()) && datagram.size() <= kDatagramMax);
     Route& route = route_for(to, from);
     const auto size = static_cast<std::uint16_t>(datagram.size());
@@ -279,7 +279,7 @@ void UdpOutbox::add(const Endpoint& to, const LocalAddress& from, ByteView datag
     ++waiting_;
 }
 
-std::span<mmsghdr> UdpOutbox::fill() {
+std::span<mmsghdr> UdpSendQueue::fill() {
     messages_.resize(kMessagesMax);
     headers_.resize(kMessagesMax);
     vectors_.clear();
@@ -298,7 +298,7 @@ std::span<mmsghdr> UdpOutbox::fill() {
     return {headers_.data(), message_count_};
 }
 
-std::uint32_t UdpOutbox::add_vectors(std::uint32_t item) {
+std::uint32_t UdpSendQueue::add_vectors(std::uint32_t item) {
     std::size_t left = items_[item].size;
     do {
         const std::size_t size = std::min(left, kPlaceSize);
@@ -310,7 +310,7 @@ std::uint32_t UdpOutbox::add_vectors(std::uint32_t item) {
 }
 
 // Puts as many datagrams into the message as may share it; the first that does not.
-std::uint32_t UdpOutbox::fill_message(Message& message, std::uint32_t item) {
+std::uint32_t UdpSendQueue::fill_message(Message& message, std::uint32_t item) {
     const std::size_t first_vector = vectors_.size();
     const std::size_t size = items_[item].size;
     const bool is_alone = !segments || size == 0 || singly_ > 0;
@@ -344,11 +344,11 @@ std::uint32_t UdpOutbox::fill_message(Message& message, std::uint32_t item) {
     return item;
 }
 
-const Endpoint& UdpOutbox::destination_of(std::size_t i) const {
+const Endpoint& UdpSendQueue::destination_of(std::size_t i) const {
     return routes_[messages_[i].route].to;
 }
 
-void UdpOutbox::remove_datagram(Route& route) {
+void UdpSendQueue::remove_datagram(Route& route) {
     for (std::size_t left = places_of(items_[route.first].size); left > 0; --left) {
         free_.push_back(route.first);
         route.first = items_[route.first].next;
@@ -357,7 +357,7 @@ void UdpOutbox::remove_datagram(Route& route) {
     --waiting_;
 }
 
-void UdpOutbox::remove(std::size_t count) {
+void UdpSendQueue::remove(std::size_t count) {
     INSIST(count <= message_count_);
     for (std::size_t i = 0; i < count; ++i)
         for (std::size_t n = messages_[i].count; n > 0; --n)
@@ -365,13 +365,13 @@ void UdpOutbox::remove(std::size_t count) {
     forget_empty_routes();
 }
 
-void UdpOutbox::remove_first_datagram() {
+void UdpSendQueue::remove_first_datagram() {
     INSIST(message_count_ > 0);
     remove_datagram(routes_[messages_[0].route]);
     forget_empty_routes();
 }
 
-void UdpOutbox::forget_empty_routes() {
+void UdpSendQueue::forget_empty_routes() {
     message_count_ = 0;
     while (first_route_ < route_count_ && routes_[first_route_].first == kNone) ++first_route_;
     if (first_route_ == route_count_) first_route_ = route_count_ = 0;

@@ -60,7 +60,7 @@ private:
 //    with a smaller one at its end (UDP_SEGMENT wants it so), while `segments` is on.
 // 3. At most kQueueMax places are taken, of which a datagram takes as many as it needs. Adding
 //    takes no memory once as many have waited before.
-class UdpOutbox {
+class UdpSendQueue {
 public:
     // 4,096 datagrams of the usual size are the work of a few milliseconds on a fast interface;
     // holding more would only make them late.
@@ -72,7 +72,7 @@ public:
     static constexpr std::size_t kSegmentsMax = 64;
     static constexpr std::size_t kMessageSizeMax = 65'535 - 20 - 8;
 
-    explicit UdpOutbox(int family) : family_(family) {}
+    explicit UdpSendQueue(int family) : family_(family) {}
 
     bool segments = false;
 
@@ -193,8 +193,8 @@ struct UdpShape {
 // refusal of what is too large for the interface is an answer to it, no error.
 class UdpSocket {
 public:
-    static constexpr std::size_t kDatagramMax = UdpOutbox::kDatagramMax;
-    static constexpr std::size_t kQueueMax = UdpOutbox::kQueueMax;
+    static constexpr std::size_t kDatagramMax = UdpSendQueue::kDatagramMax;
+    static constexpr std::size_t kQueueMax = UdpSendQueue::kQueueMax;
     // No more calls to receive in one turn once there were as many datagrams, so that others get
     // their turn.
     static constexpr std::size_t kDatagramsPerTurn = 256;
@@ -213,14 +213,14 @@ public:
     // cannot go by this socket: an IPv6 destination on an IPv4 socket.
     bool send(const Endpoint& to, const LocalAddress& from, ByteView datagram);
     void flush();
-    std::size_t queued() const { return outbox_.waiting(); }
+    std::size_t queued() const { return send_queue_.waiting(); }
 
     int fd() const { return fd_.get(); }
     int family() const { return family_; }
     const Endpoint& bound() const { return bound_; }
     const UdpSocketCounts& counts() const { return counts_; }
     // What the kernel does for it now.
-    bool sends_together() const { return outbox_.segments; }
+    bool sends_together() const { return send_queue_.segments; }
     bool receives_together() const { return receives_together_; }
     // Called with destination and source address of what the kernel would not send from there:
     // the source may be an address this host no longer has.
@@ -242,7 +242,7 @@ private:
     std::function<void(const Datagram&)> on_datagram_;
     bool receives_together_;
     UdpInbox inbox_;
-    UdpOutbox outbox_;
+    UdpSendQueue send_queue_;
     UdpSocketCounts counts_;
     std::uint32_t kernel_dropped_ = 0;  // as last told; wraps
     bool is_blocked_ = false;           // the kernel's send buffer is full

@@ -30,18 +30,18 @@ struct Bench {
         send(subscribe);
         drain();
     }
-    void send(std::string_view bytes) { session.receive(bytes_of(bytes)); }
+    void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
     void drain() {
-        session.flush_batch();
-        const std::string_view bytes = session.outbox().pending();
+        conversation.flush_batch();
+        const std::string_view bytes = conversation.backlog().pending();
         benchmark::DoNotOptimize(bytes.data());
-        session.outbox().consume(bytes.size());
+        conversation.backlog().consume(bytes.size());
     }
 
     Willing target;
     Now now{Instant(std::chrono::hours(1)), WallTime{1'769'850'902'125}};
     ApiHub hub{target, {[this] { return now; }, 0, {}}};
-    ApiSession session{hub, Peer{0, 0, {}}};
+    Conversation conversation{hub, Peer{0, 0, {}}};
 };
 
 void count(benchmark::State& state) {

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "config/values/config.h"
+#include "config/settings/config.h"
 #include "tests/sim/world/fabric.h"
 #include "tests/sim/world/liar.h"
 

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
 #include "tests/unit/client/run_command.h"

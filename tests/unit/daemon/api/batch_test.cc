@@ -16,7 +16,7 @@ TEST_CASE("who asks for batches gets what came together on one line") {
 
 TEST_CASE("who asks for runs gets one entry for messages signed together, if it wants them all") {
     Fixture f;
-    ApiSession choosy(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation choosy(f.hub, Peer{kAnn, kAnn, {}});
     choosy.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"a\"]}\n"));
     f.take(choosy);
     f.ask(R"({"op":"subscribe","topics":["*"],"runs":true})");
@@ -35,7 +35,7 @@ TEST_CASE("who asks for runs gets one entry for messages signed together, if it 
     CHECK(f.take(choosy).starts_with(R"({"event":"message","id":"01)"));
     // What a reader misses is in no run.
     f.target.configuration.api.subscriber_queue = 64 << 10;
-    ApiSession slow(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation slow(f.hub, Peer{kAnn, kAnn, {}});
     slow.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"runs\":true}\n"));
     f.take(slow);
     const std::string payload(30'000, 'x');

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "daemon/api/conversation.h"
 #include "daemon/api/hub.h"
-#include "daemon/api/session.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {

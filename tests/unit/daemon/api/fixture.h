@@ -22,17 +22,17 @@ struct Fixture {
                      return std::nullopt;
                  },
                  [](const std::string&) { return std::nullopt; }}}};
-    ApiSession session{hub, Peer{kAnn, kAnn, {}}};
+    Conversation conversation{hub, Peer{kAnn, kAnn, {}}};
 
-    void send(std::string_view bytes) { session.receive(bytes_of(bytes)); }
-    // All that is in the outbox, taken.
-    std::string take(ApiSession& from) {
+    void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
+    // All that is in the backlog, taken.
+    std::string take(Conversation& from) {
         from.flush_batch();
-        std::string bytes(from.outbox().pending());
-        from.outbox().consume(bytes.size());
+        std::string bytes(from.backlog().pending());
+        from.backlog().consume(bytes.size());
         return bytes;
     }
-    std::string take() { return take(session); }
+    std::string take() { return take(conversation); }
     Json reply() { return Json::parse(take()); }
     Json ask(std::string_view line) {
         send(std::string(line) + "\n");

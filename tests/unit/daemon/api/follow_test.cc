@@ -15,13 +15,13 @@ struct FollowFixture : Fixture {
     }
     // What one turn brings.
     std::string turn() {
-        session.follow();
+        conversation.follow();
         return take();
     }
     // What every turn brings until there is no more.
     std::string read_all() {
         std::string all = turn();
-        while (session.can_follow()) all += turn();
+        while (conversation.can_follow()) all += turn();
         return all;
     }
 };
@@ -57,9 +57,9 @@ TEST_CASE("who asks for what came before gets it, then what comes, and each once
     CHECK(f.target.replay_start.since == 30s);
     f.deliver("t", "3");  // before it has read anything
     CHECK(payloads_in(f.read_all()) == Texts{"1", "2", "3"});
-    CHECK_FALSE(f.session.wants_turn());
+    CHECK_FALSE(f.conversation.wants_turn());
     f.deliver("t", "4");
-    CHECK(f.session.can_follow());
+    CHECK(f.conversation.can_follow());
     CHECK(payloads_in(f.read_all()) == Texts{"4"});
     CHECK(f.turn().empty());
 }
@@ -67,7 +67,7 @@ TEST_CASE("who asks for what came before gets it, then what comes, and each once
 TEST_CASE("what came before may be more than the queue of a reader: it sets the pace") {
     FollowFixture f;
     f.target.configuration.api.subscriber_queue = 64 << 10;
-    ApiSession reader(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation reader(f.hub, Peer{kAnn, kAnn, {}});
     Texts sent;
     for (int i = 0; i < 100; ++i) {
         sent.push_back(std::to_string(i) + std::string(i % 10 == 0 ? 100'000 : 5'000, 'x'));
@@ -78,8 +78,8 @@ TEST_CASE("what came before may be more than the queue of a reader: it sets the 
     std::string all;
     while (reader.can_follow()) {
         for (int i = 0; i < 3; ++i) reader.follow();  // nobody reads: it stops by itself
-        CHECK(reader.outbox().size() < (32 << 10) + 101'000);
-        CHECK((!reader.can_follow() || reader.outbox().size() <= (32 << 10)));
+        CHECK(reader.backlog().size() < (32 << 10) + 101'000);
+        CHECK((!reader.can_follow() || reader.backlog().size() <= (32 << 10)));
         all += f.take(reader);
     }
     CHECK(payloads_in(all) == sent);
@@ -91,14 +91,14 @@ TEST_CASE("one turn reads a part, however fast the reader is, and the next goes 
     for (int i = 0; i < 1000; ++i) f.deliver("t", std::string(2'000, 'x'));
     f.ask(R"({"op":"subscribe","topics":["*"],"since":60,"runs":true})");
     CHECK(f.turn().size() < 300'000);
-    CHECK(f.session.wants_turn());
+    CHECK(f.conversation.wants_turn());
     // What nobody wants costs time too.
     for (int i = 0; i < 10'000; ++i) f.target.stored.push_back({"other", ""});
     f.ask(R"({"op":"unsubscribe"})");
-    CHECK_FALSE(f.session.wants_turn());
+    CHECK_FALSE(f.conversation.wants_turn());
     f.ask(R"({"op":"subscribe","topics":["t2"],"since":60})");
     CHECK(f.turn().empty());
-    CHECK(f.session.wants_turn());
+    CHECK(f.conversation.wants_turn());
     CHECK(f.read_all().empty());
 }
 
@@ -133,7 +133,7 @@ TEST_CASE("a wrong since is answered with one sentence that says what is right")
     const auto refusal = [&](const std::string& keys) {
         const Json reply = f.ask(R"({"op":"subscribe","topics":["t"],)" + keys + "}");
         CHECK(reply["error"]["code"] == "bad_request");
-        CHECK_FALSE(f.session.is_subscribed());
+        CHECK_FALSE(f.conversation.is_subscribed());
         return reply["error"]["message"].get<std::string>();
     };
     const std::string uid(32, '0');
@@ -161,16 +161,16 @@ TEST_CASE("a connection that listens already cannot begin anew elsewhere, but ge
 TEST_CASE("a reader that has gone, or sends no more, takes no part of others' turns") {
     FollowFixture f;
     {
-        ApiSession gone(f.hub, Peer{kAnn, kAnn, {}});
+        Conversation gone(f.hub, Peer{kAnn, kAnn, {}});
         gone.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"ordered\":true}\n"));
         CHECK(f.hub.follower_count() == 1);
     }
     f.ask(R"({"op":"subscribe","topics":["*"],"ordered":true})");
     CHECK(f.hub.follower_count() == 1);
-    f.session.receive_end();
+    f.conversation.receive_end();
     CHECK(f.hub.follower_count() == 0);
     f.deliver("t", "x");
-    CHECK_FALSE(f.session.can_follow());
+    CHECK_FALSE(f.conversation.can_follow());
 }
 
 }  // namespace hearsay::host

@@ -14,7 +14,7 @@ using Texts = std::vector<std::string>;
 
 // A daemon that can be restarted: the target keeps what it has delivered, as a network does.
 struct NamedFixture : Fixture {
-    std::optional<ApiSession> reader;
+    std::optional<Conversation> reader;
 
     void deliver(const std::string& topic, const std::string& payload) {
         target.stored.push_back({topic, payload});

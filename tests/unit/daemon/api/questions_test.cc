@@ -8,11 +8,11 @@ namespace {
 using namespace std::chrono_literals;
 
 struct QuestionFixture : Fixture {
-    ApiSession program{hub, Peer{kAnn, kAnn, {}}};
+    Conversation program{hub, Peer{kAnn, kAnn, {}}};
     gossip::Letter letter;
 
     // What comes in: one line and its payload each.
-    std::vector<std::pair<Json, std::string>> events(ApiSession& from) {
+    std::vector<std::pair<Json, std::string>> events(Conversation& from) {
         std::string bytes = take(from);
         std::vector<std::pair<Json, std::string>> result;
         for (std::string_view rest = bytes; !rest.empty();) {
@@ -43,7 +43,7 @@ struct QuestionFixture : Fixture {
     static std::string id(std::uint32_t number) {
         return std::string(32, '0') + "/" + std::to_string(number);
     }
-    void say(ApiSession& as, std::string_view line) { as.receive(bytes_of(line)); }
+    void say(Conversation& as, std::string_view line) { as.receive(bytes_of(line)); }
 };
 
 TEST_CASE("where no program answers the asker is told at once", "[questions]") {
@@ -91,7 +91,7 @@ TEST_CASE("a program answers once, and not too late", "[questions]") {
 TEST_CASE("what a program leaves unanswered goes to the next, or is told", "[questions]") {
     QuestionFixture fixture;
     {
-        ApiSession first(fixture.hub, Peer{kAnn, kAnn, {}});
+        Conversation first(fixture.hub, Peer{kAnn, kAnn, {}});
         fixture.say(first, "{\"op\":\"answer\",\"topics\":[\"load\"]}\n");
         fixture.question(1, "load");
         fixture.say(fixture.program, "{\"op\":\"answer\",\"topics\":[\"load\"]}\n");
@@ -137,7 +137,7 @@ TEST_CASE("values are set, got, watched and unset over a connection", "[question
         fixture.hub.handle_event(event);
         REQUIRE(fixture.hub.has_letters());
         fixture.hub.serve_letters();
-        return fixture.events(fixture.session);
+        return fixture.events(fixture.conversation);
     };
     fixture.say(fixture.program,
                 R"({"op":"set","key":"db/primary","value":"db4","while_connected":true})"
@@ -166,7 +166,7 @@ TEST_CASE("whoever has not answered is reminded, and says it again", "[questions
     }
     fixture.send("{\"op\":\"ask\",\"topic\":\"load\",\"size\":0}\n");
     fixture.accept(1);
-    CHECK(fixture.events(fixture.session)[0].first["hosts"] == 150);
+    CHECK(fixture.events(fixture.conversation)[0].first["hosts"] == 150);
     fixture.now.monotonic += 125ms;
     fixture.hub.serve_letters();
     CHECK(fixture.target.published.size() == 1);
@@ -224,7 +224,7 @@ TEST_CASE("what waits for programs has a bound, and the asker is told", "[questi
 TEST_CASE("a program that ends within its answer is told of", "[questions]") {
     QuestionFixture fixture;
     {
-        ApiSession program(fixture.hub, Peer{kAnn, kAnn, {}});
+        Conversation program(fixture.hub, Peer{kAnn, kAnn, {}});
         fixture.say(program, "{\"op\":\"answer\",\"topics\":[\"load\"]}\n");
         fixture.question(1, "load");
         fixture.say(program, R"({"op":"reply","question":")" + QuestionFixture::id(1) +

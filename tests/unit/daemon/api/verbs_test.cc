@@ -21,10 +21,10 @@ struct Fixture {
                 900,
                 {[](const std::string&) -> std::optional<uid_t> { return 2000; },
                  [](const std::string&) { return std::nullopt; }}}};
-    std::optional<ApiSession> session;
+    std::optional<Conversation> conversation;
 
     Fixture() {
-        session.emplace(hub, Peer{kAnn, kAnn, {}});
+        conversation.emplace(hub, Peer{kAnn, kAnn, {}});
         for (const char* const name : {"alpha", "beta", "gamma"}) {
             gossip::MemberSnapshot member;
             member.name = name;
@@ -43,11 +43,11 @@ struct Fixture {
         return target.node_snapshot.members[member].id;
     }
     std::string take() {
-        std::string bytes(session->outbox().pending());
-        session->outbox().consume(bytes.size());
+        std::string bytes(conversation->backlog().pending());
+        conversation->backlog().consume(bytes.size());
         return bytes;
     }
-    void send(const std::string& line) { session->receive(bytes_of(line + "\n")); }
+    void send(const std::string& line) { conversation->receive(bytes_of(line + "\n")); }
     Json ask(const std::string& line) {
         send(line);
         return Json::parse(take());
@@ -112,19 +112,19 @@ TEST_CASE("a ping is refused for a stranger, and when too many are under way") {
 TEST_CASE("the answer to a ping whose asker has gone is dropped") {
     Fixture f;
     f.send(R"({"op":"member.ping","member":"beta"})");
-    f.session.reset();
+    f.conversation.reset();
     f.answer_probe(1ms);
-    f.session.emplace(f.hub, Peer{kAnn, kAnn, {}});
+    f.conversation.emplace(f.hub, Peer{kAnn, kAnn, {}});
     CHECK(f.take().empty());
 }
 
 TEST_CASE("a connection whose other end is silent stays until its ping is answered") {
     Fixture f;
     f.send(R"({"op":"member.ping","member":"beta"})");
-    f.session->receive_end();
-    CHECK_FALSE(f.session->is_finished());
+    f.conversation->receive_end();
+    CHECK_FALSE(f.conversation->is_finished());
     f.answer_probe(1ms);
-    CHECK(f.session->is_finished());
+    CHECK(f.conversation->is_finished());
 }
 
 TEST_CASE("tags are shown beside those of the configuration") {

@@ -1,4 +1,4 @@
-#include "daemon/api/session.h"
+#include "daemon/api/conversation.h"
 
 #include <algorithm>
 #include <utility>
@@ -34,23 +34,23 @@ constexpr Duration kTimeoutMax = 1h;
 
 }  // namespace
 
-ApiOperations ApiSession::operations() {
+ApiOperations Conversation::operations() {
     using enum ApiRight;
     using enum ApiOperation::Payloads;
     static constexpr ApiOperation kOperations[] = {
-        {"publish", publish, {"topic"}, &ApiSession::publish_messages, many},
-        {"ask", publish, {"topic"}, &ApiSession::ask, one},
-        {"reply", publish, {"question"}, &ApiSession::reply_to_question, one},
-        {"answer", publish, {"topics"}, &ApiSession::answer_questions},
-        {"subscribe", read, {"topics"}, &ApiSession::subscribe},
-        {"unsubscribe", read, {}, &ApiSession::unsubscribe},
-        {"confirm", read, {"message"}, &ApiSession::confirm},
-        {"events", read, {}, &ApiSession::switch_events},
-        {"set", publish, {"value", "key"}, &ApiSession::set_value},
-        {"unset", publish, {"key"}, &ApiSession::unset_value},
-        {"get", read, {}, &ApiSession::get_values},
+        {"publish", publish, {"topic"}, &Conversation::publish_messages, many},
+        {"ask", publish, {"topic"}, &Conversation::ask, one},
+        {"reply", publish, {"question"}, &Conversation::reply_to_question, one},
+        {"answer", publish, {"topics"}, &Conversation::answer_questions},
+        {"subscribe", read, {"topics"}, &Conversation::subscribe},
+        {"unsubscribe", read, {}, &Conversation::unsubscribe},
+        {"confirm", read, {"message"}, &Conversation::confirm},
+        {"events", read, {}, &Conversation::switch_events},
+        {"set", publish, {"value", "key"}, &Conversation::set_value},
+        {"unset", publish, {"key"}, &Conversation::unset_value},
+        {"get", read, {}, &Conversation::get_values},
         {"kept", read, {}, answer_kept},
-        {"withdraw", publish, {"message"}, &ApiSession::withdraw},
+        {"withdraw", publish, {"message"}, &Conversation::withdraw},
 
         {"ping", read, {}, answer_ping},
         {"version", read, {}, answer_version},
@@ -64,12 +64,12 @@ ApiOperations ApiSession::operations() {
         {"tags", read, {}, answer_tags},
         {"tags.set", administer, {"tags"}, answer_set_tags},
         {"tags.remove", administer, {"tags"}, answer_remove_tags},
-        {"member.ping", read, {"member"}, &ApiSession::ping_member},
+        {"member.ping", read, {"member"}, &Conversation::ping_member},
         {"member.forget", administer, {"member"}, answer_forget},
         {"connect", administer, {"address"}, answer_connect},
         {"disconnect", administer, {"member"}, answer_disconnect},
         {"reload", administer, {}, answer_reload},
-        {"leave", administer, {}, &ApiSession::leave},
+        {"leave", administer, {}, &Conversation::leave},
 
         {"network.show", read, {}, answer_network},
         {"network.rules", read, {}, answer_rules},
@@ -90,12 +90,12 @@ ApiOperations ApiSession::operations() {
     return kOperations;
 }
 
-ApiSession::ApiSession(ApiHub& hub, Peer peer)
-    : hub_(hub), peer_(std::move(peer)), outbox_(hub.config().subscriber_queue) {
+Conversation::Conversation(ApiHub& hub, Peer peer)
+    : hub_(hub), peer_(std::move(peer)), backlog_(hub.config().subscriber_queue) {
     hub_.add(*this);
 }
 
-ApiSession::~ApiSession() {
+Conversation::~Conversation() {
     stop_following();
     // It was about to answer, and whoever asked waits.
     if (publish_ && publish_->kind == Kind::answer && publish_->letter && publish_->unread > 0)
@@ -104,19 +104,19 @@ ApiSession::~ApiSession() {
     hub_.remove(*this);
 }
 
-void ApiSession::put(const std::string& reply) {
-    outbox_.add_reply(reply);
+void Conversation::put(const std::string& reply) {
+    backlog_.add_reply(reply);
     if (on_output) on_output();
 }
 
 // ---- what comes in
 
-void ApiSession::receive(ByteView bytes) {
+void Conversation::receive(ByteView bytes) {
     reader_.feed(bytes);
     advance();
 }
 
-void ApiSession::receive_end() {
+void Conversation::receive_end() {
     is_ended_ = true;
     reader_.end();
     if (!has_stopped_) advance();
@@ -127,24 +127,24 @@ void ApiSession::receive_end() {
     if (on_output) on_output();  // to see whether it is finished
 }
 
-void ApiSession::resume() {
+void Conversation::resume() {
     if (room_deadline_ && publish_payload()) room_deadline_.reset();
     turns_left_ = kRequestsPerTurn;
     is_out_of_turn_ = false;
     advance();
 }
 
-bool ApiSession::is_blocked() const {
+bool Conversation::is_blocked() const {
     return room_deadline_ || is_out_of_turn_ || unaccepted_ >= kUnacceptedMax ||
-           outbox_.size() >= kUnreadMax;
+           backlog_.size() >= kUnreadMax;
 }
 
-bool ApiSession::is_finished() const {
+bool Conversation::is_finished() const {
     return is_closing_ ||
            (is_ended_ && unaccepted_ == 0 && !has_stopped_ && hub_.asked().count_of(*this) == 0);
 }
 
-void ApiSession::advance() {
+void Conversation::advance() {
     has_stopped_ = false;
     while (!is_closing_) {
         if (is_blocked()) {
@@ -168,7 +168,7 @@ void ApiSession::advance() {
     }
 }
 
-void ApiSession::handle_problem() {
+void Conversation::handle_problem() {
     const ApiProblem& problem = reader_.problem();
     scratch_.clear();
     append_error(scratch_, problem.id, {problem.code, problem.message});
@@ -176,7 +176,7 @@ void ApiSession::handle_problem() {
     put(scratch_);
 }
 
-void ApiSession::forbid(const ApiRequest& request, ApiRight right) {
+void Conversation::forbid(const ApiRequest& request, ApiRight right) {
     const bool is_publish = right == ApiRight::publish;
     scratch_.clear();
     append_error(scratch_, request.id,
@@ -186,7 +186,7 @@ void ApiSession::forbid(const ApiRequest& request, ApiRight right) {
     put(scratch_);
 }
 
-void ApiSession::handle_request() {
+void Conversation::handle_request() {
     const ApiRequest& request = reader_.request();
     const ApiOperation& op = *request.op;
     // One with payloads is refused for each of them, as they come: begin_publish().
@@ -201,24 +201,24 @@ void ApiSession::handle_request() {
     put(scratch_);
 }
 
-void ApiSession::put_result(const ApiRequest& request, std::optional<Refusal> refusal) {
+void Conversation::put_result(const ApiRequest& request, std::optional<Refusal> refusal) {
     scratch_.clear();
     refusal ? append_error(scratch_, request.id, error_of(*refusal))
             : append_ok(scratch_, request.id);
     put(scratch_);
 }
 
-void ApiSession::switch_events(const ApiRequest& request) {
+void Conversation::switch_events(const ApiRequest& request) {
     has_events_ = request.on;
     put_result(request);
 }
 
-void ApiSession::leave(const ApiRequest& request) {
+void Conversation::leave(const ApiRequest& request) {
     put_result(request);
     if (on_leave) on_leave();
 }
 
-void ApiSession::subscribe(const ApiRequest& request) {
+void Conversation::subscribe(const ApiRequest& request) {
     scratch_.clear();
     TopicPatterns wanted = topics_;
     const auto error = request.topics->empty()
@@ -237,7 +237,7 @@ void ApiSession::subscribe(const ApiRequest& request) {
     put(scratch_);
 }
 
-void ApiSession::unsubscribe(const ApiRequest& request) {
+void Conversation::unsubscribe(const ApiRequest& request) {
     if (!request.topics) topics_.clear();
     for (const std::string& pattern : request.topics.value_or(std::vector<std::string>()))
         topics_.remove(pattern);
@@ -248,7 +248,7 @@ void ApiSession::unsubscribe(const ApiRequest& request) {
 }
 
 // Answered at once when there is no link to measure, else by the event that follows.
-void ApiSession::ping_member(const ApiRequest& request) {
+void Conversation::ping_member(const ApiRequest& request) {
     scratch_.clear();
     const gossip::Snapshot snapshot = hub_.target().snapshot();
     crypto::NodeId id;
@@ -273,57 +273,57 @@ void ApiSession::ping_member(const ApiRequest& request) {
     put(scratch_);
 }
 
-void ApiSession::answer_later(const std::string& line) {
+void Conversation::answer_later(const std::string& line) {
     --unaccepted_;
     put(line);
 }
 
 // ---- what goes out
 
-void ApiSession::deliver(const gossip::Delivery& delivery) {
+void Conversation::deliver(const gossip::Delivery& delivery) {
     if (place_ || !topics_.match(delivery.topic)) return;
     if (wants_batches_) {
         add_to_batch(delivery);
     } else {
         const ApiMessage& message = hub_.written(delivery);
-        outbox_.add_message(message.line, message.payload);
+        backlog_.add_message(message.line, message.payload);
     }
     if (on_output) on_output();
 }
 
-void ApiSession::add_to_batch(const gossip::Delivery& delivery) {
+void Conversation::add_to_batch(const gossip::Delivery& delivery) {
     const std::size_t size = delivery.payload.size();
     if (wants_runs_ && batch_.continues(delivery)) {
-        if (!outbox_.admit_message(batch_.bytes(), size)) return;
+        if (!backlog_.admit_message(batch_.bytes(), size)) return;
         batch_.add_to_run(delivery);
     } else {
         const ApiMessage& message = hub_.written(delivery);
-        if (!outbox_.admit_message(batch_.bytes(), message.line.size() + size)) return;
+        if (!backlog_.admit_message(batch_.bytes(), message.line.size() + size)) return;
         put_in_batch(delivery, message);
     }
     if (batch_.is_full()) flush_batch();
 }
 
-void ApiSession::put_in_batch(const gossip::Delivery& delivery, const ApiMessage& message) {
+void Conversation::put_in_batch(const gossip::Delivery& delivery, const ApiMessage& message) {
     if (message.payload.size() < ApiBatch::kAloneMin) return batch_.add(delivery, message);
     flush_batch();
-    batch_.write_alone(message, outbox_.admitted());
+    batch_.write_alone(message, backlog_.admitted());
 }
 
-void ApiSession::flush_batch() {
-    if (!batch_.empty()) batch_.flush(outbox_.admitted());
+void Conversation::flush_batch() {
+    if (!batch_.empty()) batch_.flush(backlog_.admitted());
 }
 
-void ApiSession::tell(std::string_view line) {
+void Conversation::tell(std::string_view line) {
     if (!has_events_) return;
-    outbox_.add_event(line);
+    backlog_.add_event(line);
     if (on_output) on_output();
 }
 
 // ---- publishing ---------------------------------------------------------------------------------
 // Publishing over one connection: from the request to its one reply.
 
-void ApiSession::begin_publish(const ApiRequest& request, Kind kind) {
+void Conversation::begin_publish(const ApiRequest& request, Kind kind) {
     publish_ = std::make_shared<ApiPublish>();
     publish_->id = request.id;
     publish_->is_many = request.has_sizes;
@@ -345,7 +345,7 @@ void ApiSession::begin_publish(const ApiRequest& request, Kind kind) {
                          "configuration says who may, beside root"};
 }
 
-bool ApiSession::publish_payload() {
+bool Conversation::publish_payload() {
     ApiPublish& publish = *publish_;
     if (publish.refusal) return refuse_message(*publish.refusal), true;
     if (reader_.is_payload_too_large())
@@ -372,7 +372,7 @@ bool ApiSession::publish_payload() {
     return true;
 }
 
-void ApiSession::refuse_message(ApiError error) {
+void Conversation::refuse_message(ApiError error) {
     // Whoever asked hears why there is no answer.
     if (publish_->kind == Kind::answer && publish_->letter)
         hub_.answering().refuse(*publish_->letter, error.message, hub_.now().monotonic);
@@ -382,7 +382,7 @@ void ApiSession::refuse_message(ApiError error) {
     answer_if_complete(*publish_);
 }
 
-void ApiSession::accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id) {
+void Conversation::accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id) {
     publish.ids[index] = id;
     --publish.unaccepted;
     --unaccepted_;
@@ -390,7 +390,7 @@ void ApiSession::accept(ApiPublish& publish, std::size_t index, const gossip::Me
     if (has_stopped_ && on_output) on_output();  // to be taken up again
 }
 
-void ApiSession::answer_if_complete(const ApiPublish& publish) {
+void Conversation::answer_if_complete(const ApiPublish& publish) {
     if (publish.unread > 0 || publish.unaccepted > 0) return;
     std::string line;
     ApiReply reply(line, publish.id, publish.refused == 0);
@@ -412,7 +412,7 @@ void ApiSession::answer_if_complete(const ApiPublish& publish) {
     hub_.asked().begin(*publish.ids[0], *this, publish.meant, now, now + *publish.timeout);
 }
 
-void ApiSession::withdraw(const ApiRequest& request) {
+void Conversation::withdraw(const ApiRequest& request) {
     scratch_.clear();
     answer_withdraw({hub_.context(), request, scratch_}, hub_.allows(peer_, ApiRight::administer));
     put(scratch_);
@@ -422,7 +422,7 @@ void ApiSession::withdraw(const ApiRequest& request) {
 // Subscribers that read from the node's chunk store: what was delivered before they came, and each
 // publisher's messages in order.
 
-bool ApiSession::begin_following(const ApiRequest& request) {
+bool Conversation::begin_following(const ApiRequest& request) {
     if (!request.since && !request.since_id && !request.ordered && !request.name) return true;
     gossip::ReplayStart start{std::nullopt, request.since, request.ordered};
     if (request.since_id) start.after = message_id_from(*request.since_id);
@@ -448,8 +448,8 @@ bool ApiSession::begin_following(const ApiRequest& request) {
 }
 
 // Of a reader with a name: where it was, or as the request says if it is new.
-gossip::ReplayPlace ApiSession::find_place(const ApiRequest& request,
-                                           const gossip::ReplayStart& start) {
+gossip::ReplayPlace Conversation::find_place(const ApiRequest& request,
+                                             const gossip::ReplayStart& start) {
     const Now now = hub_.now();
     NamedReader::Saved& saved = named_->saved();
     if (request.keep) saved.keep = std::clamp(*request.keep, Duration::zero(), NamedReaders::kKeep);
@@ -467,7 +467,7 @@ gossip::ReplayPlace ApiSession::find_place(const ApiRequest& request,
     return found;
 }
 
-void ApiSession::stop_following() {
+void Conversation::stop_following() {
     if (!place_) return;
     if (named_ != nullptr) named_->leave(*place_, hub_.now().wall);
     named_ = nullptr;
@@ -476,7 +476,7 @@ void ApiSession::stop_following() {
 }
 
 // Also for one whose connection has ended: then it says its name.
-void ApiSession::confirm(const ApiRequest& request) {
+void Conversation::confirm(const ApiRequest& request) {
     scratch_.clear();
     const auto message = message_id_from(*request.message);
     NamedReader* const reader =
@@ -497,17 +497,17 @@ void ApiSession::confirm(const ApiRequest& request) {
 }
 
 // A notice that this reader has missed events comes first.
-bool ApiSession::has_room_to_follow() const {
+bool Conversation::has_room_to_follow() const {
     const bool may_send = named_ == nullptr || (!is_named_over_ && !named_->is_full());
-    return may_send && !outbox_.is_lagging() &&
-           queued() < std::min<std::uint64_t>(kQueuedMax, outbox_.limit() / 2);
+    return may_send && !backlog_.is_lagging() &&
+           queued() < std::min<std::uint64_t>(kQueuedMax, backlog_.limit() / 2);
 }
 
-bool ApiSession::can_follow() const {
+bool Conversation::can_follow() const {
     return place_ && has_room_to_follow() && hub_.target().has_more(*place_);
 }
 
-void ApiSession::follow() {
+void Conversation::follow() {
     if (!place_) return;
     const std::size_t enough = queued() + kBytesPerTurn / hub_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / hub_.follower_count();
@@ -535,10 +535,10 @@ void ApiSession::follow() {
     }
 }
 
-void ApiSession::tell_gap(const gossip::ReplayStep& step) {
+void Conversation::tell_gap(const gossip::ReplayStep& step) {
     flush_batch();
     missed_ += step.missed;
-    std::string& line = outbox_.admitted();
+    std::string& line = backlog_.admitted();
     JsonWriter json(line);
     json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(step.gap));
     json.key("messages").number(step.missed).end_object();
@@ -546,7 +546,7 @@ void ApiSession::tell_gap(const gossip::ReplayStep& step) {
 }
 
 // There was room for it before it was read.
-void ApiSession::put_followed(const gossip::Delivery& delivery) {
+void Conversation::put_followed(const gossip::Delivery& delivery) {
     if (wants_runs_ && batch_.continues(delivery)) {
         batch_.add_to_run(delivery);
     } else {
@@ -554,7 +554,7 @@ void ApiSession::put_followed(const gossip::Delivery& delivery) {
         if (wants_batches_)
             put_in_batch(delivery, message);
         else
-            outbox_.admitted().append(message.line).append(text_of(message.payload));
+            backlog_.admitted().append(message.line).append(text_of(message.payload));
     }
     if (batch_.is_full()) flush_batch();
 }
@@ -562,7 +562,7 @@ void ApiSession::put_followed(const gossip::Delivery& delivery) {
 // ---- questions and values -----------------------------------------------------------------------
 // Over one connection: messages to some hosts, questions, answers and values.
 
-std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
+std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
     if (publish_->kind == Kind::answer) {
         const auto id = message_id_from(*request.question);
         const auto answer = id ? hub_.answering().take(*id, *this) : std::nullopt;
@@ -598,7 +598,7 @@ std::optional<ApiError> ApiSession::begin_letter(const ApiRequest& request) {
     return std::nullopt;
 }
 
-bool ApiSession::answer_here(ApiPublish& publish) {
+bool Conversation::answer_here(ApiPublish& publish) {
     if (publish.letter->asker != hub_.target().status().id) return false;
     hub_.answer_here(*publish.letter, reader_.payload());
     --publish.unread;
@@ -606,7 +606,7 @@ bool ApiSession::answer_here(ApiPublish& publish) {
     return true;
 }
 
-void ApiSession::answer_questions(const ApiRequest& request) {
+void Conversation::answer_questions(const ApiRequest& request) {
     scratch_.clear();
     TopicPatterns topics;
     if (const auto error = add_patterns(topics, *request.topics)) {
@@ -618,19 +618,19 @@ void ApiSession::answer_questions(const ApiRequest& request) {
     put(scratch_);
 }
 
-bool ApiSession::hand(std::string_view line, ByteView payload) {
+bool Conversation::hand(std::string_view line, ByteView payload) {
     const std::size_t size = line.size() + payload.size();
-    if (outbox_.size() + size > std::max<std::uint64_t>(outbox_.limit(), 2 * kUnreadMax))
+    if (backlog_.size() + size > std::max<std::uint64_t>(backlog_.limit(), 2 * kUnreadMax))
         return false;
-    outbox_.add_reply(line);
-    outbox_.add_reply(text_of(payload));
+    backlog_.add_reply(line);
+    backlog_.add_reply(text_of(payload));
     if (on_output) on_output();
     return true;
 }
 
 // ---- values
 
-void ApiSession::set_value(const ApiRequest& request) {
+void Conversation::set_value(const ApiRequest& request) {
     gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
     if (request.lifetime) {
         if (*request.lifetime < 1s) return put_result(request, refusals::kBadValueLifetime);
@@ -641,13 +641,13 @@ void ApiSession::set_value(const ApiRequest& request) {
     put_result(request, refusal);
 }
 
-void ApiSession::unset_value(const ApiRequest& request) {
+void Conversation::unset_value(const ApiRequest& request) {
     const auto refusal = hub_.target().unset_value(*request.key);
     if (!refusal) hub_.note_holder(*request.key, nullptr);
     put_result(request, refusal);
 }
 
-void ApiSession::get_values(const ApiRequest& request) {
+void Conversation::get_values(const ApiRequest& request) {
     scratch_.clear();
     TopicPatterns wanted;
     if (const auto error =
@@ -674,7 +674,7 @@ void ApiSession::get_values(const ApiRequest& request) {
     put(scratch_);
 }
 
-bool ApiSession::tell_values() {
+bool Conversation::tell_values() {
     if (!watched_.is_watching()) return true;
     return watched_.tell(
         hub_.target(), [this](const crypto::NodeId& host) { return hub_.naming(host); }, *this);

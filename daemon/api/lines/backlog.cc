@@ -1,4 +1,4 @@
-#include "daemon/api/lines/outbox.h"
+#include "daemon/api/lines/backlog.h"
 
 #include "daemon/api/lines/text.h"
 
@@ -14,26 +14,26 @@ constexpr std::size_t kCutAt = std::size_t{256} << 10;
 }  // namespace
 
 // An empty queue takes anything: a large message must not be larger than every queue.
-bool ApiOutbox::has_room(std::size_t planned, std::size_t added) const {
+bool ApiBacklog::has_room(std::size_t planned, std::size_t added) const {
     const std::size_t queued = size() + planned;
     return !is_lagging() && (queued == 0 || queued + added <= limit_);
 }
 
-bool ApiOutbox::add_message(std::string_view line, ByteView payload) {
+bool ApiBacklog::add_message(std::string_view line, ByteView payload) {
     if (!admit_message(0, line.size() + payload.size())) return false;
     bytes_ += line;
     bytes_ += text_of(payload);
     return true;
 }
 
-bool ApiOutbox::admit_message(std::size_t planned, std::size_t added) {
+bool ApiBacklog::admit_message(std::size_t planned, std::size_t added) {
     if (has_room(planned, added)) return true;
     ++missed_messages_;
     ++missed_total_;
     return false;
 }
 
-bool ApiOutbox::add_event(std::string_view line) {
+bool ApiBacklog::add_event(std::string_view line) {
     if (has_room(0, line.size())) {
         bytes_ += line;
         return true;
@@ -43,7 +43,7 @@ bool ApiOutbox::add_event(std::string_view line) {
     return false;
 }
 
-void ApiOutbox::consume(std::size_t count) {
+void ApiBacklog::consume(std::size_t count) {
     written_ += count;
     if (empty()) {
         bytes_.clear();
@@ -56,7 +56,7 @@ void ApiOutbox::consume(std::size_t count) {
     if (is_lagging() && size() <= limit_ / 2) end_lag();
 }
 
-void ApiOutbox::end_lag() {
+void ApiBacklog::end_lag() {
     JsonWriter json(bytes_);
     json.begin_object().key("event").text("lagged");
     json.key("messages").number(missed_messages_).key("events").number(missed_events_);

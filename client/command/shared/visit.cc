@@ -1,4 +1,4 @@
-#include "client/command/shared/session.h"
+#include "client/command/shared/visit.h"
 
 #include <grp.h>
 #include <sys/stat.h>
@@ -103,16 +103,16 @@ Stop stop_for(const Error& error, const std::string& path) {
     return {kExitRefused, error.what()};
 }
 
-Session::Session(const Globals& globals, int timeout_ms) {
+Visit::Visit(const Globals& globals, int timeout_ms) {
     client_.set_timeout(timeout_ms);
     use([&](Client& client) { client.connect(globals.socket); });
 }
 
-Stop Session::stop_for(const Error& error) const {
+Stop Visit::stop_for(const Error& error) const {
     return client::stop_for(error, client_.socket_path());
 }
 
-Json Session::ask(const char* op, Json members) {
+Json Visit::ask(const char* op, Json members) {
     Json request{{"op", op}};
     request.update(members);
     const std::string line = line_of(request);

@@ -9,9 +9,9 @@
 #include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/kept.h"
 #include "daemon/api/hub.h"
+#include "daemon/api/lines/backlog.h"
 #include "daemon/api/lines/glob.h"
 #include "daemon/api/lines/message.h"
-#include "daemon/api/lines/outbox.h"
 #include "daemon/api/lines/reader.h"
 #include "daemon/api/questions/recipient.h"
 #include "daemon/api/questions/watched_values.h"
@@ -44,7 +44,7 @@ struct ApiPublish {
 // Messages are handed to subscribers as they are delivered. One that asked for what came before,
 // or for order, reads them from the node's chunk store instead, at its own pace and for good: so
 // there is no seam between old and new, and the store is its queue.
-class ApiSession final : public Recipient {
+class Conversation final : public Recipient {
 public:
     // A message that finds no room waits this long for some.
     static constexpr Duration kRoomWaitMax = std::chrono::seconds(10);
@@ -57,12 +57,12 @@ public:
     // Everything that can be asked.
     static ApiOperations operations();
 
-    ApiSession(ApiHub& hub, Peer peer);
-    ~ApiSession() override;
+    Conversation(ApiHub& hub, Peer peer);
+    ~Conversation() override;
 
-    // The outbox has got something to write.
+    // The backlog has got something to write.
     std::function<void()> on_output;
-    // The connected user asked to end the daemon; the reply is in the outbox.
+    // The connected user asked to end the daemon; the reply is in the backlog.
     std::function<void()> on_leave;
 
     void receive(ByteView bytes);
@@ -78,10 +78,10 @@ public:
         return is_out_of_turn_ || (has_stopped_ && !is_blocked()) || can_follow();
     }
     bool is_waiting_for_room() const { return room_deadline_.has_value(); }
-    // To be closed once the outbox is empty.
+    // To be closed once the backlog is empty.
     bool is_finished() const;
 
-    ApiOutbox& outbox() { return outbox_; }
+    ApiBacklog& backlog() { return backlog_; }
     const Peer& peer() const { return peer_; }
     bool is_subscribed() const { return !topics_.empty() || has_events_; }
 
@@ -94,7 +94,7 @@ public:
     bool hand(std::string_view line, ByteView payload) override;
     // Of the values it watches, what has changed. False: not all of it, for want of room.
     bool tell_values();
-    // Puts what a batch has collected into the outbox.
+    // Puts what a batch has collected into the backlog.
     void flush_batch();
 
     // ---- reading from the store
@@ -117,7 +117,7 @@ private:
     gossip::ReplayPlace find_place(const ApiRequest& request, const gossip::ReplayStart& start);
     void confirm(const ApiRequest& request);
     void stop_following();
-    std::size_t queued() const { return outbox_.size() + batch_.bytes(); }
+    std::size_t queued() const { return backlog_.size() + batch_.bytes(); }
     bool has_room_to_follow() const;
     void tell_gap(const gossip::ReplayStep& step);
     void put_followed(const gossip::Delivery& delivery);
@@ -154,7 +154,7 @@ private:
     ApiHub& hub_;
     Peer peer_;
     ApiReader reader_{operations()};
-    ApiOutbox outbox_;
+    ApiBacklog backlog_;
     TopicPatterns topics_;
     WatchedValues watched_;
     ApiBatch batch_;

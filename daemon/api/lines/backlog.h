@@ -14,9 +14,9 @@ namespace hearsay::host {
 // 2. Messages and events enter while the whole queue stays within its limit. The first that does
 //    not makes the reader a lagging one: nothing but replies enters until half of the limit is
 //    free, and then a notice with the counts comes first. So the notice stands where they miss.
-class ApiOutbox {
+class ApiBacklog {
 public:
-    explicit ApiOutbox(std::uint64_t limit) : limit_(limit) {}
+    explicit ApiBacklog(std::uint64_t limit) : limit_(limit) {}
 
     void add_reply(std::string_view line) { bytes_ += line; }
     // Both: false when it was counted instead.

@@ -1,4 +1,4 @@
-#include "daemon/api/session.h"
+#include "daemon/api/conversation.h"
 
 #include <algorithm>
 
@@ -81,15 +81,15 @@ TEST_CASE("a publish without room waits and reads no further until there is some
     f.target.room = 1;
     f.send("{\"op\":\"publish\",\"id\":1,\"topic\":\"t\",\"sizes\":[1,1]}\nab{\"op\":\"ping\"}\n");
     CHECK(f.target.published.size() == 1);
-    CHECK_FALSE(f.session.wants_input());
-    CHECK(f.session.is_waiting_for_room());
-    f.session.resume();
-    CHECK(f.session.is_waiting_for_room());
+    CHECK_FALSE(f.conversation.wants_input());
+    CHECK(f.conversation.is_waiting_for_room());
+    f.conversation.resume();
+    CHECK(f.conversation.is_waiting_for_room());
     f.target.room = 5;
-    f.session.resume();
+    f.conversation.resume();
     CHECK(f.target.published.size() == 2);
     CHECK(f.target.published[1].payload == "b");
-    CHECK(f.session.wants_input());
+    CHECK(f.conversation.wants_input());
     CHECK(f.reply() == Json::parse(R"({"ok":true})"));  // the ping
 }
 
@@ -97,15 +97,15 @@ TEST_CASE("a publish without room is refused after ten seconds") {
     Fixture f;
     f.target.room = 0;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"sizes\":[1,1,1]}\nabc");
-    f.now.monotonic += ApiSession::kRoomWaitMax - 1ns;
-    f.session.resume();
+    f.now.monotonic += Conversation::kRoomWaitMax - 1ns;
+    f.conversation.resume();
     CHECK(f.take().empty());
     f.now.monotonic += 1ns;
-    f.session.resume();
+    f.conversation.resume();
     const Json reply = f.reply();  // the rest is not waited for
     CHECK(reply["refused"] == 3);
     CHECK(reply["error"]["code"] == "busy");
-    CHECK(f.session.wants_input());
+    CHECK(f.conversation.wants_input());
 }
 
 TEST_CASE("a publish that will not wait is refused at once") {
@@ -113,19 +113,19 @@ TEST_CASE("a publish that will not wait is refused at once") {
     f.target.room = 0;
     const Json reply = f.ask(R"({"op":"publish","topic":"t","size":0,"wait":false})");
     CHECK(reply["error"]["code"] == "busy");
-    CHECK(f.session.wants_input());
+    CHECK(f.conversation.wants_input());
 }
 
 TEST_CASE("at most 1,024 messages of a connection wait to be accepted") {
     Fixture f;
     for (int i = 0; i < 1100; ++i) f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n");
-    CHECK(f.target.published.size() == ApiSession::kUnacceptedMax);
-    CHECK_FALSE(f.session.wants_input());
-    CHECK_FALSE(f.session.wants_turn());
+    CHECK(f.target.published.size() == Conversation::kUnacceptedMax);
+    CHECK_FALSE(f.conversation.wants_input());
+    CHECK_FALSE(f.conversation.wants_turn());
     f.accept(1);
-    CHECK(f.session.wants_turn());
-    f.session.resume();
-    CHECK(f.target.published.size() == ApiSession::kUnacceptedMax + 1);
+    CHECK(f.conversation.wants_turn());
+    f.conversation.resume();
+    CHECK(f.target.published.size() == Conversation::kUnacceptedMax + 1);
 }
 
 TEST_CASE("who may not publish is told which key says so, and the payload is skipped") {
@@ -169,7 +169,7 @@ TEST_CASE("every operation that changes something needs an administrator") {
 
 TEST_CASE("a message comes once to every connection that listens, however many patterns match") {
     Fixture f;
-    ApiSession other(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation other(f.hub, Peer{kAnn, kAnn, {}});
     CHECK(f.ask(R"({"op":"subscribe","topics":["deploy","de*","ci.?"]})")["ok"] == true);
     f.hub.handle_delivery(delivery("deploy", "abc"));
     f.hub.handle_delivery(delivery("other", "x"));
@@ -226,12 +226,12 @@ TEST_CASE("unsubscribing by pattern and as a whole ends deliveries") {
 TEST_CASE("a slow reader loses messages and is told how many") {
     Fixture f;
     f.target.configuration.api.subscriber_queue = 64 << 10;
-    ApiSession slow(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation slow(f.hub, Peer{kAnn, kAnn, {}});
     slow.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"]}\n"));
     f.take(slow);
     const std::string payload(10'000, 'x');
     for (int i = 0; i < 20; ++i) f.hub.handle_delivery(delivery("t", payload));
-    CHECK(slow.outbox().size() <= 64 << 10);
+    CHECK(slow.backlog().size() <= 64 << 10);
     f.take(slow);
     const Json notice = Json::parse(f.take(slow));
     CHECK(notice == Json::parse(R"({"event":"lagged","messages":14,"events":0})"));
@@ -390,14 +390,14 @@ TEST_CASE("a connection that reads no replies is served no further") {
     f.target.configuration.node.name = std::string(200, 'n');
     std::string many;
     for (int i = 0; i < 16; ++i) many += "{\"op\":\"config.show\"}\n";
-    while (f.session.wants_input()) {
+    while (f.conversation.wants_input()) {
         f.send(many);
-        f.session.resume();
+        f.conversation.resume();
     }
-    CHECK(f.session.outbox().size() < ApiSession::kUnreadMax + (1 << 20));
-    CHECK_FALSE(f.session.wants_turn());
+    CHECK(f.conversation.backlog().size() < Conversation::kUnreadMax + (1 << 20));
+    CHECK_FALSE(f.conversation.wants_turn());
     f.take();
-    CHECK(f.session.wants_turn());
+    CHECK(f.conversation.wants_turn());
 }
 
 TEST_CASE("many requests are served over several turns") {
@@ -409,9 +409,9 @@ TEST_CASE("many requests are served over several turns") {
         return std::count(bytes.begin(), bytes.end(), '\n');
     };
     auto count = replies(f.take());
-    CHECK(count == ApiSession::kRequestsPerTurn);
-    while (f.session.wants_turn()) {
-        f.session.resume();
+    CHECK(count == Conversation::kRequestsPerTurn);
+    while (f.conversation.wants_turn()) {
+        f.conversation.resume();
         count += replies(f.take());
     }
     CHECK(count == 100);
@@ -420,18 +420,18 @@ TEST_CASE("many requests are served over several turns") {
 TEST_CASE("after its end a connection gets what it asked for and is finished") {
     Fixture f;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":1}\nx");
-    f.session.receive_end();
-    CHECK_FALSE(f.session.is_finished());
+    f.conversation.receive_end();
+    CHECK_FALSE(f.conversation.is_finished());
     f.accept(1);
-    CHECK(f.session.is_finished());
+    CHECK(f.conversation.is_finished());
     CHECK(f.reply()["ok"] == true);
 }
 
 TEST_CASE("a payload that ends early is answered before the connection is closed") {
     Fixture f;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"id\":5,\"size\":9}\nv2");
-    f.session.receive_end();
-    CHECK(f.session.is_finished());
+    f.conversation.receive_end();
+    CHECK(f.conversation.is_finished());
     const Json reply = f.reply();
     CHECK(reply["id"] == 5);
     CHECK(reply["error"]["code"] == "bad_size");
@@ -441,15 +441,15 @@ TEST_CASE("a payload that ends early is answered before the connection is closed
 TEST_CASE("a last request without a newline is answered") {
     Fixture f;
     f.send("{\"op\":\"ping\"}");
-    f.session.receive_end();
+    f.conversation.receive_end();
     CHECK(f.reply()["ok"] == true);
-    CHECK(f.session.is_finished());
+    CHECK(f.conversation.is_finished());
 }
 
 TEST_CASE("a connection that went before its publish was accepted is forgotten") {
     Fixture f;
     {
-        ApiSession gone(f.hub, Peer{kAnn, kAnn, {}});
+        Conversation gone(f.hub, Peer{kAnn, kAnn, {}});
         gone.receive(bytes_of("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n"));
     }
     f.accept(1);  // must not touch it
@@ -458,11 +458,11 @@ TEST_CASE("a connection that went before its publish was accepted is forgotten")
 
 TEST_CASE("mistakes on one connection leave the others alone") {
     Fixture f;
-    ApiSession other(f.hub, Peer{kAnn, kAnn, {}});
+    Conversation other(f.hub, Peer{kAnn, kAnn, {}});
     other.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"]}\n"));
     f.take(other);
     f.send("rubbish\n{\"op\":\"publish\",\"topic\":\"t\",\"size\":-1}\n");
-    CHECK(f.session.is_finished());
+    CHECK(f.conversation.is_finished());
     f.hub.handle_delivery(delivery("t", "x"));
     CHECK_FALSE(f.take(other).empty());
     CHECK_FALSE(other.is_finished());
@@ -474,7 +474,7 @@ TEST_CASE("more than 256 patterns are refused and change nothing") {
     for (int i = 1; i < 300; ++i) topics += ",\"a" + std::to_string(i) + "\"";
     const Json reply = f.ask(R"({"op":"subscribe","topics":[)" + topics + "]}");
     CHECK(reply["error"]["code"] == "too_many_topics");
-    CHECK_FALSE(f.session.is_subscribed());
+    CHECK_FALSE(f.conversation.is_subscribed());
     CHECK(f.ask(R"({"op":"subscribe","topics":[]})")["error"]["code"] == "bad_topic");
 }
 

@@ -30,17 +30,17 @@ std::vector<Bytes> contents_of(const msghdr& header) {
         const Bytes piece = content_of(header.msg_iov[i]);
         if (!is_begun) contents.emplace_back();
         contents.back().insert(contents.back().end(), piece.begin(), piece.end());
-        is_begun = piece.size() == UdpOutbox::kPlaceSize;
+        is_begun = piece.size() == UdpSendQueue::kPlaceSize;
     }
     return contents;
 }
 
 std::vector<std::size_t> counts_after(std::initializer_list<std::size_t> sizes, bool segments) {
-    UdpOutbox outbox(AF_INET);
-    outbox.segments = segments;
-    for (const std::size_t size : sizes) outbox.add(peer(0), {}, Bytes(size, 1));
+    UdpSendQueue send_queue(AF_INET);
+    send_queue.segments = segments;
+    for (const std::size_t size : sizes) send_queue.add(peer(0), {}, Bytes(size, 1));
     std::vector<std::size_t> counts;
-    for (const mmsghdr& message : outbox.fill()) counts.push_back(message.msg_hdr.msg_iovlen);
+    for (const mmsghdr& message : send_queue.fill()) counts.push_back(message.msg_hdr.msg_iovlen);
     return counts;
 }
 
@@ -58,94 +58,94 @@ TEST_CASE("datagrams share a message while they are of one size, a shorter one e
 }
 
 TEST_CASE("a message holds no more than the kernel takes", "[host][udp]") {
-    UdpOutbox outbox(AF_INET);
-    outbox.segments = true;
+    UdpSendQueue send_queue(AF_INET);
+    send_queue.segments = true;
     const std::size_t size = 1400;
-    for (std::size_t i = 0; i < 100; ++i) outbox.add(peer(0), {}, Bytes(size, 1));
-    for (std::size_t i = 0; i < 100; ++i) outbox.add(peer(1), {}, Bytes(50, 1));
-    const auto messages = outbox.fill();
+    for (std::size_t i = 0; i < 100; ++i) send_queue.add(peer(0), {}, Bytes(size, 1));
+    for (std::size_t i = 0; i < 100; ++i) send_queue.add(peer(1), {}, Bytes(50, 1));
+    const auto messages = send_queue.fill();
     REQUIRE(messages.size() == 5);
-    REQUIRE(outbox.datagrams_in(0) == UdpOutbox::kMessageSizeMax / size);
-    REQUIRE(outbox.datagrams_in(3) == UdpOutbox::kSegmentsMax);
+    REQUIRE(send_queue.datagrams_in(0) == UdpSendQueue::kMessageSizeMax / size);
+    REQUIRE(send_queue.datagrams_in(3) == UdpSendQueue::kSegmentsMax);
 }
 
 TEST_CASE("a large datagram takes as much of the queue as small ones of its length",
           "[host][udp]") {
-    UdpOutbox outbox(AF_INET);
-    const Bytes large(UdpOutbox::kDatagramMax, 1);
+    UdpSendQueue send_queue(AF_INET);
+    const Bytes large(UdpSendQueue::kDatagramMax, 1);
     std::size_t count = 0;
-    for (; outbox.has_room_for(large.size()); ++count) outbox.add(peer(0), {}, large);
+    for (; send_queue.has_room_for(large.size()); ++count) send_queue.add(peer(0), {}, large);
     const std::size_t places =
-        (UdpOutbox::kDatagramMax + UdpOutbox::kPlaceSize - 1) / UdpOutbox::kPlaceSize;
-    REQUIRE(count == UdpOutbox::kQueueMax / places);
-    REQUIRE(outbox.fill().size() == UdpOutbox::kMessagesMax);
-    outbox.remove(1);
-    REQUIRE(outbox.has_room_for(large.size()));
+        (UdpSendQueue::kDatagramMax + UdpSendQueue::kPlaceSize - 1) / UdpSendQueue::kPlaceSize;
+    REQUIRE(count == UdpSendQueue::kQueueMax / places);
+    REQUIRE(send_queue.fill().size() == UdpSendQueue::kMessagesMax);
+    send_queue.remove(1);
+    REQUIRE(send_queue.has_room_for(large.size()));
 }
 
 TEST_CASE("one source of the same destination is another message", "[host][udp]") {
-    UdpOutbox outbox(AF_INET);
-    outbox.segments = true;
+    UdpSendQueue send_queue(AF_INET);
+    send_queue.segments = true;
     const LocalAddress from{Endpoint::ipv4(10, 9, 9, 9, 0), 0};
-    outbox.add(peer(0), {}, Bytes(10, 1));
-    outbox.add(peer(0), from, Bytes(10, 2));
-    outbox.add(peer(0), {}, Bytes(10, 3));
-    const auto messages = outbox.fill();
+    send_queue.add(peer(0), {}, Bytes(10, 1));
+    send_queue.add(peer(0), from, Bytes(10, 2));
+    send_queue.add(peer(0), {}, Bytes(10, 3));
+    const auto messages = send_queue.fill();
     REQUIRE(messages.size() == 2);
     REQUIRE(contents_of(messages[0].msg_hdr) == std::vector<Bytes>{Bytes(10, 1), Bytes(10, 3)});
     REQUIRE(contents_of(messages[1].msg_hdr) == std::vector<Bytes>{Bytes(10, 2)});
 }
 
 TEST_CASE("after a refusal the datagrams of that message go singly", "[host][udp]") {
-    UdpOutbox outbox(AF_INET);
-    outbox.segments = true;
-    for (std::size_t i = 0; i < 6; ++i) outbox.add(peer(0), {}, Bytes(10, 1));
-    REQUIRE(outbox.fill().size() == 1);
-    outbox.send_singly(2);
-    const auto messages = outbox.fill();
+    UdpSendQueue send_queue(AF_INET);
+    send_queue.segments = true;
+    for (std::size_t i = 0; i < 6; ++i) send_queue.add(peer(0), {}, Bytes(10, 1));
+    REQUIRE(send_queue.fill().size() == 1);
+    send_queue.send_singly(2);
+    const auto messages = send_queue.fill();
     REQUIRE(messages.size() == 3);
     REQUIRE(messages[2].msg_hdr.msg_iovlen == 4);
-    outbox.remove_first_datagram();
-    REQUIRE(outbox.waiting() == 5);
+    send_queue.remove_first_datagram();
+    REQUIRE(send_queue.waiting() == 5);
 }
 
 // Random operations beside one queue for each destination.
 TEST_CASE("what is added leaves in its destination's order, however it is cut", "[host][udp]") {
     const std::uint32_t seed = GENERATE(1u, 2u, 3u, 4u);
     std::mt19937 random(seed);
-    UdpOutbox outbox(AF_INET);
+    UdpSendQueue send_queue(AF_INET);
     std::map<Endpoint, std::deque<Bytes>> queues;
     std::size_t waiting = 0;
     std::uint32_t number = 0;
     for (int step = 0; step < 4000; ++step) {
-        outbox.segments = random() % 4 != 0;
+        send_queue.segments = random() % 4 != 0;
         // More destinations than are compared, now and then.
         const std::size_t peers = random() % 10 == 0 ? 200 : 5;
-        for (std::size_t i = random() % 60; i > 0 && outbox.has_room_for(5000); --i) {
+        for (std::size_t i = random() % 60; i > 0 && send_queue.has_room_for(5000); --i) {
             const Endpoint to = peer(random() % peers);
             const std::size_t size = random() % 20 == 0 ? 5000 : 40;
             Bytes bytes(random() % 3 == 0 ? random() % 20 : size, 0);
             for (std::size_t b = 0; b < std::min<std::size_t>(4, bytes.size()); ++b)
                 bytes[b] = static_cast<std::uint8_t>(number >> (8 * b));
             ++number;
-            outbox.add(to, {}, bytes);
+            send_queue.add(to, {}, bytes);
             queues[to].push_back(std::move(bytes));
             ++waiting;
         }
-        REQUIRE(outbox.waiting() == waiting);
-        const auto messages = outbox.fill();
+        REQUIRE(send_queue.waiting() == waiting);
+        const auto messages = send_queue.fill();
         REQUIRE(messages.empty() == (waiting == 0));
         const std::size_t sent = messages.empty() ? 0 : random() % (messages.size() + 1);
         for (std::size_t i = 0; i < sent; ++i) {
-            auto& queue = queues[outbox.destination_of(i)];
+            auto& queue = queues[send_queue.destination_of(i)];
             const auto contents = contents_of(messages[i].msg_hdr);
-            REQUIRE(outbox.datagrams_in(i) == contents.size());
+            REQUIRE(send_queue.datagrams_in(i) == contents.size());
             for (const Bytes& bytes : contents) {
                 REQUIRE(bytes == queue.front());
                 queue.pop_front();
                 --waiting;
             }
         }
-        outbox.remove(sent);
+        send_queue.remove(sent);
     }
 }

@@ -32,10 +32,10 @@ struct Globals {
 };
 
 // The connection of one run of the command. Everything that goes wrong is a Stop.
-class Session {
+class Visit {
 public:
     // The time limit is for connecting and for each answer. A publish may wait 10 s for room.
-    explicit Session(const Globals& globals, int timeout_ms = 15'000);
+    explicit Visit(const Globals& globals, int timeout_ms = 15'000);
 
     // The reply to {"op": op, ...members}.
     Json ask(const char* op, Json members = Json::object());
