@@ -165,7 +165,7 @@ Result<std::uint64_t, UnitError> parse_size(std::string_view text) {
 }
 
 std::string format_size(std::uint64_t bytes) {
-    for (const Unit& unit : std::span(kSizeUnits).first(3))
+    for (const Unit& unit : std::span(kSizeUnits).first(4))
         if (bytes != 0 && bytes % unit.factor == 0)
             return std::to_string(bytes / unit.factor) + std::string(unit.name);
     return std::to_string(bytes) + "B";

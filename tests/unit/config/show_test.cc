@@ -65,6 +65,7 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
     config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, 1, 64 << 10};
+    config.files = {{"ops"}, "/srv/files", std::uint64_t{2} << 40, 20'000'000, 0};
     config.log.level = LogLevel::error;
 
     CHECK(changed_keys(config, Config{}).size() == keys().size());
