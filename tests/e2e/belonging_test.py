@@ -54,6 +54,13 @@ class Tokens(Kept):
 
 
 class Rules(Kept):
+    def test_the_host_that_bans_tells_its_programs_as_all_others_do(self):
+        a, _ = self.network_of("alpha", "beta")
+        with a.api() as api:
+            api.call("events")
+            a.call("network.ban", member="beta")
+            self.assertEqual(api.next_event("banned")[0]["name"], "beta")
+
     def test_a_rule_stays_while_hundreds_are_made_and_lifted(self):
         a, b = self.network_of("alpha", "beta")
         with a.api() as api:

@@ -14,7 +14,8 @@ void Outbox::begin() {
     deliveries_.clear();
     delivery_places_.clear();
     delivered_.clear();
-    events_.clear();
+    events_.erase(events_.begin(), events_.begin() + static_cast<std::ptrdiff_t>(events_taken_));
+    events_taken_ = 0;
 }
 
 MutableBytes Outbox::datagram() {
@@ -61,6 +62,7 @@ Outputs Outbox::take() {
         deliveries_[i].topic = text_of(all.subspan(topic_at, payload_at - topic_at));
         deliveries_[i].payload = all.subspan(payload_at, deliveries_[i].payload.size());
     }
+    events_taken_ = events_.size();
     return {transmits_, verifications_, deliveries_, events_};
 }
 

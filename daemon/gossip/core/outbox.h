@@ -19,7 +19,8 @@ public:
 
     Outbox();
 
-    // Forgets the outputs of the last call.
+    // Forgets the outputs of the last call. Events told since then stay: a command has no
+    // outputs, the next call has.
     void begin();
     // Valid until begin().
     Outputs take();
@@ -57,6 +58,7 @@ private:
     std::vector<std::pair<std::size_t, std::size_t>> delivery_places_;  // topic, payload
     Bytes delivered_;
     std::vector<Event> events_;
+    std::size_t events_taken_ = 0;
 };
 
 }  // namespace hearsay::gossip

@@ -62,6 +62,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     const bool has_lost_kept = setup.has_lost_kept;
     parts_ = std::make_unique<Parts>(std::move(setup), now);
     parts_->keeping.begin(std::move(keeping), now);
+    parts_->core.outbox.take();  // decisions from the disk are no news
     parts_->board.begin(values, now);
     parts_->kept.begin(std::move(kept_before), now);
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);

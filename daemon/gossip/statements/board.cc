@@ -122,10 +122,11 @@ void Board::answer_for_us(SignedValue said, Now now) {
     if (known != nullptr && ordered_.contains(says.key)) return sign(known->says, above, now);
     if (says.is_held) return sign(unsetting(says, now.wall), above, now);
     if (known == nullptr ? says.is_set : known->says.since_ms != says.since_ms) {
-        Event& event = news_.emplace_back();
+        Event event;
         event.kind = EventKind::value_restored;
         event.member = core_.self_id;
         event.text = says.key;
+        core_.outbox.tell(std::move(event));
     }
     take(std::move(said), 0, now);
 }
@@ -220,16 +221,12 @@ void Board::tell_event(const Value& value) {
     event.kind = EventKind::value_changed;
     event.member = value.host;
     event.name = value.key;
-    if (value.host == core_.self_id)
-        news_.push_back(std::move(event));
-    else
-        core_.outbox.tell(std::move(event));
+    core_.outbox.tell(std::move(event));
 }
 
 void Board::handle_timeout(Now now) {
     if (listen_until_ && *listen_until_ <= now.monotonic) end_listening(now);
     if (sign_at_ && *sign_at_ <= now.monotonic) sign_again(now);
-    for (Event& event : std::exchange(news_, {})) core_.outbox.tell(std::move(event));
     if (save_at_ && *save_at_ <= now.monotonic) {
         save_at_.reset();
         is_save_due_ = true;

@@ -111,7 +111,6 @@ private:
     bool has_listened_ = false;
     std::optional<Instant> listen_until_;
     bool is_save_due_ = false;
-    std::vector<Event> news_;  // of own values: a command has no outputs, the next call has
 };
 
 }  // namespace hearsay::gossip
