@@ -87,7 +87,7 @@ def hearsay_half_rate(lan, file):
 def udpcast(lan, file):
     for host in lan.hosts:  # without a route its multicast goes nowhere, and it waits for ever
         run_program("ip", "-n", host.namespace, "route", "replace", "224.0.0.0/4", "dev", "eth0")
-    both = ["--nokbd", "--interface", "eth0", "--file"]
+    both = ["--mcast-rdv-address", "239.81.0.1", "--nokbd", "--interface", "eth0", "--file"]
     receivers = [lan.spawn(number, "udp-receiver", *both, lan.folder(number) / file.name) for number in OTHERS]
     for number in OTHERS:
         wait_for_port(lan, number, 9000)
