@@ -1,28 +1,25 @@
 #include "config/show.h"
 
-#include <algorithm>
-
 #include "config/keys.h"
 
 namespace hearsay::config {
 
 namespace {
 
-constexpr std::string_view kAddedSince[] = {"network.keeper"};
+bool is_new(const Key& key) { return key.section == "files" || key.path() == "network.keeper"; }
 
 std::string show(const Config& config, bool is_for_any) {
     const Config defaults;
     std::string text;
     std::string_view section;
     for (const Key& key : keys()) {
+        const std::string value = value_text(key, config);
+        const std::string usual = value_text(key, defaults);
+        if (is_for_any && is_new(key) && value == usual) continue;
         if (key.section != section) {
             section = key.section;
             text += (text.empty() ? "[" : "\n[") + std::string(section) + "]\n";
         }
-        const std::string value = value_text(key, config);
-        const std::string usual = value_text(key, defaults);
-        const bool is_new = std::ranges::find(kAddedSince, key.path()) != std::end(kAddedSince);
-        if (is_for_any && is_new && value == usual) continue;
         text += std::string(key.name) + " = " + value;
         text += value == usual ? "\n" : "  # default " + usual + "\n";
     }

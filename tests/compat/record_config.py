@@ -11,7 +11,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ENTRIES = {
     "listen.addresses": "10.0.0.{n}", "discovery.interfaces": "eth{n}", "wire.codecs": "codec{n}",
     "wire.plugins": "/usr/lib/codec{n}.so", "api.publishers": "user{n}",
-    "api.administrators": "@group{n}",
+    "api.administrators": "@group{n}", "files.senders": "role{n}",
 }
 KEEPER = "4cvsf4myi6rwwhmvo52pxiidw56jprtpwpbtewvjnjqyz5e5evqa"
 # Given to a daemon too: nothing here leads off the machine.
@@ -31,6 +31,8 @@ USUAL = {
     "api.socket": "/run/other.sock", "api.group": "adm", "api.publishers": ["alice", "@wheel"],
     "api.administrators": ["root"], "api.clients": 12, "api.subscriber_queue": "128KiB",
     "log.level": "debug", "network.keeper": KEEPER,
+    "files.senders": ["ops"], "files.folder": "/srv/files", "files.room": "50GiB", "files.rate": "20MB",
+    "files.port": 4329,
 }
 
 
@@ -51,7 +53,7 @@ def at_bound(path: str, kind: str, amount: int, is_most: bool) -> object:
     if path == "network.keeper":
         return KEEPER if amount else ""
     if kind == "text":
-        is_path = path in ("node.state_dir", "network.file", "api.socket")
+        is_path = path in ("node.state_dir", "network.file", "api.socket", "files.folder")
         return ("/" + "x" * (amount - 1) if is_path else "x" * amount) if amount else ""
     if kind == "duration":
         return f"{amount // 1_000_000}ms"  # the bound is in nanoseconds

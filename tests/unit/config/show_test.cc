@@ -25,6 +25,7 @@ TEST_CASE("what the first release does not know is not shown to it while it says
           "[config][show]") {
     Config config;
     CHECK(show_to_any(config).find("keeper") == std::string::npos);
+    CHECK(show_to_any(config).find("[files]") == std::string::npos);
     CHECK(show_to_any(config).find("file = ") != std::string::npos);
     config.network.keeper = std::string(52, 'a');
     CHECK(show_to_any(config).find("keeper = ") != std::string::npos);
