@@ -85,7 +85,7 @@ bool Folder::look() {
 
 void Folder::read(bool is_first) {
     problems_.clear();
-    warnings_ = config::unread_handler_files(path_);
+    warnings_ = config::unread_files_in(path_);
     std::set<std::string> there;
     std::set<std::string> new_texts;
     for (config::HandlerFile& file : config::load_handlers(path_)) {

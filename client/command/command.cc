@@ -5,6 +5,7 @@
 #include <exception>
 #include <iostream>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "client/command/shared/arguments.h"
@@ -159,6 +160,47 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
     return {level, ""};
 }
 
+// The first word behind the verb that is neither an option nor its value; or "--".
+auto first_operand(const std::vector<std::string>& words, const CLI::App& verb) {
+    auto word = words.begin();
+    for (bool is_behind_verb = false; word != words.end() && *word != "--"; ++word) {
+        if (!word->starts_with('-') && std::exchange(is_behind_verb, true)) break;
+        const CLI::Option* option = verb.get_option_no_throw(*word);
+        if (option == nullptr) option = verb.get_parent()->get_option_no_throw(*word);
+        if (option != nullptr && option->get_items_expected_max() > 0 && word + 1 != words.end())
+            ++word;
+    }
+    return word;
+}
+
+// Slips that would run another command than is meant, or on other hosts. Empty: none.
+std::string slip_around_command(const std::vector<std::string>& words, const CLI::App& verb) {
+    const std::string& name = verb.get_name();
+    if (name != "run" && name != "once" && name != "hold") return "";
+    auto word = first_operand(words, verb);
+    const bool is_parted = word != words.end() && *word == "--";
+    if (name != "run")
+        return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
+    for (; !is_parted && word != words.end(); ++word)
+        if (word->starts_with("--") && has_option(verb, *word))
+            return "is " + printable(*word) +
+                   " for hearsay or for the command? Part them: hearsay run OPTIONS -- COMMAND";
+    return "";
+}
+
+// If `verb` is that one: all behind its own options becomes one word, which the library leaves
+// alone.
+void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
+    if (verb.get_name() != "run") return;
+    const auto word = first_operand(words, verb);
+    if (word == words.end()) return;
+    std::string joined;
+    for (auto part = word + (*word == "--" ? 1 : 0); part != words.end(); ++part)
+        joined += *part + '\0';
+    words.erase(word, words.end());
+    if (!joined.empty()) words.insert(words.end(), {"--", joined});
+}
+
 // The innermost verb that was named, for its help.
 const CLI::App& chosen_verb(const CLI::App& app) {
     const CLI::App* level = &app;
@@ -238,6 +280,8 @@ int run_command(int count, char** arguments) {
     };
     const Way way = follow(app, words);
     if (!way.problem.empty()) return mistake(*way.end, way.problem);
+    if (const std::string slip = slip_around_command(words, *way.end); !slip.empty())
+        return mistake(*way.end, slip);
     if (!is_help) join_command_of_run(words, *way.end);
     const bool is_answered_by_option = std::any_of(
         words.begin(), words.end(),

@@ -146,7 +146,7 @@ void add_handler_files(const std::vector<config::HandlerFile>& files, config::Lo
 void add_handler_folder(const std::string& folder, config::Loaded& loaded,
                         std::vector<std::string>& warnings) {
     add_handler_files(config::load_handlers(folder), loaded, warnings);
-    for (const std::string& unread : config::unread_handler_files(folder))
+    for (const std::string& unread : config::unread_files_in(folder))
         warnings.push_back(printable(unread));
 }
 
@@ -156,7 +156,11 @@ bool is_of_services(const std::string& place) {
 }
 
 // A folder, or one file.
-void add_service_files(const std::string& place, config::Loaded& loaded) {
+void add_service_files(const std::string& place, config::Loaded& loaded,
+                       std::vector<std::string>& warnings) {
+    if (std::filesystem::is_directory(place))
+        for (const std::string& unread : config::unread_files_in(place))
+            warnings.push_back(printable(unread));
     for (const config::ServiceFile& file : std::filesystem::is_directory(place)
                                                ? config::load_services(place)
                                                : std::vector{config::load_service_file(place)}) {
@@ -176,7 +180,7 @@ void check(const ConfigOptions& options) {
     } else if (!options.file.empty() && is_handler_file(options.file)) {
         add_handler_files({config::load_handler_file(options.file)}, loaded, warnings);
     } else if (!options.file.empty() && is_of_services(options.file)) {
-        add_service_files(options.file, loaded);
+        add_service_files(options.file, loaded, warnings);
     } else {
         // A file of conf.d is judged as what it is: a part of the whole.
         loaded = main_file == options.file
@@ -185,7 +189,7 @@ void check(const ConfigOptions& options) {
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
         if (options.file.empty() && access(config::kServicesFolder.data(), F_OK) == 0)
-            add_service_files(std::string(config::kServicesFolder), loaded);
+            add_service_files(std::string(config::kServicesFolder), loaded, warnings);
         if (options.file.empty())
             add_handler_folder(std::string(config::kHandlersFolder), loaded, warnings);
     }

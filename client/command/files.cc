@@ -161,6 +161,11 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
         FilesDesk(visit.client()).ask({{"op", "remove"}, {"name", typed_file_name(name)}});
     const Json& old = words.at("replaces");
     if (old.is_null() && !options.is_everywhere) throw unknown;
+    if (old.is_null())
+        std::fprintf(stderr,
+                     "hearsay: no file \"%s\" is here; other hosts lose only one of exactly that "
+                     "name, if they have it\n",
+                     printable(name).c_str());
 
     std::vector<std::string> to;
     if (!options.is_everywhere) to.push_back(visit.ask("key").at("node"));

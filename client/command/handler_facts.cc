@@ -123,7 +123,7 @@ std::vector<Finding> handler_findings(const std::string& folder) {
             for (Finding& one : problems_of_host(handler))
                 if (file.problems.empty()) found.push_back(std::move(one));
     }
-    for (const std::string& unread : config::unread_handler_files(folder))
+    for (const std::string& unread : config::unread_files_in(folder))
         found.push_back({"handler", printable(unread), {"ls -l " + folder}, true});
     return found;
 }

@@ -224,12 +224,15 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
         nullptr, 0, run_time_ms("--timeout", options.timeout, "1s", "1d"),
         run_time_ms("--later", options.later, "1h", "30d"), options.at_once};
     RunTally tally;
-    Visit(globals).use([&](Client& client) {
+    bool is_known = id.empty();
+    Visit visit(globals);
+    visit.use([&](Client& client) {
         note_run_signals();
         if (id.empty())
             id = client.run(options.command, options.to, chosen);
         else
             client.run_results(id, options.to);
+        is_known = is_known || !visit.ask("kept", {{"message", id}}).at("kept").empty();
         if (!options.stop.empty()) client.run_stop();
         follow_run(client, id, options.is_json, tally);
         if (options.command.empty() || !wants_run_stopped()) return;
@@ -250,29 +253,14 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
     tell_next_steps(options, id, tally);
     if (run_signal != 0) throw Stop{128 + run_signal, ""};
     if (tally.size() == 0) throw Stop{kExitRefused, "no host is meant by " + all_of(options.to)};
+    if (!is_known && tally.with({"ok", "failed", "running", "lost"}).empty())
+        throw Stop{kExitRefused, "no host that has answered knows the run " + id +
+                                     "; `hearsay kept` shows those that wait"};
     if (options.stop.empty() ? well < tally.size() : !tally.with({"lost", "silent"}).empty())
         throw Stop{kExitRefused, ""};
 }
 
 }  // namespace
-
-void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
-    if (verb.get_name() != "run") return;
-    auto word = words.begin();
-    for (bool is_behind_verb = false; word != words.end() && *word != "--"; ++word) {
-        if (!word->starts_with('-') && std::exchange(is_behind_verb, true)) break;
-        const CLI::Option* option = verb.get_option_no_throw(*word);
-        if (option == nullptr) option = verb.get_parent()->get_option_no_throw(*word);
-        if (option != nullptr && option->get_items_expected_max() > 0 && word + 1 != words.end())
-            ++word;
-    }
-    if (word == words.end()) return;
-    std::string joined;
-    for (auto part = word + (*word == "--" ? 1 : 0); part != words.end(); ++part)
-        joined += *part + '\0';
-    words.erase(word, words.end());
-    if (!joined.empty()) words.insert(words.end(), {"--", joined});
-}
 
 void add_run(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<RunOptions>();

@@ -19,9 +19,6 @@ void add_subscribe(CLI::App& app, Globals& globals);  // subscribe, events
 void add_ask(CLI::App& app, Globals& globals);
 void add_answer(CLI::App& app, Globals& globals);
 void add_run(CLI::App& app, Globals& globals);
-// If `verb` is that one: all behind its own options becomes one word, which the library leaves
-// alone.
-void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb);
 void add_values(CLI::App& app, Globals& globals);  // set, get, unset
 void add_kept(CLI::App& app, Globals& globals);    // kept, withdraw
 void add_files(CLI::App& app, Globals& globals);   // share, files

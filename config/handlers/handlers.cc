@@ -326,7 +326,7 @@ std::vector<HandlerFile> load_handlers(const std::string& folder) {
     return files;
 }
 
-std::vector<std::string> unread_handler_files(const std::string& folder) {
+std::vector<std::string> unread_files_in(const std::string& folder) {
     constexpr std::array kAside{"~",          "#",         ".bak",      ".old",     ".orig",
                                 ".save",      ".off",      ".disabled", ".example", ".dpkg-old",
                                 ".dpkg-dist", ".dpkg-new", ".md",       "README"};

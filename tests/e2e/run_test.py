@@ -63,6 +63,19 @@ class RunCase(Case):
 
 
 class Run(RunCase):
+    def test_slips_run_nothing_and_do_not_look_like_success(self):
+        self.hosts("beta")
+        noting = self.script("echo ran >> $OUT")
+        for words, code, said in ((["run", *noting, "--to", "alpha"], 2, "OPTIONS -- COMMAND"),
+                                  (["once", "--", "echo", *noting], 2, "NAME is missing"),
+                                  (["hold", "--prefer", "beta", "--", "echo", *noting], 2, "NAME is missing"),
+                                  (["run", "--stop", "ab" * 16 + "/0", "--to", "beta"], 1, "knows the run")):
+            done = self.a.command(*words)
+            self.assertEqual(done.returncode, code, words)
+            self.assertIn(said, done.stderr)
+        self.assertEqual(self.written(), [])
+        self.assertEqual(self.a.command("once", "job", "--", "echo", "[a,b]", "--to").stdout, "[a,b] --to\n")
+
     def test_equal_outputs_are_grouped_and_all_others_are_named(self):
         *_, dead = self.hosts("web2", "web10", "web3", "web4")
         done = self.on_web("echo", "up")

@@ -87,7 +87,7 @@ Milliseconds duration_argument(const std::string& option, const std::string& tex
     if (!duration)
         throw CLI::ValidationError(option, printable(text) + " " +
                                                std::string(to_text(duration.error())) +
-                                               "; write 10s, 500ms or 2min");
+                                               "; write 10s, 500ms, 2min or 7d");
     return std::chrono::duration_cast<Milliseconds>(*duration);
 }
 
