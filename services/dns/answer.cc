@@ -1,6 +1,8 @@
 #include "services/dns/answer.h"
 
 #include <arpa/inet.h>
+#include <stdbool.h>  // first, or ldns defines a bool, true and false of its own
+
 #include <ldns/ldns.h>
 
 #include <algorithm>
