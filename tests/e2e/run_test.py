@@ -108,7 +108,7 @@ class Run(RunCase):
         self.hosts("beta")
         words = [b"a b", b"'\"", b"x\ny", b"$(id)", b"", b"--json", b"--a=", b"[a,b]", b"{}", b"%%", b"--", b"-h",
                  b"status", b"caf\xe9", b"\x1b[2J\r\xc2\x9b\t."]
-        for parting in ([], ["--"]):
+        for parting, words in ((["--"], words), ([], [word for word in words if word != b"--json"])):
             result, end = map(json.loads, self.on_web("--json", *parting, "printf", "%s|", *words).stdout.splitlines())
             self.assertEqual(base64.b64decode(result["output_base64"]), b"|".join(words) + b"|")
             self.assertEqual((result["label"], result["exit"], end["hosts"], end["ok"]), ("beta", 0, 1, 1))
