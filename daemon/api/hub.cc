@@ -229,7 +229,9 @@ void ApiHub::handle_event(const gossip::Event& event) {
     json.key("at").time(now().wall);
     json.key("member");
     event.member.is_zero() ? json.null() : json.text(crypto::to_text(event.member));
-    const Names member = event.member.is_zero() ? Names{} : names_of(event.member);
+    Names member = event.member.is_zero() ? Names{} : names_of(event.member);
+    if (member.name.empty() && !event.member.is_zero())
+        member = {event.name, event.name};  // who was put out is no member any more
     json.key("name").text(member.name).key("label").text(member.label);
     json.key("by");
     event.other.is_zero() ? json.null() : json.text(crypto::to_text(event.other));
