@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/byte_io.h"
+#include "daemon/loop/unset_clock.h"
 
 // As bytes, each text with its size u8 in front:
 //   (id[32] | day u64 | keeps_messages u8 | name | tag_count u8 | (key | value)...)...
@@ -57,6 +58,8 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
         if (hosts_.contains(member.id) ? !member.is_gone() : hosts_.size() < kCountMax)
             hosts_[member.id] = {member.name, member.tags, member.keeps_messages, today};
     }
+    for (auto& [id, host] : hosts_)
+        if (is_of_unset_clock({host.day * kDayMs}, now)) host.day = today;
     std::erase_if(hosts_, [&](const auto& entry) {
         const auto& [id, host] = entry;
         const bool is_installed_anew = !living.contains(id) && taken_names.contains(host.name);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "daemon/loop/unset_clock.h"
 
 // As bytes:
 //   reader_count u16 | reader...
@@ -140,6 +141,8 @@ bool NamedReaders::make_room(std::optional<uid_t> user) {
 }
 
 void NamedReaders::forget_old(WallTime now) {
+    for (auto& [key, reader] : readers_)
+        if (is_of_unset_clock(reader.saved().used, now)) reader.saved().used = now;
     std::erase_if(readers_, [&](const auto& entry) {
         const NamedReader::Saved& saved = entry.second.saved();
         return !entry.second.is_read() && saved.used.ms + in_ms(saved.keep) < now.ms;

@@ -211,8 +211,8 @@ void Board::sweep(Now now) {
     if (table_.size() > 0) sweep_at_ = now.monotonic + kSweepPause;
 }
 
-void Board::note_change(Now now) {
-    save_at_ = save_at_.value_or(now.monotonic + kSavePause);
+void Board::note_change(Now now, bool is_renewal) {
+    if (!is_renewal) save_at_ = save_at_.value_or(now.monotonic + kSavePause);
     sign_at_ = sign_at_ ? std::min(*sign_at_, now.monotonic) : now.monotonic;
 }
 
@@ -317,7 +317,12 @@ void Board::take(SignedValue value, LinkMask known_by, Now now) {
                          known->says.text != value.says.text ||
                          known->says.since_ms != value.says.since_ms;
     if (is_news) tell_event(value.says);
-    if (value.says.host == core_.self_id) note_change(now);
+    // Not worth a write to an SD card: after a crash it is as old as if the host had been off.
+    const bool is_renewal = !is_news && known->says.until_ms == value.says.until_ms &&
+                            known->says.is_held == value.says.is_held &&
+                            known->says.version + whole_ms(kSignAgain) <= value.says.version &&
+                            value.says.version == now.wall.ms;
+    if (value.says.host == core_.self_id) note_change(now, is_renewal);
     const Bytes bytes = value.encode();
     table_.put(std::move(value));
     links_.for_each([&](Link& link) {

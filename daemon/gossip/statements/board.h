@@ -87,7 +87,7 @@ private:
     void take(SignedValue value, LinkMask known_by, Now now);
     void answer_for_us(SignedValue said, Now now);
     void sign_again(Now now);
-    void note_change(Now now);
+    void note_change(Now now, bool is_renewal);
     void tell_event(const Value& value);
     bool is_compared_with(const Link& link) const override;
     std::uint64_t digest(const Link&) const override { return table_.sums().digest(); }

@@ -36,6 +36,14 @@ TEST_CASE("a host that is off is expected for 30 days, unless it is put out", "[
     CHECK(roll.with_absent({}).members.empty());
 }
 
+TEST_CASE("the 30 days of a host that was seen in 1970 begin when the clock is set", "[roll]") {
+    Roll roll = roll_of_three();
+    roll.note({}, nobody_is_unlisted, {20'000 * kRollDayMs});
+    CHECK(roll.with_absent({}).members.size() == 3);
+    roll.note({}, nobody_is_unlisted, {20'031 * kRollDayMs});
+    CHECK(roll.with_absent({}).members.empty());
+}
+
 TEST_CASE("what is read of a damaged roll is written as it was read", "[roll]") {
     const Bytes whole = roll_of_three().encode();
     std::mt19937 random(1);
