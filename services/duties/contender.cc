@@ -12,6 +12,11 @@ constexpr Span kShortTick = 20ms;
 constexpr std::int64_t kPatienceTimesMax = 4;  // then it outlasts the longest roll call
 constexpr std::size_t kKeyStartMin = 8;        // fewer letters may be the name of another host
 
+bool names_host(const std::string& word, const std::string& id, const Host& host) {
+    return config::small_letters(word) == config::small_letters(host.name) || word == host.label ||
+           (word.size() >= kKeyStartMin && id.starts_with(word));
+}
+
 }  // namespace
 
 Contender::Contender(const Duty& duty, Lookout& lookout)
@@ -19,11 +24,17 @@ Contender::Contender(const Duty& duty, Lookout& lookout)
 
 std::int64_t Contender::preference() const {
     const Host& self = lookout_.picture().host(own_.host);
-    const auto is_self = [&](const std::string& word) {
-        return config::small_letters(word) == config::small_letters(self.name) ||
-               word == self.label || (word.size() >= kKeyStartMin && own_.host.starts_with(word));
-    };
+    const auto is_self = [&](const std::string& word) { return names_host(word, own_.host, self); };
     return duty_.preferred.end() - std::ranges::find_if(duty_.preferred, is_self);
+}
+
+std::vector<std::string> Contender::unknown_hosts() const {
+    std::vector<std::string> words = duty_.preferred;
+    for (const auto& member : lookout_.picture().hosts())
+        std::erase_if(words, [&](const std::string& word) {
+            return names_host(word, member.first, member.second);
+        });
+    return words;
 }
 
 void Contender::advance() {

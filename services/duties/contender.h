@@ -31,6 +31,8 @@ public:
     std::string obstacle() const;
     // What the daemon or the keeper's rules refuse it; empty: nothing.
     std::string refusal() const;
+    // Those of Duty::preferred that name no member.
+    std::vector<std::string> unknown_hosts() const;
 
     void take();
     void stand_anew();

@@ -39,6 +39,7 @@ public:
         while (true) {
             lookout_.advance();
             contender_.advance();
+            tell_unknown_hosts();
             handle_signals();
             if (command_) look_after_command();
             if (!command_ && exit_code_) return *exit_code_;
@@ -56,6 +57,14 @@ private:
             if (exit_code_ && info.ssi_signo == SIGINT) kill_at_ = moment_now();
             exit_code_ = exit_code_.value_or(0);
         }
+    }
+
+    // No refusal: that host may be off, or yet to be installed.
+    void tell_unknown_hosts() {
+        if (!lookout_.is_steady() || std::exchange(has_looked_for_hosts_, true)) return;
+        for (const std::string& word : contender_.unknown_hosts())
+            tell("--prefer " + word +
+                 ": no such host is known now; `hearsay members` shows their names");
     }
 
     void wait_for_turn() {
@@ -149,6 +158,7 @@ private:
     std::optional<Moment> kill_at_;
     std::optional<int> exit_code_;
     std::string told_;
+    bool has_looked_for_hosts_ = false;
 };
 
 }  // namespace

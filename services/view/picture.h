@@ -43,6 +43,7 @@ public:
     const std::string& self() const { return self_; }
     // A value may be told before its host is: that one is alive, and has no name yet.
     const Host& host(const std::string& id) const;
+    const std::map<std::string, Host>& hosts() const { return hosts_; }
     bool has_link() const { return has_link_; }
     bool has_other(std::string_view state) const;
 

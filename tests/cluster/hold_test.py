@@ -26,6 +26,7 @@ class Hold(Holding):
     def test_it_goes_to_the_next_and_back_to_the_preferred(self):
         a, b, c = self.lan(3)
         first, _, _ = self.hold_everywhere(*IN_ORDER)
+        self.assertNotIn("no such host", a.said())
         self.assertEqual([(row["label"], row["state"]) for row in a.listed("duties")],
                          [("h1", "holds"), ("h2", "waits"), ("h3", "waits")])
         first.terminate()
@@ -33,8 +34,9 @@ class Hold(Holding):
         self.assertEqual(first.wait(30), 0)
         b.kill()
         self.expect("+h1 -h1 +h2 +h3")
-        a.hold(self.notes, *IN_ORDER)
+        a.hold(self.notes, *IN_ORDER, "--prefer", "h33")
         self.expect("+h1 -h1 +h2 +h3 -h3 +h1")
+        self.assertIn("--prefer h33: no such host", a.said())
         self.assertIn("h1 is preferred", c.said())
         a.host.stop()
         until(lambda: sorted(lines_of(self.notes)[6:]) == ["+h3", "-h1"], "a goodbye hands it on")
