@@ -27,6 +27,10 @@ function __hearsay_verb_is
     end
 end
 
+function __hearsay_is_behind
+    __hearsay_verb_is $argv; and test (commandline -opc)[-1] = $argv[-1]
+end
+
 function __hearsay_ask
     set -l words (commandline -opc)
     set -l at (contains -i -- --socket $words)
@@ -87,7 +91,7 @@ for verb in services duties
     complete -c hearsay -n "__hearsay_verb_is $verb" -l watch -d 'Keep showing them'
 end
 for verb in once hold
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l prefer -x -d 'This host if it can'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l prefer -x -a '(__hearsay_ask members)' -d 'This host if it can'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l among -x -d 'Only where most of so many are seen'
 end
 complete -c hearsay -n '__hearsay_verb_is once' -l within -x -d 'Calls so near count as one'
@@ -98,7 +102,7 @@ complete -c hearsay -n '__hearsay_verb_is ping' -l count -x -d 'How many times'
 complete -c hearsay -n '__hearsay_verb_is ping' -l interval -x -a '100ms 1s'
 complete -c hearsay -n '__hearsay_verb_is top' -l interval -x -a '1s 5s'
 complete -c hearsay -n '__hearsay_verb_is top' -l count -x -d 'End after so many views'
-complete -c hearsay -n '__hearsay_verb_is tags' -a 'set remove'
+complete -c hearsay -n '__hearsay_is_behind tags' -a 'set remove'
 complete -c hearsay -n '__hearsay_verb_is tags remove' -a '(__hearsay_ask tags)' -d Tag
 complete -c hearsay -n '__hearsay_verb_is connect' -a '(__fish_print_hostnames)'
 complete -c hearsay -n '__hearsay_verb_is disconnect' -a '(__hearsay_ask neighbours)'
@@ -154,25 +158,25 @@ for verb in get members top
     complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Wait for a daemon that is restarted'
 end
 complete -c hearsay -n '__hearsay_verb_is get' -l raw -d 'Values and nothing else'
-complete -c hearsay -n '__hearsay_verb_is key' -a show -d 'The public key'
+complete -c hearsay -n '__hearsay_is_behind key' -a show -d 'The public key'
 complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'
 complete -c hearsay -n '__hearsay_verb_is wait' -l timeout -x -a '10s 30s 1min'
 complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when fewer are alive'
 
-complete -c hearsay -n '__hearsay_verb_is network' -a create -d 'Begin one and print its token'
-complete -c hearsay -n '__hearsay_verb_is network' -a open -d 'Join an open one'
-complete -c hearsay -n '__hearsay_verb_is network' -a join -d 'Join with a token'
-complete -c hearsay -n '__hearsay_verb_is network' -a token -d 'Print the token'
-complete -c hearsay -n '__hearsay_verb_is network' -a show -d 'The network of this host'
-complete -c hearsay -n '__hearsay_verb_is network' -a leave -d 'Forget it; the daemon stays'
-complete -c hearsay -n '__hearsay_verb_is network' -a rotate -d 'Replace the secret'
-complete -c hearsay -n '__hearsay_verb_is network' -a ban -d 'Put a host out, everywhere'
-complete -c hearsay -n '__hearsay_verb_is network' -a unban -d 'Let a banned host in again'
-complete -c hearsay -n '__hearsay_verb_is network' -a accept -d 'Let in a host that waits'
-complete -c hearsay -n '__hearsay_verb_is network' -a role -d 'Give hosts a role, or take it'
-complete -c hearsay -n '__hearsay_verb_is network' -a allow -d 'Who may publish on a topic'
-complete -c hearsay -n '__hearsay_verb_is network' -a rules -d 'Who belongs, waits and is out'
-complete -c hearsay -n '__hearsay_verb_is network' -a keeper -d 'Which key keeps the network'
+complete -c hearsay -n '__hearsay_is_behind network' -a create -d 'Begin one and print its token'
+complete -c hearsay -n '__hearsay_is_behind network' -a open -d 'Join an open one'
+complete -c hearsay -n '__hearsay_is_behind network' -a join -d 'Join with a token'
+complete -c hearsay -n '__hearsay_is_behind network' -a token -d 'Print the token'
+complete -c hearsay -n '__hearsay_is_behind network' -a show -d 'The network of this host'
+complete -c hearsay -n '__hearsay_is_behind network' -a leave -d 'Forget it; the daemon stays'
+complete -c hearsay -n '__hearsay_is_behind network' -a rotate -d 'Replace the secret'
+complete -c hearsay -n '__hearsay_is_behind network' -a ban -d 'Put a host out, everywhere'
+complete -c hearsay -n '__hearsay_is_behind network' -a unban -d 'Let a banned host in again'
+complete -c hearsay -n '__hearsay_is_behind network' -a accept -d 'Let in a host that waits'
+complete -c hearsay -n '__hearsay_is_behind network' -a role -d 'Give hosts a role, or take it'
+complete -c hearsay -n '__hearsay_is_behind network' -a allow -d 'Who may publish on a topic'
+complete -c hearsay -n '__hearsay_is_behind network' -a rules -d 'Who belongs, waits and is out'
+complete -c hearsay -n '__hearsay_is_behind network' -a keeper -d 'Which key keeps the network'
 for verb in ban unban accept role
     complete -c hearsay -n "__hearsay_verb_is network $verb" -a '(__hearsay_ask hosts)'
 end
@@ -180,21 +184,21 @@ complete -c hearsay -n '__hearsay_verb_is network ban' -l yes -d 'Also this host
 complete -c hearsay -n '__hearsay_verb_is network role' -l remove -d 'Take it from them'
 complete -c hearsay -n '__hearsay_verb_is network allow' -a '(__hearsay_ask topics)'
 complete -c hearsay -n '__hearsay_verb_is network allow' -l everyone -d 'Lift the rule'
-complete -c hearsay -n '__hearsay_verb_is network keeper' -a 'create follow export import'
+complete -c hearsay -n '__hearsay_is_behind network keeper' -a 'create follow export import'
 complete -c hearsay -n '__hearsay_verb_is network token' -l new -d 'An invitation; the ones before end'
 complete -c hearsay -n '__hearsay_verb_is network token' -l role -x -d 'Of whoever joins with it'
 complete -c hearsay -n '__hearsay_verb_is network token' -l expires -x -d 'It ends by itself'
 complete -c hearsay -n '__hearsay_verb_is network token' -l passing -d 'Its hosts come and go'
-complete -c hearsay -n '__hearsay_verb_is network join' -l token-file -r -d 'Read it from there'
+complete -c hearsay -n '__hearsay_verb_is network join' -l token-file -r -F -d 'Read it from there'
 complete -c hearsay -n '__hearsay_verb_is network join' -l seed -x -a '(__fish_print_hostnames)'
-complete -c hearsay -n '__hearsay_verb_is network rotate' -a 'add promote finish'
+complete -c hearsay -n '__hearsay_is_behind network rotate' -a 'add promote finish'
 complete -c hearsay -n '__hearsay_verb_is network rotate' -l wait -x -d 'So long for hosts that are away'
 complete -c hearsay -n '__hearsay_verb_is network rotate' -l force -d 'Also if hosts are cut off'
 complete -c hearsay -n '__hearsay_verb_is network keeper' -l recover -d 'Keep the network here, by its recovery line'
 for verb in create join token show rotate rules
     complete -c hearsay -n "__hearsay_verb_is network $verb" -l json -d 'JSON, for programs'
 end
-complete -c hearsay -n '__hearsay_verb_is config' -a 'check show'
+complete -c hearsay -n '__hearsay_is_behind config' -a 'check show'
 for verb in check show
     complete -c hearsay -n "__hearsay_verb_is config $verb" -F
     complete -c hearsay -n "__hearsay_verb_is config $verb" -l json -d 'JSON, for programs'

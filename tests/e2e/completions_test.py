@@ -1,0 +1,58 @@
+"""What Tab offers in zsh and fish, beside a real daemon."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from harness import HEARSAY, PATIENCE, Case
+
+COMPLETIONS = pathlib.Path(__file__).resolve().parents[2] / "packaging/completions"
+# Each prints, for each of its arguments, what is offered and a line of dashes.
+FISH = f"source '{COMPLETIONS}/hearsay.fish'; for l in $argv; complete -C $l | string split -f1 \\t; echo ---; end"
+# zsh completes only at a terminal; there compadd is listened to.
+ZSH = """zmodload zsh/zpty; zpty shell zsh -fi; zpty -w shell 'source setup'; zpty -r shell seen '*ready*'
+for line; do zpty -wn shell "$line"$'\\t'; zpty -r shell seen '*completed*'; done; cat offered"""
+ZSH_SETUP = f"""fpath=('{COMPLETIONS}' $fpath); autoload compinit; compinit -uD
+compadd() {{
+    local -a found
+    (( ${{@[(I)-[ODA]]}} )) || {{ builtin compadd -O found "$@"; print -rl -- $found >>offered }}
+    builtin compadd "$@"
+}}
+tab() {{ zle complete-word; print -- --- >>offered; BUFFER=; print completed }}
+unsetopt autolist automenu; zle -N tab; bindkey '^I' tab; print ready"""
+
+
+class Completions(Case):
+    def check(self, *shell):
+        if not shutil.which(shell[0]):
+            self.skipTest(f"apt-get install {shell[0]}")
+        alpha, _ = self.network_of("alpha", "beta")
+        alpha.call("set", key="db/primary", value="1")
+        verbs = re.findall(r"^  ([a-z]+)  +[A-Z]", alpha.command("--help").stdout, re.M)
+        self.assertIn("publish", verbs)
+        at = f"--socket {alpha.folder}/api"
+        wanted = {"": verbs, "network ": ["create", "ban"], "network rotate ": ["promote"],
+                  "files --e": ["--everywhere"],
+                  f"{at} ping ": ["beta"], f"{at} get ": ["db/primary"], f"{at} network ban ": ["beta"],
+                  f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"], "share se": ["setup"]}
+        (alpha.folder / "setup").write_text(ZSH_SETUP)
+        done = subprocess.run(
+            [*shell, *(f"hearsay {line}" for line in wanted)], cwd=alpha.folder, text=True, capture_output=True,
+            env={"HOME": self.folder, "TERM": "xterm", "HEARSAY_SOCKET": f"{self.folder}/none",
+                 "PATH": f"{os.path.dirname(HEARSAY)}:{os.environ['PATH']}"}, timeout=3 * PATIENCE, check=True)
+        self.assertEqual(done.stderr, "")
+        offered = dict(zip(wanted, map(str.split, done.stdout.split("---\n"))))
+        self.assertEqual([(line, word) for line in wanted for word in wanted[line] if word not in offered[line]], [])
+        self.assertNotIn("create", offered[f"{at} network ban "])
+
+    def test_zsh(self):
+        self.check("zsh", "-fc", ZSH, "zsh")
+
+    def test_fish(self):
+        self.check("fish", "--no-config", "-c", FISH)
+
+
+if __name__ == "__main__":
+    unittest.main()
