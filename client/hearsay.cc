@@ -6,6 +6,7 @@
 #include <cstring>
 #include <new>
 
+#include "base/installation.h"
 #include "client/call.h"
 #include "client/following.h"
 #include "client/json_scan.h"
@@ -88,8 +89,10 @@ void hearsay_set_timeout(hearsay_client* handle, int timeout_ms) {
 
 hearsay_code hearsay_connect(hearsay_client* handle, const char* path) {
     return guarded(handle, [&] {
-        if (path == nullptr) path = std::getenv("HEARSAY_SOCKET");
-        handle->path = path == nullptr || *path == '\0' ? HEARSAY_DEFAULT_SOCKET : path;
+        if (path == nullptr)
+            handle->path = hearsay::usual_socket();
+        else
+            handle->path = *path == '\0' ? hearsay::Installation::found().socket() : path;
         return handle->connect();
     });
 }

@@ -66,7 +66,8 @@ void hearsay_free(hearsay_client* handle);
 /* For every later call, in milliseconds; 5000 at first, negative: no limit. */
 void hearsay_set_timeout(hearsay_client* handle, int timeout_ms);
 
-/* `path` NULL: $HEARSAY_SOCKET, or else HEARSAY_DEFAULT_SOCKET. Replaces an earlier connection.
+/* `path` NULL: $HEARSAY_SOCKET, or else HEARSAY_DEFAULT_SOCKET, or on a host without that
+ * service the socket of this user's `hearsayd --user`. Replaces an earlier connection.
  * An error leaves the handle to ask for it. */
 hearsay_code hearsay_connect(hearsay_client* handle, const char* path);
 void hearsay_close(hearsay_client* handle);

@@ -33,7 +33,7 @@ public:
         if (!handle_) throw std::bad_alloc();
     }
 
-    // Empty: $HEARSAY_SOCKET, or else HEARSAY_DEFAULT_SOCKET.
+    // Empty: the usual one, see hearsay_connect().
     void connect(const std::string& path = {}) {
         check(hearsay_connect(get(), path.empty() ? nullptr : path.c_str()));
     }

@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/installation.h"
 #include "config/assign.h"
 #include "config/correct.h"
 #include "config/keys.h"
@@ -77,6 +78,13 @@ public:
             return report(0, 0, "", "has more than 4096 dots; no configuration nests so deep");
         for (const toml::table& part : parse(text_of_file(text), file, loaded_.problems))
             read(part);
+    }
+
+    void begin_with(const Installation& own) {
+        loaded_.config.node.state_dir = own.state_folder();
+        loaded_.config.api.socket = own.socket();
+        loaded_.config.files.folder = own.files_folder();
+        if (own.is_of_user) loaded_.config.api.group.clear();
     }
 
     void add_problem(Problem problem) { loaded_.problems.push_back(std::move(problem)); }
@@ -202,6 +210,7 @@ Loaded load_text(std::string_view text, std::string_view file_name) {
 
 Loaded load_files(const std::string& main_file, MainFile need) {
     Loading loading;
+    loading.begin_with(Installation::current());
     for (const FileText& file : read_files(main_file, need)) {
         if (file.error.empty())
             loading.add(file.name, file.text);

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/for_user.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/version.h"
@@ -15,6 +16,7 @@
 #include "crypto/random.h"
 #include "daemon/api/control.h"
 #include "daemon/heap.h"
+#include "daemon/loop/confinement.h"
 #include "daemon/loop/log.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/memory_limit.h"
@@ -28,15 +30,18 @@ namespace {
 constexpr int kExitUsage = 64;  // sysexits.h
 
 constexpr const char* kUsage =
-    "Usage: hearsayd [--config FILE] [--check]\n"
+    "Usage: hearsayd [--user] [--config FILE] [--check]\n"
     "The gossip daemon. See hearsayd(8); to talk to it: hearsay(1).\n"
+    "  --user         for this user alone, without root: ~/.config/hearsay/hearsay.toml,\n"
+    "                 ~/.local/state/hearsay, and a socket that `hearsay` finds by itself\n"
     "  --config FILE  read this instead of /etc/hearsay/hearsay.toml; FILE's folder may have a\n"
     "                 conf.d with more\n"
     "  --check        check the configuration and exit: 0, or 78 with every problem\n"
     "  --version, --help\n";
 
 struct Arguments {
-    std::string config_file{kDefaultConfigFile};
+    std::optional<std::string> config_file;
+    bool is_for_user = false;
     bool is_check = false;
 };
 
@@ -48,6 +53,8 @@ std::optional<int> parse(int count, char** words, Arguments& arguments) {
             arguments.config_file = words[++i];
         } else if (word.starts_with("--config=")) {
             arguments.config_file = word.substr(9);
+        } else if (word == "--user") {
+            arguments.is_for_user = true;
         } else if (word == "--check") {
             arguments.is_check = true;
         } else if (word == "--version") {
@@ -91,6 +98,10 @@ void run(const config::Config& config, const std::string& config_file) {
     });
     Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
     HeapCare heap(loop, [&node] { return node.status().network.has_value(); });
+    if (Installation::current().is_of_user && usual_socket() != config.api.socket)
+        node.log().warning(
+            "", "programs look for another daemon unless they are told: export HEARSAY_SOCKET='" +
+                    config.api.socket + "'");
     service.ready();
     loop.run();
 }
@@ -105,6 +116,22 @@ void respect_memory_limit(config::Config& config, Log& log) {
     log.info("", text);
 }
 
+void choose_installation_of_user() try {
+    Installation::current() = Installation::of_user();
+} catch (const std::runtime_error& error) {
+    throw StartupError(kExitConfig, error.what());
+}
+
+// As systemd does for the service.
+void make_folders_of_user(const config::Config& config) try {
+    const Installation& own = Installation::current();
+    if (config.node.state_dir == own.state_folder())
+        config::make_private_folder(own.state_folder());
+    if (config.api.socket == own.socket()) config::make_private_folder(own.socket_folder());
+} catch (const std::runtime_error& error) {
+    throw StartupError(kExitConfig, error.what());
+}
+
 int start(int count, char** words) {
     std::set_new_handler(end_without_memory);
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
@@ -115,25 +142,28 @@ int start(int count, char** words) {
     if (const auto done = parse(count, words, arguments)) return *done;
     Log log(config::LogLevel::info);
     try {
-        const bool is_default = arguments.config_file == kDefaultConfigFile;
-        config::Loaded loaded =
-            config::load_files(arguments.config_file, is_default ? config::MainFile::optional
-                                                                 : config::MainFile::required);
+        if (arguments.is_for_user) choose_installation_of_user();
+        const std::string usual_file = Installation::current().config_file();
+        const std::string file = arguments.config_file.value_or(usual_file);
+        const bool is_default = file == usual_file;
+        config::Loaded loaded = config::load_files(
+            file, is_default ? config::MainFile::optional : config::MainFile::required);
         for (const auto& problem : loaded.problems) log.error("", config::to_text(problem));
         for (const auto& doubt : loaded.doubts) log.warning("", config::to_text(doubt));
         if (!loaded.is_good()) return kExitConfig;
         if (arguments.is_check) return 0;
         respect_memory_limit(loaded.config, log);
-        run(loaded.config, arguments.config_file);
+        if (arguments.is_for_user) make_folders_of_user(loaded.config);
+        run(loaded.config, file);
         return 0;
     } catch (const StartupError& error) {
-        log.error("", error.what());
+        log.error("", with_confinement(config::advice(error.what())));
         return error.exit_code();
     } catch (const crypto::IdentityError& error) {
-        log.error("", error.what());
+        log.error("", with_confinement(config::advice(error.what())));
         return error.may_pass ? kExitCannotCreate : kExitConfig;
     } catch (const std::exception& error) {
-        log.error("", error.what());
+        log.error("", with_confinement(config::advice(error.what())));
         return kExitOsError;
     }
 }

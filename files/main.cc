@@ -3,8 +3,10 @@
 
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 
 #include "client/command/shared/files_desk.h"
+#include "config/for_user.h"
 #include "config/version.h"
 #include "files/service.h"
 
@@ -14,7 +16,7 @@ namespace {
 constexpr int kExitUsage = 64;  // sysexits.h
 
 constexpr const char* kUsage =
-    "Usage: hearsay-files [--socket PATH]\n"
+    "Usage: hearsay-files [--user] [--socket PATH]\n"
     "Takes, and passes on, the files of `hearsay share`. See hearsay-files(8).\n";
 
 config::Config wait_for_config(const std::string& socket) {
@@ -39,20 +41,25 @@ config::Config wait_for_config(const std::string& socket) {
     mallopt(M_ARENA_MAX, 1);  // else each thread keeps what it has freed
     std::optional<Service> service;
     try {
+        std::error_code told_by_store;
+        if (const Installation& own = Installation::current(); own.is_of_user)
+            std::filesystem::create_directories(own.data, told_by_store);
         service.emplace(socket, wait_for_config(socket)).run();
         log_line("its folder, port or addresses have changed: starting anew");
         execvp(words[0], words);
         fail("cannot start anew");
     } catch (const std::exception& error) {
-        log_line(std::string("hearsay-files: ") + error.what());
+        log_line(std::string("hearsay-files: ") + config::advice(error.what()));
     }
     _exit(1);
 }
 
 int start(int count, char** words) {
+    std::vector<char*> as_typed(words, words + count + 1);
+    config::take_user_option(count, words);
     const std::string_view first = count > 1 ? words[1] : "";
-    if (count == 1) run_service("", words);
-    if (count == 3 && first == "--socket") run_service(words[2], words);
+    if (count == 1) run_service("", as_typed.data());
+    if (count == 3 && first == "--socket") run_service(words[2], as_typed.data());
     if (first == "--version") {
         std::printf("hearsay-files %s\n", config::kVersion);
         return 0;

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "client/command/shared/visit.h"
+#include "config/for_user.h"
 #include "config/version.h"
 #include "handlers/service.h"
 
@@ -13,7 +14,8 @@ namespace {
 constexpr int kExitUsage = 64;  // sysexits.h
 
 constexpr const char* kUsage =
-    "Usage: hearsay-handlers [--handlers FOLDER] [--state FOLDER] [--run FOLDER] [--socket PATH]\n"
+    "Usage: hearsay-handlers [--user] [--handlers FOLDER] [--state FOLDER] [--run FOLDER]\n"
+    "                        [--socket PATH]\n"
     "Runs the commands of /etc/hearsay/handlers.d for messages. See hearsay-handlers(8).\n";
 
 // The exit code when there is nothing more to do, else -1.
@@ -44,11 +46,16 @@ int parse(int count, char** words, Places& places) {
 }
 
 int start(int count, char** words) {
+    config::take_user_option(count, words);
     Places places;
     if (const int code = parse(count, words, places); code >= 0) return code;
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
     signal(SIGXFSZ, SIG_IGN);  // a limit on files is as a full disk
     try {
+        const bool is_of_user = Installation::current().is_of_user;
+        if (is_of_user)
+            for (const std::string& folder : {places.state, places.run})
+                config::make_private_folder(folder);
         Service(places).run();
         return 0;
     } catch (const client::Stop& stop) {

@@ -28,6 +28,7 @@ constexpr int kQuietMs = 50;
 constexpr auto kMissedPatience = 1s;
 
 bool is_program_replaced() {
+    if (Installation::current().is_of_user) return false;  // nobody would start the next one
     std::array<char, 4096> path;
     const ssize_t size = readlink("/proc/self/exe", path.data(), path.size());
     return size > 0 &&

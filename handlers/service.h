@@ -3,15 +3,16 @@
 #include <set>
 #include <string>
 
+#include "base/installation.h"
 #include "handlers/folder.h"
 #include "handlers/runner.h"
 
 namespace hearsay::handlers {
 
 struct Places {
-    std::string handlers{config::kHandlersFolder};
-    std::string state = "/var/lib/hearsay-handlers";
-    std::string run = "/run/hearsay-handlers";
+    std::string handlers = Installation::current().handlers_folder();
+    std::string state = Installation::current().handlers_state();
+    std::string run = Installation::current().handlers_run();
     std::string socket;  // of the daemon; "": the usual one
 };
 

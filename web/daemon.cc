@@ -10,6 +10,7 @@
 
 #include "client/hearsay.hpp"
 #include "client/metrics/metrics.h"
+#include "config/for_user.h"
 #include "services/duties/duty.h"
 #include "services/view/offers.h"
 
@@ -141,7 +142,8 @@ std::string Daemon::state() {
         client::Client client = connect(socket_);
         return text_of(state_of(client, links_));
     } catch (const client::Error& error) {
-        const Problem problem = problem_of(error);
+        Problem problem = problem_of(error);
+        for (std::string& command : problem.commands) command = config::advice(command);
         return text_of({{"running", false},
                         {"findings", Json::array({{{"severity", "error"},
                                                    {"text", problem.text},

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/for_user.h"
 #include "config/text/endpoint.h"
 #include "config/version.h"
 #include "web/listen.h"
@@ -20,13 +21,14 @@ constexpr int kExitUsage = 64;  // sysexits.h
 constexpr std::uint16_t kPort = 4328;
 
 constexpr const char* kUsage =
-    "Usage: hearsay-web [--listen ADDRESS[:PORT]] [--name NAME]... [--socket PATH]\n"
+    "Usage: hearsay-web [--user] [--listen ADDRESS[:PORT]] [--name NAME]... [--socket PATH]\n"
     "Shows in a browser what hearsayd on this host knows, and gives it to Prometheus.\n"
     "  --listen ADDRESS[:PORT]  where; 127.0.0.1:4328 unless told otherwise. Whoever can reach it\n"
     "                           sees all members\n"
     "  --name NAME              a name by which browsers may call this host, beside its addresses\n"
     "                           and localhost; may be given several times\n"
     "  --socket PATH            of hearsayd, or $HEARSAY_SOCKET\n"
+    "  --user                   that of `hearsayd --user`\n"
     "  --version, --help\n";
 
 struct Arguments {
@@ -84,6 +86,7 @@ std::optional<int> parse(int count, char** words, Arguments& arguments) {
 }
 
 int start(int count, char** words) {
+    config::take_user_option(count, words);
     Arguments arguments;
     if (const auto done = parse(count, words, arguments)) return *done;
     signal(SIGPIPE, SIG_IGN);

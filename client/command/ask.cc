@@ -8,6 +8,7 @@
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 #include "client/json_scan.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -139,8 +140,9 @@ void ask(const Globals& globals, const AskOptions& options) {
     const std::size_t answered = collect(visit, globals, options, reach, others);
     tell_too_old(reach);
     if (!others.away.empty())
-        tell_hosts("not there to be asked:",
-                   all_of(others.away) + "; if gone for good: sudo hearsay forget HOST");
+        tell_hosts(
+            "not there to be asked:",
+            all_of(others.away) + config::advice("; if gone for good: sudo hearsay forget HOST"));
     tell_hosts("failed or left while they were asked:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();

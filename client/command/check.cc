@@ -4,6 +4,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -38,7 +39,7 @@ Conclusion conclusion_of(const Json& status, int wanted) {
                 printable(findings[0].get<std::string>()) +
                     (findings.size() == 1 ? ""
                                           : " (and " + std::to_string(findings.size() - 1) +
-                                                " more: sudo hearsay status)")};
+                                                config::advice(" more: sudo hearsay status)"))};
     const int links = status["links"].get<int>();
     return {Verdict::ok, std::to_string(alive) +
                              (alive == 1 ? " member alive, " : " members alive, ") +

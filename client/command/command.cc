@@ -13,6 +13,7 @@
 #include "client/command/shared/serf_names.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
 #include "config/version.h"
@@ -39,7 +40,10 @@ void build(CLI::App& app, Globals& globals) {
     app.add_option("--color", globals.color, "auto, always, never")
         ->check(CLI::IsMember({"auto", "always", "never"}))
         ->type_name("WHEN");
-    app.parse_complete_callback([&globals] { globals.decide_color(); });
+    app.parse_complete_callback([&globals] {
+        globals.decide_color();
+        globals.decide_installation();
+    });
     add_status(app, globals);
     add_members(app, globals);
     add_ping(app, globals);
@@ -121,7 +125,7 @@ void tell(std::string text) {
         const std::size_t end = text.find_first_of(" \n", token);
         text.replace(token, std::min(end, text.size()) - token, "(a token)");
     }
-    std::fprintf(stderr, "hearsay: %s\n", text.c_str());
+    std::fprintf(stderr, "hearsay: %s\n", config::advice(text).c_str());
 }
 
 bool has_option(const CLI::App& app, const std::string& word) {
@@ -266,6 +270,7 @@ int finish(int exit_code) {
 
 int run_command(int count, char** arguments) {
     Globals globals;
+    globals.decide_installation();  // for mistakes in the arguments
     CLI::App app("Publish to, listen to and look after the hearsay daemon of this host.");
     build(app, globals);
     unguard(app);

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <variant>
 
+#include "base/installation.h"
 #include "client/command/handler_facts.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/visit.h"
@@ -22,7 +23,7 @@
 namespace hearsay::client {
 namespace {
 
-constexpr const char* kDefaultFile = "/etc/hearsay/hearsay.toml";
+std::string usual_file() { return Installation::current().config_file(); }
 
 struct ConfigOptions {
     std::string file;
@@ -76,7 +77,7 @@ void report(const std::vector<config::Problem>& problems) {
 config::Loaded load(const std::string& file) {
     // The daemon's own file may be missing, and then every default holds; a file that is named
     // here may not.
-    return file.empty() ? config::load_files(kDefaultFile, config::MainFile::optional)
+    return file.empty() ? config::load_files(usual_file(), config::MainFile::optional)
                         : config::load_files(file);
 }
 
@@ -108,7 +109,7 @@ void add_missing_codecs(config::Loaded& loaded) {
 std::vector<std::string> doubts(const config::Loaded& loaded, const std::string& file) {
     std::vector<std::string> found;
     for (const config::Problem& doubt : loaded.doubts) found.push_back(config::to_text(doubt));
-    for (const std::string& name : config::files_left_out(file.empty() ? kDefaultFile : file))
+    for (const std::string& name : config::files_left_out(file.empty() ? usual_file() : file))
         found.push_back(name + ": not read, as its name does not end in .toml");
     const auto look_up = [&](const char* key, const std::vector<std::string>& accounts) {
         for (const std::string& account : accounts)
@@ -188,10 +189,11 @@ void check(const ConfigOptions& options) {
                      : config::load_files(main_file, config::MainFile::optional);
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
-        if (options.file.empty() && access(config::kServicesFolder.data(), F_OK) == 0)
-            add_service_files(std::string(config::kServicesFolder), loaded, warnings);
+        const std::string services = Installation::current().services_folder();
+        if (options.file.empty() && access(services.c_str(), F_OK) == 0)
+            add_service_files(services, loaded, warnings);
         if (options.file.empty())
-            add_handler_folder(std::string(config::kHandlersFolder), loaded, warnings);
+            add_handler_folder(Installation::current().handlers_folder(), loaded, warnings);
     }
     if (options.is_json) {
         Json problems = Json::array();
@@ -261,7 +263,7 @@ void add_config(CLI::App& app, Globals& globals) {
 
     auto check_options = std::make_shared<ConfigOptions>();
     CLI::App& check_verb = *parent.add_subcommand("check", "Read the files and tell every problem");
-    check_verb.add_option("FILE", check_options->file, kDefaultFile);
+    check_verb.add_option("FILE", check_options->file, usual_file());
     add_json_flag(check_verb, check_options->is_json);
     on_run(check_verb, check_options, check);
 

@@ -37,7 +37,7 @@ void connect_to(const Globals& globals, const ControlOptions& options) {
     check_name(options.target);
     tell_port_doubt(options.target);
     visit.ask("connect", {{"address", options.target}});
-    std::fprintf(stderr, "Dialling. If it answers it appears in: sudo hearsay links\n");
+    advise("Dialling. If it answers it appears in: sudo hearsay links\n");
 }
 
 // Says what this command is even when there is no daemon to ask.

@@ -6,6 +6,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -32,6 +33,12 @@ Json rules_of(Visit& visit) {
     }
 }
 
+std::vector<std::string> commands_to_start(const Stop& stop) {
+    if (stop.text.find("hearsayd --user") != std::string::npos) return {"hearsayd --user"};
+    return {config::advice("sudo systemctl start hearsay"),
+            config::advice("sudo journalctl -u hearsay -n 20")};
+}
+
 Examination examine(const Globals& globals) {
     Examination result;
     try {
@@ -39,18 +46,18 @@ Examination examine(const Globals& globals) {
         result.facts = visit.ask("doctor");
         if (!result.facts.contains("findings"))
             result.facts["health"] = visit.ask("status")["health"];
-        result.notes = unheard_handlers(std::string(config::kHandlersFolder), rules_of(visit));
+        result.notes = unheard_handlers(Installation::current().handlers_folder(), rules_of(visit));
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitNotRunning) throw;
         result.findings.push_back(
-            {"not_running",
-             stop.text.substr(0, stop.text.find('\n')),
-             {"sudo systemctl start hearsay", "sudo journalctl -u hearsay -n 20"}});
+            {"not_running", stop.text.substr(0, stop.text.find('\n')), commands_to_start(stop)});
         return result;
     }
-    for (Finding& finding : diagnose(result.facts, read_local_facts()))
+    for (Finding& finding : diagnose(result.facts, read_local_facts())) {
+        for (std::string& command : finding.commands) command = config::advice(command);
         (finding.is_note ? result.notes : result.findings).push_back(std::move(finding));
-    for (Finding& finding : handler_findings(std::string(config::kHandlersFolder)))
+    }
+    for (Finding& finding : handler_findings(Installation::current().handlers_folder()))
         result.notes.push_back(std::move(finding));
     for (const char* const judged : {"findings", "health"}) result.facts.erase(judged);
     return result;

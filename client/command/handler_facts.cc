@@ -9,6 +9,7 @@
 #include "client/command/exec/spawn.h"
 #include "client/command/shared/sending.h"
 #include "client/command/shared/text.h"
+#include "config/for_user.h"
 #include "config/text/glob.h"
 
 namespace hearsay::client {
@@ -141,7 +142,8 @@ std::vector<Finding> unheard_handlers(const std::string& folder, const Json& rul
                 one.text += one.commands.empty() ? " the role " : " and the role ";
                 for (const std::string& role : roles)
                     one.text += (&role == &roles[0] ? "" : " or ") + role;
-                one.commands.push_back("sudo hearsay network role " + roles[0] + " HOST");
+                one.commands.push_back(config::advice("sudo hearsay network role ") + roles[0] +
+                                       " HOST");
             }
             found.push_back(std::move(one));
         }

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "base/installation.h"
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
@@ -14,10 +15,8 @@
 namespace hearsay::client {
 namespace {
 
-constexpr const char* kStatusFile = "/run/hearsay-handlers/status";
-
 struct HandlersOptions {
-    std::string file = kStatusFile;
+    std::string file;  // empty: that of the service
     bool is_json = false;
 };
 
@@ -70,11 +69,14 @@ void print_handlers(const Json& status, const Painter& paint) {
 }
 
 void show_handlers(const Globals& globals, const HandlersOptions& options) {
-    Json status = read_handlers_status(options.file);
+    const std::string usual = Installation::current().handlers_run() + "/status";
+    const std::string file = options.file.empty() ? usual : options.file;
+    Json status = read_handlers_status(file);
     const bool runs = !status.is_null();
     if (!runs) {
-        const bool has_files = !config::load_handlers(std::string(config::kHandlersFolder)).empty();
-        if (has_files || options.file != kStatusFile)
+        const bool has_files =
+            !config::load_handlers(Installation::current().handlers_folder()).empty();
+        if (has_files || file != usual)
             throw Stop{kExitNotRunning,
                        "hearsay-handlers does not run: `sudo systemctl start "
                        "hearsay-handlers`"};

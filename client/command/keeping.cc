@@ -7,6 +7,7 @@
 #include "client/command/shared/token_input.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
 namespace hearsay::client {
@@ -68,10 +69,9 @@ void ban(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
     visit.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
     const Json rules = visit.ask("network.rules");
-    std::fprintf(stderr,
-                 "%s is out, on every host. Tokens handed out so far let nobody in any more; a new "
-                 "one: sudo hearsay network token --new\n",
-                 printable(options.host).c_str());
+    advise(printable(options.host) +
+           " is out, on every host. Tokens handed out so far let nobody in any more; a new "
+           "one: sudo hearsay network token --new\n");
     const std::string recent = names_of(rules["hosts"], is_recent);
     if (!recent.empty())
         std::fprintf(stderr, "Came in the last 7 days and stays in: %s\n", recent.c_str());
@@ -104,14 +104,16 @@ void allow(const Globals& globals, const KeepingOptions& options) {
 std::string joining_text(const Json& rules) {
     if (!rules["closed"].get<bool>()) return "with the token";
     if (rules["invitations"].empty())
-        return "nobody, until `sudo hearsay network token --new`; others wait to be accepted";
+        return config::advice(
+            "nobody, until `sudo hearsay network token --new`; others wait to be accepted");
     const Json& until = rules["invitations"].front()["until"];
     return "with the newest token" + (until.is_null() ? "" : " until " + printed(until)) +
            "; others wait to be accepted";
 }
 
 std::string keeper_text(const Json& rules) {
-    if (rules["keeper"].is_null()) return "nobody: sudo hearsay network keeper create";
+    if (rules["keeper"].is_null())
+        return config::advice("nobody: sudo hearsay network keeper create");
     const std::string hosts =
         names_of(rules["hosts"], [](const Json& host) { return host["keeps"].get<bool>(); });
     const std::string key = printed(rules["keeper"]).substr(0, 16);
@@ -163,10 +165,9 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     if (options.is_json) return print_json(reply);
     if (options.step == "export") {
         std::printf("%s\n", printed(reply["token"]).c_str());
-        std::fputs(
+        advise(
             "Whoever has this line decides who belongs to the network. Put it into a safe as the "
-            "recovery line, or on another host: sudo hearsay network keeper import\n",
-            stderr);
+            "recovery line, or on another host: sudo hearsay network keeper import\n");
         return;
     }
     if (!reply["keeper"].is_null())
@@ -177,15 +178,13 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
         std::fprintf(stderr, "%zu of the neighbours follow %s\n", claim["by"].size(),
                      printed(claim["keeper"]).c_str());
     if (options.is_recovery)
-        std::fputs(
+        advise(
             "The line is right, and this host keeps the network. To put out a host that was "
-            "lost: sudo hearsay network ban HOST\n",
-            stderr);
+            "lost: sudo hearsay network ban HOST\n");
     if (options.step == "create" && !reply["proven"].get<bool>())
-        std::fputs(
+        advise(
             "This host keeps the network now. On each other host, once: sudo hearsay "
-            "network keeper follow and that key\n",
-            stderr);
+            "network keeper follow and that key\n");
 }
 
 using KeepingRun = void (*)(const Globals&, const KeepingOptions&);

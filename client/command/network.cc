@@ -6,6 +6,7 @@
 #include "client/command/shared/token_input.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -32,14 +33,12 @@ void print_token(const Json& reply, bool is_json) {
 void create(const Globals& globals, const NetworkOptions& options) {
     const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
     print_token(reply, options.is_json);
-    std::fputs("Whoever has this token can join. On the other hosts: sudo hearsay network join\n",
-               stderr);
+    advise("Whoever has this token can join. On the other hosts: sudo hearsay network join\n");
     if (!reply.contains("recovery") || options.is_json) return;
-    std::fprintf(
-        stderr,
+    advise(
         "\nThe recovery line, for the day this host is lost. Print it or put it into a safe;\n"
-        "whoever has it decides who belongs (sudo hearsay network keeper --recover):\n  %s\n",
-        reply["recovery"].get<std::string>().c_str());
+        "whoever has it decides who belongs (sudo hearsay network keeper --recover):\n  " +
+        reply["recovery"].get<std::string>() + "\n");
 }
 
 void open(const Globals& globals, const NetworkOptions& options) {
@@ -56,8 +55,8 @@ void join(const Globals& globals, const NetworkOptions& options) {
     const Json reply =
         Visit(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
     if (options.is_json) return print_json(reply);
-    std::fprintf(stderr, "Joined the network \"%s\". Who is there: sudo hearsay members\n",
-                 printable(reply["network"]["name"].get<std::string>()).c_str());
+    advise("Joined the network \"" + printable(reply["network"]["name"].get<std::string>()) +
+           "\". Who is there: sudo hearsay members\n");
 }
 
 void show_network(const Globals& globals, const NetworkOptions& options) {
@@ -65,7 +64,10 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
     if (options.is_json) return print_json(reply);
     const Json& network = reply["network"];
     if (network.is_null()) {
-        std::puts("no network yet: sudo hearsay network create NAME, or sudo hearsay network join");
+        std::puts(
+            config::advice(
+                "no network yet: sudo hearsay network create NAME, or sudo hearsay network join")
+                .c_str());
         return;
     }
     std::printf(
@@ -96,10 +98,9 @@ void invite(Visit& visit, const NetworkOptions& options) {
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
     print_token(visit.ask("network.invite", request), options.is_json);
-    std::fputs(
+    advise(
         "Whoever has this token can join, and nobody with an older one. On the new host: "
-        "sudo hearsay network join\n",
-        stderr);
+        "sudo hearsay network join\n");
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
@@ -119,10 +120,9 @@ void token(const Globals& globals, const NetworkOptions& options) {
     const Json reply = visit.ask("network.token");
     print_token(reply, options.is_json);
     if (is_let_in_by_hand(visit))
-        std::fputs(
+        advise(
             "Who joins with it waits to be accepted. One that lets in at once, on a host "
-            "that keeps the network: sudo hearsay network token --new\n",
-            stderr);
+            "that keeps the network: sudo hearsay network token --new\n");
 }
 
 // Until the goodbye is said: then the host can join another network.

@@ -67,10 +67,8 @@ void print_rotated(Json reply, const Json& lacking, const RotateOptions& options
 
 void tell_cut_off(const Json& lacking) {
     if (lacking.empty()) return;
-    std::fprintf(stderr,
-                 "Cut off, unless they were given the new secret by hand: %s. There, with this "
-                 "token: sudo hearsay network join\n",
-                 with_reasons(lacking).c_str());
+    advise("Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
+           ". There, with this token: sudo hearsay network join\n");
 }
 
 Json wait_for_everybody(Visit& visit, Milliseconds wait) {
@@ -146,7 +144,7 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
         next =
             "On every other host, with this token: sudo hearsay network join\n"
             "Three minutes later, here: sudo hearsay network rotate finish\n";
-    std::fputs(next, stderr);
+    advise(next);
     tell_cut_off(lacking);
 }
 

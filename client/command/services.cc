@@ -12,6 +12,7 @@
 #include "client/command/shared/waiting.h"
 #include "client/command/verbs.h"
 
+#include "config/for_user.h"
 #include "services/duties/hold.h"
 #include "services/duties/once.h"
 #include "services/process/child.h"
@@ -64,9 +65,11 @@ std::string services_text(const Json& reply, const Painter& paint) {
              since_text(offer["since"]), is_well ? "well" : "out: " + listed_text(offer, "why")},
             is_well ? Color::green : Color::red, 4);
     }
-    std::string text = table.empty() ? "No host offers a service. That takes the package "
-                                       "hearsay-services and a file in /etc/hearsay/services.d.\n"
-                                     : table.text(paint);
+    std::string text = table.empty()
+                           ? config::advice(
+                                 "No host offers a service. That takes the package "
+                                 "hearsay-services and a file in /etc/hearsay/services.d.\n")
+                           : table.text(paint);
     for (const Json& problem : reply["problems"])
         text +=
             paint(Color::yellow, label_of(problem)) + ": " + listed_text(problem, "text") + "\n";

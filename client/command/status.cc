@@ -5,6 +5,7 @@
 #include "client/command/shared/refusals.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -110,15 +111,21 @@ void print_status(const Json& status, const Painter& paint) {
     print_field("key", self["id"].get<std::string>());
     print_field("network", network_words(status["network"]) + keeper_words(status));
     if (status["network"].is_null())
-        std::printf(
-            "           This host talks to nobody yet. Either of these changes that:\n"
-            "             sudo hearsay network create NAME   begins one and prints its token\n"
-            "             sudo hearsay network join          joins one; asks for its token\n");
+        std::fputs(
+            config::advice(
+                "           This host talks to nobody yet. Either of these changes that:\n"
+                "             sudo hearsay network create NAME   begins one and prints its token\n"
+                "             sudo hearsay network join          joins one; asks for its token\n")
+                .c_str(),
+            stdout);
     if (status.value("needs_recovery_line", false))
-        std::printf(
-            "           Only one host keeps it, and no recovery line is known to be put away. "
-            "There:\n"
-            "             sudo hearsay network keeper export   prints it, for a safe\n");
+        std::fputs(
+            config::advice(
+                "           Only one host keeps it, and no recovery line is known to be put away. "
+                "There:\n"
+                "             sudo hearsay network keeper export   prints it, for a safe\n")
+                .c_str(),
+            stdout);
     std::string addresses;
     for (const Json& address : self["addresses"])
         addresses += (addresses.empty() ? "" : ", ") + address.get<std::string>();

@@ -65,7 +65,8 @@ __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "C
            "Result", "Run", "run", "run_results"]
 
 SOCKET = "/run/hearsay/hearsay.sock"
-"""Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it."""
+"""Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it.
+On a host without that service, the socket of this user's `hearsayd --user` is taken."""
 
 ANSWER_TIMEOUT = 30.0  # seconds; a publish may wait 10 for room
 PUBLISH_MAX = 1024     # messages in one request
@@ -1650,7 +1651,36 @@ def _exists(process: int) -> bool:
 # ---- texts and bytes -------------------------------------------------------------------------
 
 def _socket_path(path: str | None) -> str:
-    return os.fspath(path or os.environ.get("HEARSAY_SOCKET") or SOCKET)
+    return os.fspath(path or os.environ.get("HEARSAY_SOCKET") or _usual_socket())
+
+
+def _usual_socket() -> str:
+    """SOCKET, or on a host without that service the one of this user's `hearsayd --user`: as libhearsay does."""
+    def may_exist(path: str) -> bool:
+        try:
+            os.lstat(path)
+        except OSError as error:
+            return not isinstance(error, FileNotFoundError)
+        return True
+
+    def is_private(folder: str) -> bool:
+        try:
+            about = os.stat(folder + "/")
+        except OSError:
+            return False
+        return os.path.isabs(folder) and about.st_uid == os.geteuid() and not about.st_mode & 0o022
+
+    if may_exist(SOCKET) or (os.path.exists("/run/systemd/system")
+                             and os.path.exists("/etc/systemd/system/multi-user.target.wants/hearsay.service")):
+        return SOCKET
+    state = os.environ.get("XDG_STATE_HOME", "")
+    if not os.path.isabs(state):
+        state = os.path.join(os.environ.get("HOME", ""), ".local/state")
+    runs = [*filter(is_private, [os.environ.get("XDG_RUNTIME_DIR", ""), f"/run/user/{os.geteuid()}"]),
+            state + "/hearsay-run"]
+    sockets = [run + "/hearsay/hearsay.sock" for run in runs]
+    return next((each for each in sockets if is_private(os.path.dirname(each)) and may_exist(each)),
+                sockets[0] if is_private(state + "/hearsay") else SOCKET)
 
 
 def _line_of(request: dict[str, Any], payload: bytes = b"") -> bytes:

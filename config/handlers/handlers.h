@@ -10,8 +10,6 @@
 // Which command runs for which messages, as /etc/hearsay/handlers.d/*.toml says it.
 namespace hearsay::config {
 
-inline constexpr std::string_view kHandlersFolder = "/etc/hearsay/handlers.d";
-
 // One table [[on]] or [[run]].
 struct Handler {
     std::string name;  // "deploy.toml", and "deploy.toml#2" for the second of a file

@@ -11,7 +11,6 @@
 // What this host offers, as /etc/hearsay/services.d/*.toml says it: one service in each file.
 namespace hearsay::config {
 
-inline constexpr std::string_view kServicesFolder = "/etc/hearsay/services.d";
 // Each takes one of the 256 values that a host may set.
 inline constexpr std::size_t kServicesMax = 200;
 

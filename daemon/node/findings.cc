@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <set>
 
+#include "config/for_user.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
 
@@ -269,7 +270,9 @@ private:
 
     void host() {
         const std::uint64_t wanted = config_.listen.receive_buffer;
-        if (facts_.status.receive_buffer < wanted)
+        // Who cannot raise the limit would never see a healthy host, so only when it hurts.
+        const bool matters = !Installation::current().is_of_user || facts_.dropped_lately > 0;
+        if (matters && facts_.status.receive_buffer < wanted)
             error("receive_buffer",
                   "the receive buffer has " + config::format_size(facts_.status.receive_buffer) +
                       " instead of " + config::format_size(wanted) +
@@ -351,7 +354,10 @@ Finding duplicate_finding(const std::optional<Endpoint>& at, Duration ago,
 }
 
 std::vector<Finding> find_problems(const NodeFacts& facts, const config::Config& config) {
-    return Judge(facts, config).judge();
+    std::vector<Finding> findings = Judge(facts, config).judge();
+    for (Finding& finding : findings)
+        for (std::string& command : finding.commands) command = config::advice(std::move(command));
+    return findings;
 }
 
 }  // namespace hearsay::host

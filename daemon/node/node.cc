@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "base/insist.h"
+#include "config/for_user.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/text/endpoint.h"
@@ -58,7 +59,7 @@ Node::Node(Loop& loop, const config::Config& config, std::string config_file)
     if (p.network) {
         p.start_engine();
     } else {
-        p.log.info("", refusals::kNoNetwork.sentence);
+        p.log.info("", config::advice(std::string(refusals::kNoNetwork.sentence)));
         p.read_interfaces();
     }
     p.keep_house();
@@ -509,8 +510,9 @@ NodeFacts Node::facts() const {
 ReloadResult Node::reload() {
     Parts& p = *parts_;
     ReloadResult result;
-    const auto need = p.config_file == kDefaultConfigFile ? config::MainFile::optional
-                                                          : config::MainFile::required;
+    const auto need = p.config_file == Installation::current().config_file()
+                          ? config::MainFile::optional
+                          : config::MainFile::required;
     config::Loaded loaded = config::load_files(p.config_file, need);
     for (const auto& problem : loaded.problems) {
         result.problems.push_back(config::to_text(problem));

@@ -10,9 +10,6 @@ namespace hearsay::host {
 class Log;
 class Loop;
 
-// Read when hearsayd is given no other; it may be missing.
-inline constexpr std::string_view kDefaultConfigFile = "/etc/hearsay/hearsay.toml";
-
 // The engine in the real world: one UDP socket per listen address, timers, verify workers, state
 // files, discovery. Everything on the loop's thread.
 class Node final : public NodeCommands {

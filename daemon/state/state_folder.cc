@@ -10,6 +10,7 @@
 #include <charconv>
 #include <cstring>
 
+#include "base/installation.h"
 #include "config/text/endpoint.h"
 #include "crypto/identity.h"
 #include "daemon/loop/startup_error.h"
@@ -77,6 +78,13 @@ constexpr Loss kLosses[] = {
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };
 
+std::string other_ways() {
+    if (Installation::current().is_of_user) return "";
+    const bool has_service = Installation::has_systemd() && exists("/usr/sbin/hearsayd");
+    return std::string(has_service ? "start the service (`sudo systemctl start hearsay`), " : "") +
+           "run `hearsayd --user`, or ";
+}
+
 struct StartProblem {
     int exit_code;
     std::string remedy;
@@ -87,10 +95,8 @@ StartProblem start_problem_of(int error) {
         case EACCES:
         case EPERM:
             // Never to take the folder over: it may be that of the service.
-            return {kExitConfig,
-                    "start the service (`sudo systemctl start hearsay`), or set node.state_dir to "
-                    "a folder of this user (" +
-                        std::to_string(geteuid()) + "), mode 0700"};
+            return {kExitConfig, other_ways() + "set node.state_dir to a folder of this user (" +
+                                     std::to_string(geteuid()) + "), mode 0700"};
         case ENOTDIR:
             return {kExitConfig, "move the file away, or set node.state_dir"};
         case EROFS:

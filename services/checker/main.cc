@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "config/for_user.h"
 #include "config/version.h"
 #include "services/checker/names_file.h"
 #include "services/checker/offering.h"
-#include "services/names/table.h"
 #include "services/view/offers.h"
 
 namespace hearsay::services {
@@ -19,13 +19,13 @@ constexpr int kExitUsage = 64;  // sysexits.h
 constexpr unsigned kTurnSecondsMax = 60;
 
 constexpr const char* kUsage =
-    "Usage: hearsay-services [--services FOLDER] [--names FILE] [--socket PATH]\n"
+    "Usage: hearsay-services [--user] [--services FOLDER] [--names FILE] [--socket PATH]\n"
     "Checks and offers what /etc/hearsay/services.d names, and keeps the names of all services of\n"
     "the network for this host. See hearsay-services(8).\n";
 
 struct Places {
-    std::string services{config::kServicesFolder};
-    std::string names = HEARSAY_NAMES_FILE;
+    std::string services = Installation::current().services_folder();
+    std::string names = Installation::current().names_file();
     std::string socket;
 };
 
@@ -56,6 +56,7 @@ void tell_trouble(const Lookout& lookout, std::string& told) {
 }
 
 int start(int count, char** words) {
+    config::take_user_option(count, words);
     const option options[] = {
         {"services", required_argument, nullptr, 'f'}, {"names", required_argument, nullptr, 'n'},
         {"socket", required_argument, nullptr, 's'},   {"version", no_argument, nullptr, 'v'},
@@ -78,7 +79,7 @@ int start(int count, char** words) {
     try {
         serve(places);
     } catch (const std::exception& error) {
-        std::fprintf(stderr, "hearsay-services: %s\n", error.what());
+        std::fprintf(stderr, "hearsay-services: %s\n", config::advice(error.what()).c_str());
         return 1;
     }
 }

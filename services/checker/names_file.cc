@@ -36,7 +36,7 @@ NamesFile::NamesFile(std::string path, Lookout& lookout)
     lock_ = open((path_ + ".lock").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (lock_ < 0)
         throw std::runtime_error("cannot write " + path_ + ": " + std::strerror(errno) +
-                                 "; run it as root, or give another --names");
+                                 "; run it as root or with --user, or give another --names");
     if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
     close(lock_);
     throw std::runtime_error("it runs already: `systemctl status hearsay-services`");

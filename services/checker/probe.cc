@@ -36,7 +36,8 @@ std::string become_user(const std::string& wanted) {
     if (user->pw_uid == geteuid()) return "";
     if (initgroups(user->pw_name, user->pw_gid) != 0 || setgid(user->pw_gid) != 0 ||
         setuid(user->pw_uid) != 0)
-        return "cannot run as " + name + ": " + std::strerror(errno);
+        return "cannot run as " + name + ": " + std::strerror(errno) +
+               "; set `user` to that of hearsay-services";
     return "";
 }
 

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <exception>
 
+#include "config/for_user.h"
 #include "config/text/endpoint.h"
 #include "config/version.h"
 #include "services/dns/server.h"
@@ -15,7 +16,7 @@ constexpr int kExitUsage = 64;  // sysexits.h
 constexpr std::uint16_t kPort = 4353;
 
 constexpr const char* kUsage =
-    "Usage: hearsay-dns [--listen ADDRESS[:PORT]]... [--names FILE]\n"
+    "Usage: hearsay-dns [--user] [--listen ADDRESS[:PORT]]... [--names FILE]\n"
     "Answers for NAME.service.hearsay.internal, on 127.0.0.1:4353 unless told otherwise.\n"
     "See hearsay-dns(8).\n";
 
@@ -31,13 +32,14 @@ bool add_address(const char* text, std::vector<Endpoint>& addresses) {
 }
 
 int start(int count, char** words) {
+    config::take_user_option(count, words);
     const option options[] = {{"listen", required_argument, nullptr, 'l'},
                               {"names", required_argument, nullptr, 'n'},
                               {"version", no_argument, nullptr, 'v'},
                               {"help", no_argument, nullptr, 'h'},
                               {}};
     std::vector<Endpoint> addresses;
-    std::string names = HEARSAY_NAMES_FILE;
+    std::string names = Installation::current().names_file();
     int letter = 0;
     while ((letter = getopt_long(count, words, "h", options, nullptr)) != -1 && letter != '?') {
         if (letter == 'l' && !add_address(optarg, addresses)) return kExitUsage;

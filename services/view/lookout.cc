@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/installation.h"
 #include "client/json_scan.h"
 
 namespace hearsay::services {
@@ -24,12 +25,6 @@ constexpr int kRollCallsMax = 3;     // one that lives and never answers must no
 constexpr int kWriteMs = 1000;
 constexpr int kFramesPerTurn = 4096;
 
-std::string socket_or_default(const std::string& socket) {
-    if (!socket.empty()) return socket;
-    const char* const named = std::getenv("HEARSAY_SOCKET");
-    return named != nullptr && *named != '\0' ? named : HEARSAY_DEFAULT_SOCKET;
-}
-
 }  // namespace
 
 std::string refusal_in(std::string_view reply) {
@@ -37,7 +32,7 @@ std::string refusal_in(std::string_view reply) {
 }
 
 Lookout::Lookout(const std::string& socket, std::vector<std::string> keys)
-    : socket_(socket_or_default(socket)), keys_(std::move(keys)) {}
+    : socket_(socket.empty() ? usual_socket() : socket), keys_(std::move(keys)) {}
 
 void Lookout::advance() {
     const Moment before = std::exchange(now_, moment_now());

@@ -13,6 +13,7 @@
 #include <fstream>
 #include <optional>
 
+#include "base/installation.h"
 #include "client/command/doctor/firewall/ruleset.h"
 #include "client/command/doctor/firewall/xtables.h"
 
@@ -70,7 +71,8 @@ bool is_installed(const std::string& program) {
 void read_ruleset(LocalFacts& facts) {
     if (geteuid() != 0) {
         facts.ruleset_problem = "only root may read its rules";
-        facts.ruleset_remedy = "sudo hearsay doctor";
+        facts.ruleset_remedy =
+            Installation::current().is_of_user ? "sudo nft list ruleset" : "sudo hearsay doctor";
         return;
     }
     if (!is_installed("nft")) {

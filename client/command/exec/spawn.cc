@@ -17,6 +17,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/installation.h"
 #include "client/command/shared/sending.h"
 
 namespace hearsay::client {
@@ -87,15 +88,27 @@ int spawn_as_we_are(const Spawn& command, pid_t& pid) {
 // With all their groups. Only root can become somebody else.
 void become(const passwd& user) {
     if (geteuid() != 0 && geteuid() == user.pw_uid) return;
-    if (initgroups(user.pw_name, user.pw_gid) != 0 || setgid(user.pw_gid) != 0 ||
-        setuid(user.pw_uid) != 0)
-        give_up(std::string("cannot run as ") + user.pw_name, errno, kCannotRun);
+    if (initgroups(user.pw_name, user.pw_gid) == 0 && setgid(user.pw_gid) == 0 &&
+        setuid(user.pw_uid) == 0)
+        return;
+    if (geteuid() == user.pw_uid) return;  // root of a container without capabilities
+    dprintf(STDERR_FILENO,
+            "cannot run as %s: %s; name the user of hearsay-handlers itself, or run that as root "
+            "with CAP_SETUID and CAP_SETGID\n",
+            user.pw_name, std::strerror(errno));
+    _exit(kCannotRun);
 }
 
 // Nothing of what this program was given is for the command.
-void set_environment(const Spawn& command, const passwd& user) {
+void set_environment(const Spawn& command, const passwd& user, bool is_own) {
     const char* const language = std::getenv("LANG");
     const std::string lang = language == nullptr ? "C.UTF-8" : language;
+    // But a user's own commands have to find `hearsay`, and that the daemon.
+    std::vector<std::pair<const char*, std::string>> kept;
+    for (const char* const name :
+         {"PATH", "HOME", "HEARSAY_SOCKET", "XDG_RUNTIME_DIR", "XDG_STATE_HOME"})
+        if (const char* const value = std::getenv(name); value != nullptr && is_own)
+            kept.emplace_back(name, value);
     clearenv();
     setenv("LANG", lang.c_str(), 1);
     setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
@@ -103,6 +116,7 @@ void set_environment(const Spawn& command, const passwd& user) {
     setenv("SHELL", "/bin/sh", 1);
     setenv("USER", user.pw_name, 1);
     setenv("LOGNAME", user.pw_name, 1);
+    for (const auto& [name, value] : kept) setenv(name, value.c_str(), 1);
     for (const auto& [name, value] : command.environment) setenv(name.c_str(), value.c_str(), 1);
 }
 
@@ -119,9 +133,10 @@ void set_environment(const Spawn& command, const passwd& user) {
     // To open /dev/stderr is to open the pipe anew, which its owner alone may.
     if (command.output >= 0) std::ignore = fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid);
     if (command.errors >= 0) std::ignore = fchown(STDERR_FILENO, user->pw_uid, user->pw_gid);
+    const bool is_own = Installation::current().is_of_user && geteuid() == user->pw_uid;
     become(*user);
     prctl(PR_SET_PDEATHSIG, SIGKILL);  // only now: to become somebody else takes that back
-    set_environment(command, *user);
+    set_environment(command, *user, is_own);
     if (chdir(user->pw_dir) != 0 && chdir("/") != 0) give_up("/", errno, kCannotRun);
     std::vector<std::string> words = command.words;
     const bool is_path = words[0].find('/') != std::string::npos;

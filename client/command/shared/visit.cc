@@ -11,6 +11,7 @@
 #include "client/json_scan.h"
 
 #include "client/command/shared/screen.h"
+#include "config/for_user.h"
 
 namespace hearsay::client {
 namespace {
@@ -49,7 +50,32 @@ std::string line_of(const Json& request) {
     return request.dump();
 }
 
-std::string not_running(const std::string& reason) {
+// systemd says so by a number alone, before anything of ours runs: systemd.exec(5).
+bool has_sandbox_failed() {
+    constexpr int kNamespace = 226, kKeyring = 237;
+    if (!Installation::has_systemd()) return false;
+    std::FILE* const answer = popen(
+        "PATH=/usr/bin:/bin timeout 2 systemctl show --value -p ExecMainStatus hearsay 2>/dev/null",
+        "re");
+    if (answer == nullptr) return false;
+    int status = 0;
+    const bool is_told = std::fscanf(answer, "%3d", &status) == 1;
+    pclose(answer);
+    return is_told && (status == kNamespace || status == kKeyring);
+}
+
+std::string not_running(const std::string& reason, const std::string& path) {
+    const bool is_of_system = path == Installation().socket();
+    if (Installation::current().is_of_user ||
+        (is_of_system && access("/usr/sbin/hearsayd", F_OK) != 0))
+        return "hearsayd is not running: " + reason +
+               ".\nStart it with: hearsayd --user   (or give another --socket)";
+    static const bool lacks_sandbox = is_of_system && has_sandbox_failed();  // some verbs try often
+    if (lacks_sandbox)
+        return "hearsayd is not running: this kernel or container cannot give it its sandbox. To "
+               "do "
+               "without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
+               "/usr/share/hearsay/no-sandbox.conf && sudo systemctl daemon-reload";
     return "hearsayd is not running: " + reason +
            ".\nStart it with: sudo systemctl start hearsay   (or give another --socket)"
            "\nWhy it stopped: sudo journalctl -u hearsay -n 20";
@@ -76,12 +102,21 @@ void Globals::decide_color() {
     paint.is_on = color == "always" || (color == "auto" && !is_unwanted && is_terminal());
 }
 
+void Globals::decide_installation() const {
+    const std::string path = socket.empty() ? usual_socket() : socket;
+    Installation::current() = {};
+    for (const Installation& each : Installation::all_of_user())
+        if (each.socket() == path) Installation::current() = each;
+}
+
+void advise(const std::string& text) { std::fputs(config::advice(text).c_str(), stderr); }
+
 Stop stop_for(const Error& error, const std::string& path) {
     switch (error.code()) {
         case HEARSAY_NOT_RUNNING:
             if (access(path.c_str(), F_OK) != 0 && is_listened_on(path))
                 return {kExitNotRunning, removed(path)};
-            return {kExitNotRunning, not_running(error.what())};
+            return {kExitNotRunning, not_running(error.what(), path)};
         case HEARSAY_NO_PERMISSION:
             return {kExitRefused, no_permission(path)};
         case HEARSAY_TIMEOUT:

@@ -29,7 +29,12 @@ struct Globals {
 
     // After the arguments have been read.
     void decide_color();
+    // Makes the user's the current one if the socket is theirs.
+    void decide_installation() const;
 };
+
+// Prints what to do next to standard error, in words that fit the installation.
+void advise(const std::string& text);
 
 // The connection of one run of the command. Everything that goes wrong is a Stop.
 class Visit {

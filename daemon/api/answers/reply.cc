@@ -1,10 +1,13 @@
 #include "daemon/api/answers/reply.h"
 
+#include "config/for_user.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
 
-ApiError error_of(Refusal refusal) { return {refusal.code, std::string(refusal.sentence)}; }
+ApiError error_of(Refusal refusal) {
+    return {refusal.code, config::advice(std::string(refusal.sentence))};
+}
 
 std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<std::string>& more) {
     for (const std::string& pattern : more) {

@@ -88,7 +88,9 @@ bool has_only_group_sockets(std::uint16_t port) {
         case EACCES:
         case EPERM:
             throw StartupError(kExitNoPermission,
-                               where + "not permitted; set listen.port to 1024 or higher");
+                               where + (at.port != 0 && at.port < 1024
+                                            ? "not permitted; set listen.port to 1024 or higher"
+                                            : std::strerror(error)));
         default:
             throw StartupError(kExitOsError, where + std::strerror(error));
     }

@@ -210,7 +210,7 @@ TEST_CASE("a state folder of somebody else stops the start for good", "[host][st
     REQUIRE(refusal.has_value());
     REQUIRE(refusal->exit_code() == kExitConfig);
     // Whoever types hearsayd must not be led to take the folder of the service.
-    REQUIRE_THAT(refusal->what(), Catch::Contains("`sudo systemctl start hearsay`") &&
+    REQUIRE_THAT(refusal->what(), Catch::Contains("`hearsayd --user`") &&
                                       Catch::Contains("set node.state_dir to a folder of this") &&
                                       !Catch::Contains("owner"));
 }
