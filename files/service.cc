@@ -147,8 +147,8 @@ Json Service::progress(const Json& about) const {
             const bool is_replaced = newest && newest->version >= about.at("version");
             answer["state"] = is_replaced ? "replaced" : "unheard";
         } else {
-            for (const char* const key : {"state", "bytes_here", "problem"})
-                answer[key] = shown.at(key);
+            for (const char* const key : {"state", "bytes_here", "problem", "found_nothing"})
+                if (shown.contains(key)) answer[key] = shown.at(key);
         }
     } catch (const Json::exception&) {
         answer["state"] = "ready";  // it is about no offer

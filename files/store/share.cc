@@ -43,6 +43,7 @@ Json Share::shown() const {
     json["bytes_here"] = pieces ? pieces->bytes_here() : 0;
     json["path"] = stage == Stage::whole && !is_held ? Json(places.name) : Json();
     json["problem"] = problem;
+    if (found_nothing) json["found_nothing"] = true;
     return json;
 }
 

@@ -26,6 +26,7 @@ struct Share {
     // Not saved.
     std::shared_ptr<Pieces> pieces;
     std::string problem;  // why it is not taken, or does not go on
+    bool found_nothing = false;  // a removal, of what was not here
     bool is_offered = true;
     Clock::time_point offered_at = Clock::now();  // when last
 

@@ -256,6 +256,9 @@ void Store::look_after(Share& share, const Terms& terms) try {
 
 void Store::take(Share& share, bool is_own) {
     if (!share.offer.shape) {
+        share.found_nothing = std::ranges::none_of(shares_, [&](const Share& older) {
+            return older.pieces && older.offer.name == share.offer.name;
+        });
         remove_older(share);
         make_folder(share.places.work);
         return forget_content(share);
@@ -304,7 +307,7 @@ void Store::forget_content(Share& share) {
     share.stage = Stage::removed;
     share.owns_name = false;
     share.problem.clear();
-    share.log("removed");
+    share.log(share.found_nothing ? "to be removed, and was not here" : "removed");
     share.save();
 }
 

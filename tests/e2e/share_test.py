@@ -142,6 +142,10 @@ class Share(SharingCase):
         self.assertEqual((alpha.names(), beta.names()), (["a", "b", "d"], ["d"]))
         alpha.do("share", self.original("a", b"a"))
         self.assertEqual(beta.names(), ["a", "d"])
+        self.assertEqual(alpha.do("files", "--remove", "b", "--everywhere"),
+                         "b: removed on 1 host, 1 did not have it\n")
+        self.assertEqual(alpha.do("files", "--remove", "typo", "--everywhere"),
+                         "typo: removed on 0 hosts, 2 did not have it\n")
 
     def test_when_an_offer_ends_whole_files_stay_and_parts_go(self):
         alpha, beta = self.hosts(alpha={}, beta={"rate": "64KiB"})

@@ -4,13 +4,15 @@
 #include <sstream>
 
 #include "client/command/shared/sending.h"
+#include "config/for_user.h"
 #include "files/local/line.h"
 
 namespace hearsay::client {
 namespace {
 
 std::string words_for_state(const std::string& state, const std::string& problem) {
-    if (state == "no_service") return "takes no files: sudo systemctl enable --now hearsay-files";
+    if (state == "no_service")
+        return config::advice("takes no files: sudo systemctl enable --now hearsay-files");
     if (state == "too_old") return "its hearsay is too old for files: upgrade it";
     if (state == "replaced") return "something newer has taken that name";
     if (state == "unheard") return "has not heard of it, or it is withdrawn";
@@ -82,6 +84,7 @@ void Arrival::note(const hearsay_item& answer) {
             state = said.at("state");
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
+            host.found_nothing = said.value("found_nothing", false);
         } catch (const Json::exception&) {
             state = "no_service";  // some other program answers there
         }
@@ -132,7 +135,8 @@ std::vector<std::string> Arrival::rows() const {
             if (verdict(host) == next)
                 lines.push_back("  " + printable(host.label) +
                                 std::string(widest + 2 - host.label.size(), ' ') +
-                                (host.state == "coming"
+                                (host.found_nothing ? "did not have it"
+                                 : host.state == "coming"
                                      ? bar_for(host.bytes, size_)
                                      : words_for_state(host.state, host.problem)));
     return lines;
@@ -144,9 +148,13 @@ std::string Arrival::summary() const {
         return std::to_string(count) + " " + (count == 1 ? one : many);
     };
     std::string text = printable(about_.value("name", ""));
-    text += is_removal_ ? ": removed on " + counted(Verdict::done, "host", "hosts")
-                        : " " + bytes_text(static_cast<double>(size_)) + ": " +
-                              counted(Verdict::done, "host has it", "hosts have it");
+    const auto without = std::ranges::count(all(), true, &Host::found_nothing);
+    const auto removed = std::ssize(labels(Verdict::done)) - without;
+    text += is_removal_
+                ? ": removed on " + std::to_string(removed) + (removed == 1 ? " host" : " hosts")
+                : " " + bytes_text(static_cast<double>(size_)) + ": " +
+                      counted(Verdict::done, "host has it", "hosts have it");
+    if (without > 0) text += ", " + std::to_string(without) + " did not have it";
     if (!is_over()) text += ", " + counted(Verdict::pending, "is at it", "are at it");
     if (!labels(Verdict::failed).empty())
         text += ", " + counted(Verdict::failed, "cannot", "cannot");
@@ -178,6 +186,7 @@ Json Arrival::json() const {
         Json& entry = object["hosts"].emplace_back();
         entry["label"] = host.label;
         entry["state"] = host.state;
+        if (is_removal_) entry["found_nothing"] = host.found_nothing;
         entry["bytes_here"] = host.bytes;
         entry["problem"] =
             verdict(host) == Verdict::failed ? words_for_state(host.state, host.problem) : "";

@@ -43,6 +43,7 @@ private:
         std::uint64_t bytes = 0;
         std::string problem;
         Clock::time_point since;  // of the state
+        bool found_nothing = false;  // to remove; released hosts do not say
     };
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
