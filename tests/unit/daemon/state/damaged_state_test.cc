@@ -182,7 +182,7 @@ TEST_CASE("a state folder of a newer version is refused and left as it is", "[ho
     UsedFolder f;
     const std::string name =
         GENERATE("identity", "network", "epoch", "members", "settled", "deliveries",
-                 "seeds");
+                 "seeds", "values");
     const Bytes token = [] {
         Bytes bytes{3, 0, 4};
         const auto hash = crypto::blake2b({crypto::kTokenLabel.view(), bytes});
