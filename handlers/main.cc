@@ -52,8 +52,7 @@ int start(int count, char** words) {
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
     signal(SIGXFSZ, SIG_IGN);  // a limit on files is as a full disk
     try {
-        const bool is_of_user = Installation::current().is_of_user;
-        if (is_of_user)
+        if (Installation::current().is_of_user)
             for (const std::string& folder : {places.state, places.run})
                 config::make_private_folder(folder);
         Service(places).run();

@@ -102,6 +102,14 @@ class User(AtHome):
         eventually(lambda: "export HEARSAY_SOCKET=" in (self.home / "log").read_text(), "the hint")
         self.assert_found("/run/hearsay/hearsay.sock")
 
+    @unittest.skipUnless(os.path.isdir("/etc/systemd"), "no place for a unit")
+    def test_so_does_one_that_is_enabled_and_down(self):
+        self.start()
+        subprocess.run(["mount", "-n", "-t", "tmpfs", "tmpfs", "/etc/systemd"], check=True)
+        for folder in ("/run/systemd/system", "/etc/systemd/system/multi-user.target.wants/hearsay.service"):
+            os.makedirs(folder)
+        self.assert_found("/run/hearsay/hearsay.sock")
+
     def test_companions_work_at_home_and_without_capabilities(self):
         for user in ("root", "nobody"):
             self.write(f"handlers.d/{user}.toml", f'[[on]]\ntopic = "t"\nfrom = ["*"]\nuser = "{user}"\n'

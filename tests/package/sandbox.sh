@@ -31,7 +31,8 @@ install_on() {
     lay_disk "$1" "$clean" "$work"
     cp "$deb" "$work/$1/hearsay.deb"
     REFUSAL=$2 PATH=$work/bin:$PATH boot_host "$1" || { tail "$work/$1.console"; return 1; }
-    on_root "$1" 'dpkg --install /hearsay.deb' >"$work/log" 2>&1 || { cat "$work/log"; return 1; }
+    on_root "$1" 'dpkg --install /hearsay.deb' >"$work/log" 2>&1 ||
+        { cat "$work/log"; on_root "$1" 'systemctl list-jobs; journalctl -n 20'; return 1; }
 }
 
 # expect WHAT HOST LINE

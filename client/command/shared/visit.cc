@@ -73,8 +73,7 @@ std::string not_running(const std::string& reason, const std::string& path) {
     static const bool lacks_sandbox = is_of_system && has_sandbox_failed();  // some verbs try often
     if (lacks_sandbox)
         return "hearsayd is not running: this kernel or container cannot give it its sandbox. To "
-               "do "
-               "without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
+               "do without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
                "/usr/share/hearsay/no-sandbox.conf && sudo systemctl daemon-reload";
     return "hearsayd is not running: " + reason +
            ".\nStart it with: sudo systemctl start hearsay   (or give another --socket)"
