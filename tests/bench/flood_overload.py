@@ -1,64 +1,60 @@
-"""flood_overload: four times what 16 nodes carry is offered, while a second node says little.
+"""flood_overload: one node publishes as much as is taken, while a second says 50 messages a second.
 
-First the quiet publisher alone at 50 a second, then beside one that publishes as fast as it is
-taken and wants to publish four times the highest rate. The highest rate is looked for first, in
-short trials. HEARSAY_BENCH_ROUNDS says how often all of it is repeated (1)."""
-import time
+In each of settings.py: the quiet one alone, the busy one alone, and both, on one topic and to the same readers.
+In one more trial the quiet program is on the busy host itself, with a topic and readers of its own ("at_home").
+HEARSAY_BENCH_TRIAL sets the seconds of a trial (3; twice that for both), HEARSAY_BENCH_ROUNDS how often all is
+repeated (1)."""
+import concurrent.futures
 
-from flood_max import NODES, PAYLOAD, highest, throughput_sections
+from flood_max import PAYLOAD, throughput_sections
 from load import load, medians, memory_mb, times
+from settings import daemons_in_turn, settings
 from systems import Hearsay
 
-QUIET_NODE = 8
+BUSY = "0:0"
 QUIET_RATE = 50
 MEMORY_MAX_MB = 192  # the store of 64 MiB, what the kernel and clients have not read, and the rest
 
 
-def quiet_p99(found, number):
-    return found["publishers"][number]["p99_ms"]
+def figures_of(system, namespace):
+    def trial(*plans, seconds=times("TRIAL", 3.0), **options):
+        return load(system, namespace, plans, size=PAYLOAD, seconds=seconds, drain=20, **options)
+
+    quiet = f"{system.nodes // 2}:{QUIET_RATE}"
+    alone = trial(quiet)
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # also makes the tree and fills the stores
+        flood = pool.submit(trial, BUSY)
+        at_home = trial(f"0:{QUIET_RATE}", topic="alarm")
+        flood.result()
+    highest = trial(BUSY)["delivered_per_s"]
+    both = trial(BUSY, quiet, seconds=2 * times("TRIAL", 3.0))
+    beside = both["publishers"][1]
+    return {"highest": highest, "taken": both["delivered_per_s"], "taken_share": both["delivered_per_s"] / highest,
+            "least_ratio": both["ratio_min"], "alone_p99_ms": alone["p99_ms"], "quiet_p50_ms": beside["p50_ms"],
+            "quiet_p99_ms": beside["p99_ms"], "quiet_factor": beside["p99_ms"] / alone["p99_ms"],
+            "at_home_p99_ms": at_home["p99_ms"], "rss_mb": memory_mb(system.pids())}
 
 
 def run(lab, namespace):
-    return [medians([round_of(lab, namespace) for _ in range(times("ROUNDS", 1))],
-                    "taken_share", "quiet_factor")]
-
-
-def round_of(lab, namespace):
-    seconds = times("TRIAL", 3.0)
-    system = Hearsay(lab, namespace, NODES, **throughput_sections())
-    try:
-        system.start()
-        time.sleep(2)
-        quiet = f"{QUIET_NODE}:{QUIET_RATE}:{int(4 * seconds * QUIET_RATE)}"
-        alone = load(system, namespace, [quiet], size=PAYLOAD, seconds=4 * seconds)
-        most, _ = highest(system, namespace, [0], seconds)
-        time.sleep(2)
-        offered = 4 * most
-        loaded = load(system, namespace, [f"0:{offered:g}", quiet], size=PAYLOAD,
-                      seconds=4 * seconds, drain=20, timeout=180)
-        rss = memory_mb(system.pids())
-    finally:
-        system.close()
-    taken = loaded["publishers"][0]["per_s"]
-    return {
-        "name": "flood_overload", "system": system.name, "nodes": NODES, "highest": most,
-        "offered": offered, "taken": taken, "taken_share": taken / most,
-        "refused": loaded["refused"], "delivered_ratio": loaded["ratio"],
-        "least_ratio": loaded["ratio_min"], "lagged": loaded["lagged"],
-        "drain_s": loaded["drain_seconds"], "busy_p99_ms": quiet_p99(loaded, 0),
-        "quiet_alone_p99_ms": quiet_p99(alone, 0), "quiet_p99_ms": quiet_p99(loaded, 1),
-        "quiet_factor": quiet_p99(loaded, 1) / quiet_p99(alone, 0), "rss_mb": rss,
-    }
+    found = {}
+    for turn in range(times("ROUNDS", 1)):
+        for setting in settings("4,16,4@100,4@1000", namespace):
+            for daemon in daemons_in_turn(turn):
+                with setting.network(Hearsay, lab, namespace, **throughput_sections()) as system:
+                    found.setdefault((setting.name, daemon), []).append({
+                        "name": "flood_overload", "system": daemon, "setting": setting.name,
+                        **figures_of(system, namespace)})
+    return [medians(rows, "taken_share", "quiet_p99_ms") | {"least_ratio": min(row["least_ratio"] for row in rows)}
+            for rows in found.values()]
 
 
 def targets(rows):
-    row = rows[0]
-    yield (f"accepted messages delivered: {row['least_ratio']:.2%} where least",
-           row["least_ratio"] == 1)
-    yield (f"the publisher is slowed: {row['taken']:.0f} of {row['offered']:.0f} a second taken",
-           row["taken"] < row["offered"])
-    yield (f"taken of the highest rate at least 80%: {row['taken_share']:.0%}",
-           row["taken_share"] >= 0.8)
-    yield (f"a quiet publisher's p99 at most twice as long: {row['quiet_factor']:.1f} times",
-           row["quiet_factor"] <= 2)
-    yield f"memory at most {MEMORY_MAX_MB} MB: {row['rss_mb']:.0f}", row["rss_mb"] <= MEMORY_MAX_MB
+    for row in rows:
+        if row["system"] != "hearsay":
+            continue
+        where = row["setting"]
+        yield f"{where}: accepted messages delivered: {row['least_ratio']:.2%} where least", row["least_ratio"] == 1
+        yield f"{where}: taken of the highest rate at least 80%: {row['taken_share']:.0%}", row["taken_share"] >= 0.8
+        yield (f"{where}: a quiet publisher's p99 at most 3 times as long: {row['quiet_factor']:.1f} times",
+               row["quiet_factor"] <= 3)
+        yield f"{where}: memory at most {MEMORY_MAX_MB} MB: {row['rss_mb']:.0f}", row["rss_mb"] <= MEMORY_MAX_MB

@@ -97,18 +97,23 @@ def wait_until(is_true, seconds, what):
         time.sleep(0.1)
 
 
+def on_loopback(namespace, nodes):
+    """Places, as settings.py has them."""
+    return [(namespace, f"127.0.0.{number + 1}", f"127.0.0.{number + 1}") for number in range(nodes)]
+
+
 class Hearsay:
-    """hearsayd on 127.0.0.1 to 127.0.0.N of the lab's namespace."""
+    """hearsayd on 127.0.0.1 to 127.0.0.N of the lab's namespace, or at these places."""
 
     name = "hearsay"
 
-    def __init__(self, lab, namespace, nodes, **sections):
+    def __init__(self, lab, namespace, nodes, places=None, **sections):
         self.lab = lab
         self.nodes = nodes
-        for number in range(nodes):
-            lab.add_host(f"n{number}", namespace,
-                         listen={"addresses": [f"127.0.0.{number + 1}"]},
-                         discovery={"beacon": False, "seeds": ["127.0.0.1"] if number else []},
+        places = places or on_loopback(namespace, nodes)
+        for number, (place, address, _) in enumerate(places):
+            lab.add_host(f"n{number}", place, listen={"addresses": [address]},
+                         discovery={"beacon": False, "seeds": [places[0][1]] if number else []},
                          **sections, **self.sections_of(number))
         self.hosts = list(lab.hosts.values())
 

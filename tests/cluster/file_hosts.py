@@ -54,14 +54,7 @@ class FileHosts:
                                            "--socket", self.hosts[number].socket)
 
     def set_cable(self, number, mbit):
-        """Both ways. The host's queue is the kernel's default one; the switch has 20 ms, first come first served."""
-        host = self.hosts[number]
-        # Packets of 64 KiB, as virtual cables carry them, would hold up others as no real cable does.
-        run("ip", "-n", host.namespace, "link", "set", "eth0", "gso_max_segs", 4)
-        for namespace, device in ((host.namespace, "eth0"), (self.lab.switch, f"p-{host.name}")):
-            run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "handle", "1:", "tbf",
-                "rate", f"{mbit}mbit", "burst", "32k", "latency", "20ms")
-        run("tc", "-n", host.namespace, "qdisc", "replace", "dev", "eth0", "parent", "1:1", "pfifo_fast")
+        self.lab.set_cable(self.hosts[number].name, mbit)
 
     def original(self, name, size):
         with open(self.disk / name, "wb") as file:

@@ -5,6 +5,7 @@ SIGTERM. Nothing is added to the namespace the script runs in. Use as `with Lab(
 """
 import contextlib
 import ctypes
+import json
 import os
 import pathlib
 import shutil
@@ -135,6 +136,23 @@ class Lab:
             self.plug(namespace, f"eth{number}", bridge, f"p-{name}{number}", address)
         run("ip", "netns", "exec", namespace, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
         return namespace
+
+    def set_cable(self, name, mbit):
+        """Of that place, both ways. The host's queue is the kernel's default one; the switch has 20 ms, first come
+        first served."""
+        place = f"{self.prefix}-{name}"
+        # Packets of 64 KiB, as virtual cables carry them, would hold up others as no real cable does.
+        run("ip", "-n", place, "link", "set", "eth0", "gso_max_segs", 4)
+        for namespace, device in ((place, "eth0"), (self.switch, f"p-{name}")):
+            run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "handle", "1:", "tbf",
+                "rate", f"{mbit}mbit", "burst", "32k", "latency", "20ms")
+        run("tc", "-n", place, "qdisc", "replace", "dev", "eth0", "parent", "1:1", "pfifo_fast")
+
+    def clear_switch(self):
+        """All its bridges and wires go, and their names are free at once."""
+        for link in json.loads(run("ip", "-j", "-n", self.switch, "link"))[1:]:
+            run("ip", "-n", self.switch, "link", "set", link["ifname"], "group", 1)
+        run("ip", "-n", self.switch, "link", "del", "group", 1)
 
     def unplug(self, name):
         """The host keeps its interface up, but nothing passes."""

@@ -5,6 +5,7 @@ import subprocess
 import time
 
 from host import end_with_parent
+from systems import on_loopback
 
 FORM_SECONDS = 60
 PAYLOAD_MAX = 8 << 20  # the default is 1 MiB with its headers
@@ -14,10 +15,11 @@ class NatsMesh:
     name = "nats"
     package = "nats-server"
 
-    def __init__(self, lab, namespace, nodes):
+    def __init__(self, lab, namespace, nodes, places=None):
         self.lab = lab
         self.namespace = namespace
         self.nodes = nodes
+        self.places = places or on_loopback(namespace, nodes)
         self.processes = []
 
     @staticmethod
@@ -29,15 +31,14 @@ class NatsMesh:
         return None if NatsMesh.is_installed() else "it is not installed"
 
     def start(self):
-        prefix = ["ip", "netns", "exec", self.namespace] if self.namespace else []
         # All are named: what servers tell each other of routes has the wrong addresses on loopback,
         # where every connection comes from 127.0.0.1.
-        routes = ", ".join(f'"nats://127.0.0.{number + 1}:6222"' for number in range(self.nodes))
-        for number in range(self.nodes):
-            ip = f"127.0.0.{number + 1}"
+        routes = ", ".join(f'"nats://{ip}:6222"' for _, ip, _ in self.places)
+        for number, (place, ip, for_clients) in enumerate(self.places):
+            prefix = ["ip", "netns", "exec", place] if place else []
             config = self.lab.folder / f"nats{number}.conf"
             config.write_text(
-                f'listen: "{ip}:4222"\nserver_name: "n{number}"\nmax_payload: {PAYLOAD_MAX}\n'
+                f'listen: "{for_clients}:4222"\nserver_name: "n{number}"\nmax_payload: {PAYLOAD_MAX}\n'
                 f'cluster {{ name: "bench", listen: "{ip}:6222", advertise: "{ip}:6222"\n'
                 f'    no_advertise: true, routes: [{routes}] }}\n')
             with open(self.lab.folder / f"nats{number}.log", "wb") as log:
@@ -52,7 +53,7 @@ class NatsMesh:
         while True:
             try:
                 with self.lab.inside(self.namespace):
-                    socket.create_connection((f"127.0.0.{number + 1}", 4222), 5).close()
+                    socket.create_connection((self.places[number][2], 4222), 5).close()
                 return
             except OSError:
                 if time.monotonic() > deadline:
@@ -60,7 +61,7 @@ class NatsMesh:
                 time.sleep(0.05)
 
     def endpoints(self):
-        return [f"127.0.0.{number + 1}:4222" for number in range(self.nodes)]
+        return [f"{for_clients}:4222" for _, _, for_clients in self.places]
 
     def pids(self):
         return [process.pid for process in self.processes]
