@@ -6,7 +6,9 @@ namespace hearsay::config {
 
 namespace {
 
-bool is_new(const Key& key) { return key.section == "files" || key.path() == "network.keeper"; }
+bool is_new(const Key& key) {
+    return key.section == "files" || key.path() == "network.keeper" || key.path() == "flood.rate";
+}
 
 std::string show(const Config& config, bool is_for_any) {
     const Config defaults;

@@ -102,6 +102,7 @@ public:
         names("wire.codecs", config_.wire.codecs, check_codec);
         names("wire.plugins", config_.wire.plugins, path_problem);
         api();
+        flood();
         files();
         return violations_;
     }
@@ -231,6 +232,12 @@ private:
                 in_quotes(api.group) + " is no name of a group; 1 to 32 of A-Z a-z " + "0-9 . _ -");
         names("api.publishers", api.publishers, check_account);
         names("api.administrators", api.administrators, check_account);
+    }
+
+    void flood() {
+        const std::uint64_t rate = config_.flood.rate;
+        if (rate != 0 && rate < 8 << 10)  // one short message a second, to eight neighbours
+            add("flood.rate", format_size(rate) + " a second is too slow; 8KiB or more, or 0");
     }
 
     void files() {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <fstream>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -21,10 +22,11 @@ constexpr int kRoom = 96 * kMiB;
 constexpr std::uintptr_t kAtRest = 10 * kMiB;
 constexpr std::uintptr_t kHugePage = 2 * kMiB;
 constexpr int kUsualPad = 128 << 10;
-// For members and links at rest, beside the tables.
-constexpr std::uintptr_t kSmallPagesLeft = 640 << 10;
 // Less is not worth giving back: a message of 1 MiB passes through half as much.
 constexpr std::int64_t kSpareMin = 8 * kMiB;
+constexpr std::size_t kLargeMin = 256 << 10;
+constexpr std::size_t kAhead = 2 * kMiB;  // what the largest message takes in the store
+constexpr Duration kTouchPause = std::chrono::milliseconds(150);  // it has been passed on by then
 
 std::uintptr_t huge_begin = 0;  // 0: the heap is not the one that prepare_heap() knows
 
@@ -59,11 +61,11 @@ void advise(std::uintptr_t begin, std::uintptr_t end, int advice) {
     if (begin < end) madvise(reinterpret_cast<void*>(begin), end - begin, advice);
 }
 
-// Huge pages begin up to 4 MiB behind the tables: a thousand faults for the first large message.
-std::unique_ptr<char[]> skip_small_pages() {
-    const std::uintptr_t wanted = heap_end() - heap_use().free_at_end + kSmallPagesLeft;
-    if (wanted >= huge_begin) return nullptr;
-    return std::make_unique_for_overwrite<char[]>(huge_begin - wanted);
+// Where that much is free and touched already, nothing grows.
+void touch_ahead() {
+    const auto block = std::make_unique_for_overwrite<char[]>(kAhead);
+    volatile char* const bytes = block.get();
+    for (std::size_t at = 0; at < kAhead; at += 4096) bytes[at] = 0;
 }
 
 void give_memory_back() {
@@ -110,17 +112,15 @@ void prepare_heap() {
 #endif
 }
 
-HeapCare::HeapCare(Loop& loop, std::function<bool()> has_tables)
-    : has_tables_(std::move(has_tables)), timer_(loop, [this] { look(); }) {
+HeapCare::HeapCare(Loop& loop) : timer_(loop, [this] { look(); }), touch_timer_(loop, touch_ahead) {
     if (huge_begin != 0) look();
 }
 
+void HeapCare::note_message(std::size_t size) {
+    if (size >= kLargeMin && huge_begin != 0) touch_timer_.start_in(kTouchPause);
+}
+
 void HeapCare::look() {
-    if (!is_settled_) {
-        is_settled_ = has_tables_();
-        if (!is_settled_) return timer_.start_in(std::chrono::seconds(1));
-        skipped_ = skip_small_pages();
-    }
     timer_.start_in(kLookPause);
     // Tables that are hardly touched count as used, so only its growth means something.
     const std::int64_t used = heap_use().used;

@@ -97,11 +97,16 @@ void run(const config::Config& config, const std::string& config_file) {
         node.log().warning("api", std::string(text));
     });
     Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
-    HeapCare heap(loop, [&node] { return node.status().network.has_value(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
         node.log().warning(
             "", "programs look for another daemon unless they are told: export HEARSAY_SOCKET='" +
                     config.api.socket + "'");
+    HeapCare heap(loop);
+    node.on_delivery = [&heap, to_programs =
+                                   std::move(node.on_delivery)](const gossip::Delivery& delivery) {
+        heap.note_message(delivery.payload.size());
+        to_programs(delivery);
+    };
     service.ready();
     loop.run();
 }

@@ -174,6 +174,9 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
 // Lines go out as they come, those that came together in one request.
 void publish_lines(const Globals& globals, const PublishOptions& options) {
     Visit visit(globals);
+    // Under flood.rate the lines of one request may take minutes.
+    if (visit.ask("status").value("waiting", Json::object()).value("rate", 0.0) > 0)
+        visit.client().set_timeout(-1);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;

@@ -82,6 +82,28 @@ void print_kept_use(const Json& kept) {
                             " of " + size("own_bytes_max"));
 }
 
+std::string reason_words(const Json& waiting) {
+    if (waiting["for"] == "rate") {
+        const auto debt = waiting["debt"].get<double>();
+        return "flood.rate, " + bytes_text(waiting["rate"].get<double>()) + "/s" +
+               (debt < 1 ? "" : ": the next leaves in " + age_text(debt));
+    }
+    if (waiting["for"] == "link")
+        return "room on the way through " + printable(waiting["label"].get<std::string>());
+    if (waiting["for"] == "large") return "the large message before to be fetched";
+    return "quieter hosts, whose messages would be late";
+}
+
+void print_waiting(const Json& waiting) {
+    if (waiting.value("for", Json()).is_null()) return;
+    print_field("waiting", "for " + reason_words(waiting));
+    for (const Json& topic : waiting["topics"])
+        print_field("", topic["messages"].dump() + " of " +
+                            printable(topic["topic"].get<std::string>()) + ", " +
+                            bytes_text(topic["bytes"].get<double>()) + ", since " +
+                            age_text(topic["age"].get<double>()));
+}
+
 void print_health(const Json& status, const Painter& paint) {
     std::printf("\n%s\n", paint(Color::bold, "Health:").c_str());
     const std::vector<Finding> findings = findings_in(status);
@@ -135,6 +157,7 @@ void print_status(const Json& status, const Painter& paint) {
     if (status.contains("scan") && !status["scan"].is_null())
         print_field("scan", scan_words(status["scan"]));
     print_rates(status["rates"]);
+    print_waiting(status.value("waiting", Json::object()));
     print_kept_use(status.value("kept", Json::object()));
     print_health(status, paint);
 }

@@ -1,6 +1,7 @@
 #include "crypto/leaves/leaf_hashes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/insist.h"
 #include "crypto/leaves/leaf_head.h"
@@ -34,20 +35,48 @@ constexpr std::uint8_t kOrder[10][16] = {{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 
                                          {6, 15, 14, 9, 11, 3, 0, 8, 12, 2, 13, 7, 1, 4, 10, 5},
                                          {10, 2, 8, 4, 7, 6, 1, 5, 15, 11, 9, 14, 3, 12, 13, 0}};
 
+// Turns each word right by whole bytes: one instruction, where shifts take three.
+template <int kBytes, int... kPlace>
+HEARSAY_AVX2_INLINE void turn(Words& words, std::integer_sequence<int, kPlace...>) {
+    using Octets = std::uint8_t __attribute__((vector_size(sizeof(Words))));
+    const auto octets = reinterpret_cast<Octets>(words);
+    words = reinterpret_cast<Words>(
+        __builtin_shufflevector(octets, octets, (kPlace / 8 * 8 + (kPlace + kBytes) % 8)...));
+}
+constexpr std::make_integer_sequence<int, sizeof(Words)> kEachByte;
+
+// Four words from each of the blocks, as one of each in every `out`.
+HEARSAY_AVX2_INLINE void load_across(const std::uint8_t* const* blocks, std::size_t at,
+                                     Words* out) {
+    Words a, b, c, d;
+    std::memcpy(&a, blocks[0] + at, sizeof(Words));
+    std::memcpy(&b, blocks[1] + at, sizeof(Words));
+    std::memcpy(&c, blocks[2] + at, sizeof(Words));
+    std::memcpy(&d, blocks[3] + at, sizeof(Words));
+    const Words even_low = __builtin_shufflevector(a, b, 0, 4, 2, 6);
+    const Words odd_low = __builtin_shufflevector(a, b, 1, 5, 3, 7);
+    const Words even_high = __builtin_shufflevector(c, d, 0, 4, 2, 6);
+    const Words odd_high = __builtin_shufflevector(c, d, 1, 5, 3, 7);
+    out[0] = __builtin_shufflevector(even_low, even_high, 0, 1, 4, 5);
+    out[1] = __builtin_shufflevector(odd_low, odd_high, 0, 1, 4, 5);
+    out[2] = __builtin_shufflevector(even_low, even_high, 2, 3, 6, 7);
+    out[3] = __builtin_shufflevector(odd_low, odd_high, 2, 3, 6, 7);
+}
+
 HEARSAY_AVX2_INLINE void mix(Words& a, Words& b, Words& c, Words& d, const Words& x,
                              const Words& y) {
     a += b + x;
     d ^= a;
-    d = (d >> 32) | (d << 32);
+    turn<4>(d, kEachByte);
     c += d;
     b ^= c;
-    b = (b >> 24) | (b << 40);
+    turn<3>(b, kEachByte);
     a += b + y;
     d ^= a;
-    d = (d >> 16) | (d << 48);
+    turn<2>(d, kEachByte);
     c += d;
     b ^= c;
-    b = (b >> 63) | (b << 1);
+    b = (b >> 63) | (b + b);
 }
 
 template <std::size_t kRound>
@@ -67,12 +96,7 @@ HEARSAY_AVX2_INLINE void mix_all(Words* v, const Words* m) {
 HEARSAY_AVX2 void compress(Words* state, const std::uint8_t* const* blocks, std::uint64_t end,
                            bool is_last) {
     Words m[16];
-    for (std::size_t i = 0; i < 16; ++i)
-        for (std::size_t lane = 0; lane < kLanes; ++lane) {
-            std::uint64_t word = 0;
-            std::memcpy(&word, blocks[lane] + 8 * i, 8);
-            m[i][lane] = word;
-        }
+    for (std::size_t i = 0; i < 16; i += kLanes) load_across(blocks, 8 * i, m + i);
     Words v[16];
     for (std::size_t i = 0; i < 8; ++i) {
         v[i] = state[i];

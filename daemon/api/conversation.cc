@@ -92,6 +92,7 @@ ApiOperations Conversation::operations() {
 
 Conversation::Conversation(ApiHub& hub, Peer peer)
     : hub_(hub), peer_(std::move(peer)), backlog_(hub.config().subscriber_queue) {
+    program_ = hub_.free_program();
     hub_.add(*this);
 }
 
@@ -353,7 +354,7 @@ bool Conversation::publish_payload() {
 
     gossip::PublishTicket ticket = 0;
     if (publish.kind == Kind::answer && answer_here(publish)) return true;
-    const gossip::PublishOptions options{publish.lifetime, publish.letter};
+    const gossip::PublishOptions options{publish.lifetime, publish.letter, program_};
     const auto refusal = hub_.target().publish(publish.topic, reader_.payload(), options, ticket);
     if (!refusal) {
         if (publish.kind == Kind::answer)

@@ -83,6 +83,7 @@ public:
 
     ApiBacklog& backlog() { return backlog_; }
     const Peer& peer() const { return peer_; }
+    std::uint8_t program() const { return program_; }
     bool is_subscribed() const { return !topics_.empty() || has_events_; }
 
     // ---- by the hub
@@ -153,6 +154,7 @@ private:
 
     ApiHub& hub_;
     Peer peer_;
+    std::uint8_t program_ = 0;
     ApiReader reader_{operations()};
     ApiBacklog backlog_;
     TopicPatterns topics_;

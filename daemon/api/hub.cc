@@ -63,6 +63,13 @@ void ApiHub::remove(Conversation& conversation) {
     missed_before_ += conversation.missed();
 }
 
+std::uint8_t ApiHub::free_program() const {
+    std::array<std::size_t, gossip::PublishOptions::kPrograms> users{};
+    for (const Conversation* const conversation : conversations_) ++users[conversation->program()];
+    return static_cast<std::uint8_t>(std::min_element(users.begin() + 1, users.end()) -
+                                     users.begin());
+}
+
 void ApiHub::wake_followers() {
     if (follower_count_ == 0) return;
     for (Conversation* const conversation : conversations_)

@@ -53,6 +53,8 @@ public:
     // ---- for conversations
     void add(Conversation& conversation) { conversations_.push_back(&conversation); }
     void remove(Conversation& conversation);
+    // For PublishOptions::program: the one that fewest connections have; 0 is the daemon itself.
+    std::uint8_t free_program() const;
     const std::vector<Conversation*>& conversations() const { return conversations_; }
     void await(gossip::PublishTicket ticket, Conversation& conversation,
                std::shared_ptr<ApiPublish> publish, std::size_t index);

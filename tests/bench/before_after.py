@@ -1,17 +1,18 @@
-"""before_after: flood_quiet, large_message and flood_max with another hearsayd and with this one, in turn.
+"""before_after: short forms of six benchmarks with another hearsayd and with this one, in turn.
 
 HEARSAY_BENCH_BEFORE is the path of the other. Each of HEARSAY_BENCH_ROUNDS (5) makes new networks of both, and who
 goes first alternates. The ratio is the median of the rounds' own, so that a machine whose speed drifts cancels out;
 above 1 this one is better. HEARSAY_BENCH_TRIAL sets the seconds of a trial (2)."""
-import contextlib
 import pathlib
 import time
 
+import detection
+import flood_loss
 import flood_max
 import flood_quiet
-import host
 import large_message
-from load import median, times
+from load import median, memory_mb, times
+from settings import Setting, daemons_in_turn
 from systems import Hearsay
 
 FIRST_RATE = 64_000  # near the highest on two cores, which saves five trials
@@ -19,23 +20,36 @@ RATIO_MIN = 0.97
 RATE = "flood_max, messages/s"
 
 
-def figures_of(daemon, lab, namespace):
+def at_rest(system, seconds):
+    """Processor time and bytes of all nodes."""
+    def used():
+        return (sum(int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in system.pids()),
+                sum(host.ask(op="status")["counters"]["bytes_sent"] for host in system.hosts))
+    before = used()
+    time.sleep(seconds)
+    cpu, sent = ((now - then) / seconds / system.nodes for now, then in zip(used(), before))
+    return {"idle, % of a core": cpu / 1e7, "idle, bytes/s": sent, "idle, MB": memory_mb(system.pids())}
+
+
+def figures_of(lab, namespace):
     seconds = times("TRIAL", 2.0)
-    own, host.DAEMON = host.DAEMON, daemon
-    try:
-        with contextlib.closing(Hearsay(lab, namespace, flood_max.NODES)) as system:
-            system.start()
-            time.sleep(2)
-            quiet = flood_quiet.loaded_row(system, namespace, 2 * seconds)
-            large = large_message.row_of(system, namespace, 7)
-        with contextlib.closing(Hearsay(lab, namespace, flood_max.NODES, **flood_max.throughput_sections())) as system:
-            system.start()
-            time.sleep(2)
-            rate, _ = flood_max.highest(system, namespace, [0], seconds, FIRST_RATE)
-    finally:
-        host.DAEMON = own
-    return {RATE: rate, "flood_quiet, p50 ms": quiet["p50_ms"], "flood_quiet, p99 ms": quiet["p99_ms"],
-            "large_message, ms": large["median_ms"]}
+    setting = Setting(str(flood_max.NODES))
+    with setting.network(Hearsay, lab, namespace) as system:
+        time.sleep(1)
+        found = at_rest(system, 2 * seconds)
+        quiet = flood_quiet.loaded_row(system, namespace, 4 * seconds)
+        found |= {"flood_quiet, p50 ms": quiet["p50_ms"], "flood_quiet, p99 ms": quiet["p99_ms"]}
+        flood_loss.lose(namespace)
+        for rate in flood_loss.RATES:
+            found[f"flood_loss at {rate}/s, p99 ms"] = flood_loss.offer(system, namespace, rate, 2 * seconds)["p99_ms"]
+        flood_loss.nft(namespace, "delete table inet loss")
+        found["large_message, ms"] = large_message.row_of(system, namespace, 7)["median_ms"]
+        living = list(range(system.nodes))
+        found["detection, s"] = median([max(detection.trial(system, living, living.pop())[0]) for _ in range(3)])
+    with setting.network(Hearsay, lab, namespace, **flood_max.throughput_sections()) as system:
+        flood_max.offer(system, namespace, [0], FIRST_RATE / 4, 1)  # makes the tree
+        found[RATE], _ = flood_max.highest(system, namespace, [0], seconds, FIRST_RATE)
+    return found
 
 
 def run(lab, namespace):
@@ -43,11 +57,9 @@ def run(lab, namespace):
     if not other.is_file():
         raise RuntimeError("set HEARSAY_BENCH_BEFORE to the path of the hearsayd to compare with")
     before, after = [], []
-    sides = [(other.resolve(), before), (host.DAEMON, after)]
-    for _ in range(times("ROUNDS", 5)):
-        for daemon, found in sides:
-            found.append(figures_of(daemon, lab, namespace))
-        sides.reverse()
+    for turn in range(times("ROUNDS", 5)):
+        for daemon in daemons_in_turn(turn):
+            (before if daemon == "before" else after).append(figures_of(lab, namespace))
     rows = []
     for what in before[0]:
         ratios = [(new[what] / old[what]) ** (1 if what == RATE else -1) for old, new in zip(before, after)]

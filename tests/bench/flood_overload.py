@@ -6,10 +6,9 @@ HEARSAY_BENCH_TRIAL sets the seconds of a trial (3; twice that for both), HEARSA
 repeated (1)."""
 import concurrent.futures
 
-from flood_max import PAYLOAD, throughput_sections
-from load import load, medians, memory_mb, times
-from settings import daemons_in_turn, settings
-from systems import Hearsay
+from flood_max import PAYLOAD
+from load import load, memory_mb, times
+from settings import rounds
 
 BUSY = "0:0"
 QUIET_RATE = 50
@@ -21,13 +20,14 @@ def figures_of(system, namespace):
         return load(system, namespace, plans, size=PAYLOAD, seconds=seconds, drain=20, **options)
 
     quiet = f"{system.nodes // 2}:{QUIET_RATE}"
-    alone = trial(quiet)
-    with concurrent.futures.ThreadPoolExecutor() as pool:  # also makes the tree and fills the stores
+    trial(BUSY, seconds=1)  # makes the tree
+    highest = trial(BUSY)["delivered_per_s"]  # before anybody knows of a quiet one
+    alone = trial(quiet, seconds=max(2.5, times("TRIAL", 3.0)))  # or the first of them is the p99
+    both = trial(BUSY, quiet, seconds=2 * times("TRIAL", 3.0))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
         flood = pool.submit(trial, BUSY)
         at_home = trial(f"0:{QUIET_RATE}", topic="alarm")
         flood.result()
-    highest = trial(BUSY)["delivered_per_s"]
-    both = trial(BUSY, quiet, seconds=2 * times("TRIAL", 3.0))
     beside = both["publishers"][1]
     return {"highest": highest, "taken": both["delivered_per_s"], "taken_share": both["delivered_per_s"] / highest,
             "least_ratio": both["ratio_min"], "alone_p99_ms": alone["p99_ms"], "quiet_p50_ms": beside["p50_ms"],
@@ -36,16 +36,7 @@ def figures_of(system, namespace):
 
 
 def run(lab, namespace):
-    found = {}
-    for turn in range(times("ROUNDS", 1)):
-        for setting in settings("4,16,4@100,4@1000", namespace):
-            for daemon in daemons_in_turn(turn):
-                with setting.network(Hearsay, lab, namespace, **throughput_sections()) as system:
-                    found.setdefault((setting.name, daemon), []).append({
-                        "name": "flood_overload", "system": daemon, "setting": setting.name,
-                        **figures_of(system, namespace)})
-    return [medians(rows, "taken_share", "quiet_p99_ms") | {"least_ratio": min(row["least_ratio"] for row in rows)}
-            for rows in found.values()]
+    return rounds("flood_overload", figures_of, lab, namespace, "taken_share", "quiet_p99_ms")
 
 
 def targets(rows):

@@ -21,7 +21,7 @@ def row_of(system, namespace, count):
         found = load(system, namespace, ["0:0:1"], size=SIZE, seconds=1, drain=LIMIT_SECONDS)
         ratio = min(ratio, found["ratio_min"])
         seconds.append(found["seconds"] if found["ratio_min"] == 1 else None)
-        time.sleep(0.1)
+        time.sleep(0.3)
     known = [value for value in seconds if value is not None]
     return {"name": "large_message", "system": system.name, "nodes": system.nodes, "payload_bytes": SIZE,
             "messages": count, "least_ratio": ratio,

@@ -5,7 +5,9 @@ import pathlib
 import time
 
 import host
-from load import times
+from flood_max import throughput_sections
+from load import medians, times
+from systems import Hearsay
 
 BRIDGE, CLIENTS_BRIDGE = "br-cables", "br-clients"
 
@@ -59,3 +61,16 @@ def daemons_in_turn(turn):
             yield name
     finally:
         host.DAEMON = own
+
+
+def rounds(name, figures_of, lab, namespace, *spread):
+    """A row for each setting and daemon: medians of new networks that take turns, and the least that was delivered."""
+    found = {}
+    for turn in range(times("ROUNDS", 1)):
+        for setting in settings("4,16,4@100,4@1000", namespace):
+            for daemon in daemons_in_turn(turn):
+                with setting.network(Hearsay, lab, namespace, **throughput_sections()) as system:
+                    found.setdefault((setting.name, daemon), []).append(
+                        {"name": name, "system": daemon, "setting": setting.name, **figures_of(system, namespace)})
+    return [medians(rows, *spread) | {"least_ratio": min(row["least_ratio"] for row in rows)}
+            for rows in found.values()]

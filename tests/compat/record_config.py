@@ -32,7 +32,7 @@ USUAL = {
     "api.administrators": ["root"], "api.clients": 12, "api.subscriber_queue": "128KiB",
     "log.level": "debug", "network.keeper": KEEPER,
     "files.senders": ["ops"], "files.folder": "/srv/files", "files.room": "50GiB", "files.rate": "20MB",
-    "files.port": 4329,
+    "files.port": 4329, "flood.rate": "1MB",
 }
 
 

@@ -1,13 +1,11 @@
-"""What messages cost a daemon in memory: when the first one comes, and when the last has expired."""
+"""What messages cost a daemon in memory when the last has expired."""
 import pathlib
 import re
-import time
 import unittest
 
 from harness import Case, eventually
 
 MIB = 1 << 20
-HUGE_PAGES = pathlib.Path("/sys/kernel/mm/transparent_hugepage/enabled")
 
 
 def about(daemon, name):
@@ -18,17 +16,12 @@ def size_of(daemon, kind):
     return int(re.search(rf"{kind}: +(\d+)", about(daemon, "smaps_rollup"))[1]) << 10
 
 
-def faults(daemon):
-    return int(about(daemon, "stat").split()[9])
-
-
 class Memory(Case):
     def setUp(self):
         super().setUp()
         self.alpha, self.beta = self.network_of("alpha", "beta")
         if re.search("lib[at]san", about(self.beta, "maps")):
             self.skipTest("a sanitizer has a heap of its own")
-        time.sleep(1.1)  # a daemon looks each second whether it has a network
         self.reader = self.enterContext(self.beta.api())
         self.reader.call("subscribe", topics=["t"])
 
@@ -44,18 +37,6 @@ class Memory(Case):
         self.assertGreater(size_of(self.beta, "Anonymous"), at_rest + 14 * MIB)
         for daemon in (self.alpha, self.beta):
             eventually(lambda: size_of(daemon, "Anonymous") < at_rest + 12 * MIB, f"memory of {daemon.name}", 60)
-
-    @unittest.skipUnless(HUGE_PAGES.exists() and "[never]" not in HUGE_PAGES.read_text(), "needs huge pages")
-    def test_the_first_large_message_takes_few_faults(self):
-        self.assertEqual(size_of(self.beta, "AnonHugePages"), 0)
-        before = faults(self.beta)
-        self.send(bytes(MIB), 60)
-        taken = faults(self.beta) - before
-        for _ in range(3):
-            self.send(bytes(MIB), 60)
-        if size_of(self.beta, "AnonHugePages") < 4 * MIB:
-            self.skipTest("the kernel has no huge pages to spare")
-        self.assertLess(taken, 500)
 
 
 if __name__ == "__main__":

@@ -105,6 +105,21 @@ void write_names(JsonWriter& json, const crypto::NodeId& id, const std::string& 
     json.key("name").text(name).key("label").text(label == labels.end() ? name : label->second);
 }
 
+void write_waiting(JsonWriter& json, const gossip::Snapshot& snapshot) {
+    static constexpr std::array kReasons{"rate", "others", "large", "link"};
+    const gossip::WaitingSnapshot& waiting = snapshot.waiting;
+    json.key("waiting").begin_object().key("for");
+    waiting.reason ? json.text(kReasons[static_cast<std::size_t>(*waiting.reason)]) : json.null();
+    json.key("label").text(waiting.member ? labels_of(snapshot)[*waiting.member] : "");
+    json.key("rate").number(waiting.rate).key("debt").seconds(waiting.debt);
+    json.key("topics").begin_array();
+    for (const auto& topic : waiting.topics) {
+        json.begin_object().key("topic").text(topic.topic).key("messages").number(topic.messages);
+        json.key("bytes").number(topic.bytes).key("age").seconds(topic.age).end_object();
+    }
+    json.end_array().end_object();
+}
+
 void write_member(JsonWriter& json, const gossip::MemberSnapshot& member, const Labels& labels) {
     json.begin_object();
     write_names(json, member.id, member.name, labels);
@@ -218,6 +233,7 @@ void write_status(JsonWriter& json, const ApiStatusParts& parts) {
     write_counters(json, parts.snapshot.counters);
     write_tables(json, parts);
     write_kept_use(json, parts.snapshot.kept);
+    write_waiting(json, parts.snapshot);
     write_sockets(json, parts.node);
     json.key("api").begin_object().key("clients").number(parts.use.clients);
     json.key("subscribers").number(parts.use.subscribers);

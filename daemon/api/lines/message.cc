@@ -12,9 +12,11 @@ constexpr std::string_view kHead = R"({"event":"message",)";
 
 void append_hex(std::string& out, ByteView bytes) {
     constexpr std::string_view kDigits = "0123456789abcdef";
+    out.resize(out.size() + 2 * bytes.size());
+    char* next = out.data() + out.size() - 2 * bytes.size();
     for (const std::uint8_t byte : bytes) {
-        out += kDigits[byte >> 4];
-        out += kDigits[byte & 15];
+        *next++ = kDigits[byte >> 4];
+        *next++ = kDigits[byte & 15];
     }
 }
 
@@ -33,6 +35,7 @@ void append_field(std::string& out, std::string_view name, std::uint64_t value) 
 
 std::string message_id_text(const gossip::MessageId& id) {
     std::string text;
+    text.reserve(2 * id.uid.bytes.size() + 8);
     append_id(text, id);
     return text;
 }

@@ -61,6 +61,8 @@ struct Core {
     Outbox outbox;
     Sightings sightings;
     RecordPool* record_pool = nullptr;
+    std::uint64_t own_bytes_sent = 0;   // on the cable, for this node's messages; see PublishGate
+    bool has_quiet_publishers = false;  // links keep queues shorter then: DelayWindow
 
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {
         if (!last || !sighting.is_worse_than(*last)) last = sighting;

@@ -12,8 +12,8 @@ void Outbox::begin() {
     byte_count_ = 0;
     verifications_.clear();
     deliveries_.clear();
-    delivery_places_.clear();
-    delivered_.clear();
+    if (lent_.size() > 1) lent_.resize(1);
+    lent_count_ = 0;
     events_.erase(events_.begin(), events_.begin() + static_cast<std::ptrdiff_t>(events_taken_));
     events_taken_ = 0;
 }
@@ -44,24 +44,13 @@ bool Outbox::send_copy(const Endpoint& to, ByteView bytes) {
     return true;
 }
 
-void Outbox::deliver(const Delivery& delivery) {
-    const std::size_t topic_at = delivered_.size();
-    const ByteView topic = bytes_of(delivery.topic);
-    delivered_.insert(delivered_.end(), topic.begin(), topic.end());
-    const std::size_t payload_at = delivered_.size();
-    delivered_.insert(delivered_.end(), delivery.payload.begin(), delivery.payload.end());
-    deliveries_.push_back(delivery);
-    delivery_places_.emplace_back(topic_at, payload_at);
+Bytes& Outbox::lend() {
+    if (lent_count_ == lent_.size()) lent_.emplace_back();
+    lent_[lent_count_].clear();
+    return lent_[lent_count_++];
 }
 
 Outputs Outbox::take() {
-    // Only now do the views have their final place.
-    for (std::size_t i = 0; i < deliveries_.size(); ++i) {
-        const ByteView all = delivered_;
-        const auto [topic_at, payload_at] = delivery_places_[i];
-        deliveries_[i].topic = text_of(all.subspan(topic_at, payload_at - topic_at));
-        deliveries_[i].payload = all.subspan(payload_at, deliveries_[i].payload.size());
-    }
     events_taken_ = events_.size();
     return {transmits_, verifications_, deliveries_, events_};
 }

@@ -36,8 +36,10 @@ public:
     bool send_copy(const Endpoint& to, ByteView datagram);
 
     void verify(VerifyJob job) { verifications_.push_back(std::move(job)); }
-    // Copies topic and payload.
-    void deliver(const Delivery& delivery);
+    // Empty memory that stays until begin(), for what deliveries view.
+    Bytes& lend();
+    // Precondition: topic and payload are in lent memory, or stay as long.
+    void deliver(const Delivery& delivery) { deliveries_.push_back(delivery); }
     void tell(Event event) { events_.push_back(std::move(event)); }
 
     // Bytes and datagrams sent since the last begin().
@@ -55,8 +57,8 @@ private:
     std::size_t byte_count_ = 0;
     std::vector<VerifyJob> verifications_;
     std::vector<Delivery> deliveries_;
-    std::vector<std::pair<std::size_t, std::size_t>> delivery_places_;  // topic, payload
-    Bytes delivered_;
+    std::vector<Bytes> lent_;  // the first keeps its memory
+    std::size_t lent_count_ = 0;
     std::vector<Event> events_;
     std::size_t events_taken_ = 0;
 };

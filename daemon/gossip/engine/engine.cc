@@ -191,10 +191,10 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
             return *refused;
     } else {
-        if (!parts.publishes.has_room(payload.size())) return refusals::kBusy;
-        parts.publishes.push(topic, payload, static_cast<std::uint32_t>(lifetime),
-                             ++parts.last_ticket, now,
-                             options.letter ? encode_letter(*options.letter) : Bytes());
+        if (!parts.gate.has_room(topic, payload.size())) return refusals::kBusy;
+        parts.publishes.push(
+            topic, payload, static_cast<std::uint32_t>(lifetime), ++parts.last_ticket, now,
+            options.letter ? encode_letter(*options.letter) : Bytes(), options.program);
     }
     parts.is_due_now = true;
     parts.last_call = std::max(parts.last_call, now.monotonic);
@@ -205,6 +205,7 @@ void Engine::configure(const config::Gossip& config) {
     parts_->core.config = config;
     parts_->desk.configure();
     parts_->intake.configure();
+    parts_->gate.configure();
     parts_->links.for_each([](Link& link) { link.touch(); });
     parts_->is_due_now = true;
 }
@@ -289,6 +290,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.clock_offset_ms = parts.links.clock_offset_ms();
     result.candidates = parts.overlay.snapshot(now.monotonic);
     result.kept = parts.kept.use(now);
+    result.waiting = parts.gate.snapshot(now.monotonic);
     result.scan = parts.scan.snapshot(now.monotonic);
 
     Ways ways(parts.membership);

@@ -201,6 +201,7 @@ void Engine::Parts::handle_timeout(Now now) {
     settle(now);
     backpressure.update(now.monotonic);
     links.flush(now);
+    gate.handle_links_flushed(now.monotonic);
 }
 
 void Engine::Parts::run_commands(Now now) {
@@ -302,9 +303,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
         next = earliest(next, sweep.next_deadline());
     }
     if (close_at && !has_left) next = earliest(next, close_at);
-    const auto publishing = publishes.next_deadline(core.config.flood.batch_delay);
-    next = earliest(next, publish_again_at ? publish_again_at : publishing);
-    return next;
+    return earliest(next, gate.next_deadline());
 }
 
 // ---- what a neighbour says ----------------------------------------------------------------------
@@ -384,27 +383,13 @@ void Engine::Parts::handle_heartbeat(Link& link, const wire::Heartbeat& heartbea
 // One batch in a call: to sign, seal and send it takes up to a millisecond where neighbours are
 // many, and what others have sent waits for that.
 void Engine::Parts::run_publishes(Now now) {
-    publish_again_at.reset();
-    if (publishes.is_empty()) return;
-    if (pace.next_at() > now.monotonic) {
-        publish_again_at = pace.next_at();
-        return;
-    }
-    if ((publishes.is_next_large() && !fetch.may_publish(now.monotonic)) ||
-        !backpressure.may_publish(now.monotonic)) {
-        // An ack usually comes first.
-        publish_again_at = now.monotonic + kPublishPause;
-        return;
-    }
-    const bool is_large = publishes.is_next_large();  // these leave room by themselves: Fetch
-    const auto batch = publishes.take(core.config.flood.batch_delay, now.monotonic);
+    const auto batch = gate.take(now.monotonic);
     if (!batch) return;
-    if (!is_large) pace.note_published(batch->bytes.size(), now.monotonic);
     Event event;
     event.kind = EventKind::accepted;
     event.member = core.self_id;
     event.id = intake.publish(batch->topic, batch->payloads(), batch->lifetime_ms, batch->created,
-                             now, batch->letter);
+                              now, batch->letter, batch->is_urgent);
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
         core.outbox.tell(event);

@@ -3,6 +3,7 @@
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
+#include "daemon/gossip/messages/publish_gate.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/repair.h"
 #include "daemon/gossip/neighbour/pings.h"
@@ -21,9 +22,6 @@ namespace hearsay::gossip {
 // routes between them: the way of a datagram and of time, and what a link that comes or goes means
 // to each. Engine is its face for the host.
 struct Engine::Parts {
-    // Before it is seen again whether the neighbours have room.
-    static constexpr Duration kPublishPause = std::chrono::milliseconds(10);
-
     Parts(EngineSetup setup, Now now);
     MessageParts message_parts() {
         return {links,   store, streams,      records, membership, desk,
@@ -100,7 +98,7 @@ struct Engine::Parts {
 
     // Commands: they act at the next timeout.
     PublishQueue publishes;
-    std::optional<Instant> publish_again_at;  // the neighbours have no room
+    PublishGate gate{core, publishes, pace, backpressure, fetch};
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;

@@ -45,35 +45,57 @@ Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask 
     Room room;
     links_.for_each([&](const Link& link) {
         if ((skipped & link.mask()) != 0 || link.is_slow()) return;
-        const Side& side = sides_[link.slot()];
-        const std::size_t left = kQueueMax - std::min(link.chunks_queued(), kQueueMax);
-        if (!side.long_since || now - *side.long_since < kJamMax)
-            room.queued = std::min(room.queued, static_cast<std::uint32_t>(left) * kChunkBytes);
-        for (const Told& told : side.credits)
+        const std::uint32_t before = std::min(room.queued, room.told);
+        const std::size_t left = kQueueMax - std::min(queued_for(link, publisher, now), kQueueMax);
+        room.queued = std::min(room.queued, static_cast<std::uint32_t>(left) * kChunkBytes);
+        for (const Told& told : sides_[link.slot()].credits)
             if (told.publisher == publisher && !told.is_doubted && now - told.at < kBelievedFor)
                 room.told = std::min(room.told, told.bytes);
+        if (std::min(room.queued, room.told) < before) room.narrowest = &link;
     });
     return room;
 }
 
-bool Backpressure::may_publish(Instant now) {
+bool Backpressure::has_room(Instant now) {
     const Room left = room(core_.self_id, 0, now);
-    if (left.queued <= kLeast) return false;
-    if (left.told <= kLeast && now - published_at_ < kToldPause) return false;
+    if (left.narrowest != nullptr) narrowest_ = left.narrowest->id();
+    return left.queued > kFull - kOwnQueueMax * kChunkBytes &&
+           (left.told > kLeast || now - published_at_ >= kToldPause);
+}
+
+bool Backpressure::may_publish(Instant now) {
+    if (!has_room(now)) return false;
     published_at_ = now;
     return true;
 }
 
-void Backpressure::watch_queue(const Link& link, Instant now) {
-    auto& since = sides_[link.slot()].long_since;
-    if (link.chunks_queued() < kOwnQueueMax)
-        since.reset();
-    else if (!since)
-        since = now;
+std::size_t Backpressure::length_of(const Link& link, Lane lane) {
+    const std::size_t all = link.chunks_queued();
+    return all >= kAllQueuedMax ? all : link.chunks_queued(lane.flow);
+}
+
+// Just where it begins to hold its publisher back, so that a queue which does that has pauses.
+bool Backpressure::is_jammed(const Link& link, Lane lane) {
+    return length_of(link, lane) >= (lane.is_own ? kOwnQueueMax : kQueueMax / 2 + 1);
+}
+
+// As far as it counts.
+std::size_t Backpressure::queued_for(const Link& link, const crypto::NodeId& publisher,
+                                     Instant now) {
+    const Lane lane{flow_of(publisher), publisher == core_.self_id};
+    auto& jams = sides_[link.slot()].jammed_since;
+    if (!is_jammed(link, lane))
+        jams.erase(lane);
+    else if (now - jams.try_emplace(lane, now).first->second >= kJamMax)
+        return 0;
+    return length_of(link, lane);
 }
 
 void Backpressure::update(Instant now) {
-    links_.for_each([&](const Link& link) { watch_queue(link, now); });
+    links_.for_each([&](const Link& link) {
+        std::erase_if(sides_[link.slot()].jammed_since,
+                      [&](const auto& jam) { return !is_jammed(link, jam.first); });
+    });
     links_.for_each([&](Link& link) {
         for (Told& told : sides_[link.slot()].brings) {
             if (now - told.at >= kRecently) continue;

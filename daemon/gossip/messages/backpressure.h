@@ -31,7 +31,9 @@ public:
     static constexpr std::size_t kPublishersMax = wire::kCreditsMax;
     // Chunks queued on a link at which its node has no room. A chunk is about 1 KB.
     static constexpr std::size_t kQueueMax = 1024;
-    static constexpr std::size_t kOwnQueueMax = 256;
+    static constexpr std::size_t kOwnQueueMax = wire::kFloodedChunksMax;
+    // Each publisher is judged by its own lane, until all together are so long.
+    static constexpr std::size_t kAllQueuedMax = Link::kChunksQueuedMax / 4;
     static constexpr std::uint32_t kChunkBytes = 1000;
     static constexpr std::uint32_t kFull = kQueueMax * kChunkBytes;
     static constexpr Duration kBelievedFor = std::chrono::milliseconds(200);
@@ -49,6 +51,10 @@ public:
 
     // Whether this node may sign another batch; it is taken to do so then.
     bool may_publish(Instant now);
+    // The same, only asked.
+    bool has_room(Instant now);
+    // The neighbour with least room when that was last asked.
+    const crypto::NodeId& narrowest() const { return narrowest_; }
     // Tells the links what has changed, with their next ack. Called before links are flushed.
     void update(Instant now);
 
@@ -60,22 +66,30 @@ private:
         Instant low_since{};  // of the credit: since when it has been too low to publish
         bool is_doubted = false;
     };
+    struct Lane {
+        std::uint8_t flow;
+        bool is_own;
+        auto operator<=>(const Lane&) const = default;
+    };
     struct Side {
         std::vector<Told> brings;   // publishers whose chunks come over this link
         std::vector<Told> credits;  // that its node has told us
-        std::optional<Instant> long_since;  // too much has waited for it
+        std::map<Lane, Instant> jammed_since;
     };
 
-    // With less than this a publisher waits.
-    static constexpr std::uint32_t kLeast = (kQueueMax - kOwnQueueMax) * kChunkBytes;
+    // When it is told less than this a publisher waits.
+    static constexpr std::uint32_t kLeast = kFull / 4 * 3;
 
-    void watch_queue(const Link& link, Instant now);
+    static std::size_t length_of(const Link& link, Lane lane);
+    static bool is_jammed(const Link& link, Lane lane);
+    std::size_t queued_for(const Link& link, const crypto::NodeId& publisher, Instant now);
     static Told& entry_of(std::vector<Told>& list, const crypto::NodeId& publisher);
     // The least over the links that get this publisher's chunks, but for some: of what they have
     // queued, and of what their nodes have told.
     struct Room {
         std::uint32_t queued = kFull;
         std::uint32_t told = kFull;
+        const Link* narrowest = nullptr;
     };
     Room room(const crypto::NodeId& publisher, LinkMask but, Instant now);
 
@@ -84,6 +98,7 @@ private:
     Tree& tree_;
     std::array<Side, kLinksMax> sides_;
     Instant published_at_{};
+    crypto::NodeId narrowest_;
 };
 
 }  // namespace hearsay::gossip

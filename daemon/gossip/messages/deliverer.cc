@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 
 void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
     if (deliveries_.find_again(batch, now)) return;
-    if (!open_body(batch)) {
+    if (!open_body(batch, core_.outbox.lend())) {
         core_.count(Counter::refused_bad_body);
         deliveries_.note_skipped();
         return;
@@ -33,7 +33,7 @@ void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
 }
 
 std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
-    if (!open_body(batch) || !letter_) {
+    if (!open_body(batch, core_.outbox.lend()) || !letter_) {
         core_.count(Counter::refused_bad_body);
         return std::nullopt;
     }
@@ -65,7 +65,7 @@ ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std:
         return step;
     }
     const StoredBatch* const batch = deliveries_.batch_of(*entry);
-    INSIST(open_body(*batch));  // or it would not have been delivered
+    INSIST(open_body(*batch, replayed_body_));  // or it would not have been delivered
     Delivery delivery = delivery_of(*batch);
     for (std::size_t i = place.index; i < payloads_.size(); ++i) {
         delivery.id.index = static_cast<std::uint32_t>(i);
@@ -86,14 +86,18 @@ void Deliverer::follow_clock(Now now) {
     started_after_crash_ = now;
 }
 
-// Into `body_`, views of it into `payloads_`, and into `letter_` what came beside them.
-bool Deliverer::open_body(const StoredBatch& batch) {
-    body_.clear();
-    body_.reserve(batch.byte_count);  // growing by doubling would touch twice the memory
+// Into `memory`, since the batch may leave the store before it is read; views of it into `topic_`
+// and `payloads_`, and into `letter_` what came beside them.
+bool Deliverer::open_body(const StoredBatch& batch, Bytes& memory) {
+    memory.clear();
+    memory.reserve(batch.byte_count);  // growing by doubling would touch twice the memory
+    memory.assign(batch.topic.begin(), batch.topic.end());
     for (const StoredChunk& chunk : batch.chunks)
-        body_.insert(body_.end(), chunk.bytes.begin(), chunk.bytes.end());
+        memory.insert(memory.end(), chunk.bytes.begin(), chunk.bytes.end());
+    topic_ = text_of(ByteView(memory).first(batch.topic.size()));
+    const ByteView body = ByteView(memory).subspan(topic_.size());
     letter_.reset();
-    if (body_.size() != batch.header.body_size || !split_body(body_, payloads_)) return false;
+    if (body.size() != batch.header.body_size || !split_body(body, payloads_)) return false;
     if (batch.header.kind != wire::Kind::letter && batch.header.kind != wire::Kind::answer)
         return true;
     letter_ = decode_letter(payloads_.back());
@@ -118,7 +122,7 @@ Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
     delivery.publisher = batch.header.publisher;
     delivery.epoch = batch.header.epoch;
     delivery.seq = batch.header.seq;
-    delivery.topic = batch.header.topic;
+    delivery.topic = topic_;
     delivery.created = {batch.header.created_ms};
     delivery.lifetime_ms = batch.header.lifetime_ms;
     delivery.letter = letter_ ? &*letter_ : nullptr;

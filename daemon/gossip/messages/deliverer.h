@@ -45,7 +45,7 @@ public:
 
 private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
-    bool open_body(const StoredBatch& batch);
+    bool open_body(const StoredBatch& batch, Bytes& memory);
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
@@ -60,10 +60,11 @@ private:
     std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by
 
     // Scratch.
+    std::string_view topic_;
     std::vector<ByteView> payloads_;
     std::optional<Letter> letter_;  // of the body that was opened last
     std::vector<Delivery> replayed_;
-    Bytes body_;
+    Bytes replayed_body_;
 };
 
 }  // namespace hearsay::gossip

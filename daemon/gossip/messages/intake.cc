@@ -478,7 +478,8 @@ void Intake::remember_later(const StoredBatch& batch, Now now) {
 // ---- what this node says itself -----------------------------------------------------------------
 
 MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payloads,
-                          std::uint32_t lifetime_ms, Now created, Now now, ByteView letter) {
+                          std::uint32_t lifetime_ms, Now created, Now now, ByteView letter,
+                          bool is_urgent) {
     payloads_.assign(payloads.begin(), payloads.end());
     if (!letter.empty()) payloads_.push_back(letter);
     const BuiltBatch built = build_batch(payloads_, topic.size());
@@ -499,6 +500,7 @@ MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payl
     Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
+    batch.is_urgent = is_urgent;
     parts_.streams.note_stored(stream, header.seq, batch.slot);
     settle(batch, now);
     for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);

@@ -73,7 +73,8 @@ public:
     // Signs the messages as one batch, stores it, delivers it here and relays it. Returns the id of
     // the first. The arguments have been checked by the engine. `letter`: encoded, or none.
     MessageId publish(std::string_view topic, std::span<const ByteView> payloads,
-                      std::uint32_t lifetime_ms, Now created, Now now, ByteView letter = {});
+                      std::uint32_t lifetime_ms, Now created, Now now, ByteView letter = {},
+                      bool is_urgent = false);
     void publish_record(const Publication& publication, Now now);
 
     // Whether this seq is neither settled nor whole nor being checked: worth asking for.

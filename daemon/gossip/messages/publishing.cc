@@ -77,7 +77,8 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
         if (!waiting->is_open) continue;
         const Batch& batch = waiting->batch;
         if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter) {
-            if (waiting->take_room(payload_size)) return *waiting;
+            if (batch.bytes.size() < batch_size_ && waiting->take_room(payload_size))
+                return *waiting;
             waiting->is_open = false;  // full; nothing may come between it and the next
             break;
         }
@@ -98,9 +99,11 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
 }
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
-                        PublishTicket ticket, Now now, Bytes letter) {
+                        PublishTicket ticket, Now now, Bytes letter, std::uint8_t program) {
     INSIST(has_room(payload.size()));
-    Batch& batch = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now).batch;
+    Waiting& waiting = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now);
+    waiting.programs |= std::uint64_t{1} << program;
+    Batch& batch = waiting.batch;
     batch.bytes.insert(batch.bytes.end(), payload.begin(), payload.end());
     batch.sizes.push_back(payload.size());
     batch.tickets.push_back(ticket);
@@ -127,12 +130,76 @@ std::optional<PublishQueue::Batch> PublishQueue::take(Duration delay, Instant no
         note_lateness(delay, now);
         for (Waiting& waiting : waiting_) waiting.is_open = false;
     }
-    Batch batch = std::move(waiting_.front().batch);
-    waiting_.pop_front();
+    last_left_ = now;
+    served_ |= waiting_.front().programs;
+    Batch batch = remove(waiting_.begin(), now);
+    pass_turn();
+    return batch;
+}
+
+// The first that fits and has no batch of its topic or its programs before it.
+template <typename Fits>
+PublishQueue::Place PublishQueue::first_free(const Fits& fits) {
+    std::uint64_t before = 0;
+    std::size_t left = kLookedMax;
+    for (Place place = waiting_.begin(); place != waiting_.end() && left-- > 0; ++place) {
+        const auto has_its_topic = [&](const Waiting& other) {
+            return other.batch.topic == place->batch.topic;
+        };
+        if ((place->programs & before) == 0 && fits(*place) &&
+            std::none_of(waiting_.begin(), place, has_its_topic))
+            return place;
+        before |= place->programs;
+    }
+    return waiting_.end();
+}
+
+void PublishQueue::pass_turn() {
+    const Place next =
+        first_free([&](const Waiting& one) { return (one.programs & served_) == 0; });
+    if (next == waiting_.end()) {
+        served_ = 0;
+    } else if (next != waiting_.begin()) {
+        next->is_open = false;
+        std::rotate(waiting_.begin(), next, next + 1);
+    }
+}
+
+std::optional<PublishQueue::Batch> PublishQueue::take_short(std::string_view but_topic,
+                                                            Instant now) {
+    const Place place = first_free([&](const Waiting& one) {
+        return one.batch.bytes.size() <= kShortMax && one.batch.topic != but_topic;
+    });
+    if (place == waiting_.end()) return std::nullopt;
+    place->batch.is_urgent = true;
+    return remove(place, now);
+}
+
+PublishQueue::Batch PublishQueue::remove(Place place, Instant now) {
+    Batch batch = std::move(place->batch);
+    waiting_.erase(place);
     message_count_ -= batch.sizes.size();
     byte_count_ -= batch.bytes.size();
-    last_left_ = now;
+    if (const Duration waited = now - batch.created.monotonic; waited > kDatedAgainAfter) {
+        batch.created.monotonic = now;
+        batch.created.wall.ms += static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1));
+    }
     return batch;
+}
+
+std::vector<WaitingSnapshot::Topic> PublishQueue::topics(Instant now) const {
+    std::vector<WaitingSnapshot::Topic> found;
+    for (const Waiting& waiting : waiting_) {
+        const Batch& batch = waiting.batch;
+        auto topic = std::ranges::find(found, batch.topic, &WaitingSnapshot::Topic::topic);
+        if (topic == found.end()) {
+            if (found.size() == WaitingSnapshot::kTopicsMax) continue;
+            topic = found.insert(topic, {batch.topic, 0, 0, now - batch.created.monotonic});
+        }
+        topic->messages += batch.sizes.size();
+        topic->bytes += batch.bytes.size();
+    }
+    return found;
 }
 
 std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
@@ -144,17 +211,20 @@ std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
 
 BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size) {
     BuiltBatch batch;
+    std::size_t size = 0;
+    for (const ByteView payload : payloads) size += wire::kMessageOverhead + payload.size();
+    batch.body.reserve(size);
     ByteWriter writer(batch.body);
     for (const ByteView payload : payloads) {
         writer.u32(static_cast<std::uint32_t>(payload.size()));
         writer.bytes(payload);
     }
     // A deeper tree leaves less room per chunk, so try the shallow ones first.
-    for (std::size_t depth = 0; depth <= wire::kPathSizeMax; ++depth) {
-        const std::size_t count_max = std::size_t{1} << depth;
-        batch.chunks = cut(payloads, wire::chunk_bytes_max(topic_size, count_max));
-        if (batch.chunks.size() <= count_max) break;
-    }
+    std::size_t count_max = 1;
+    while (count_max < wire::kChunksPerBatchMax &&
+           count_max * wire::chunk_bytes_max(topic_size, count_max) < size)
+        count_max *= 2;
+    batch.chunks = cut(payloads, wire::chunk_bytes_max(topic_size, count_max));
     INSIST(batch.chunks.size() <= wire::kChunksPerBatchMax);
     hash_chunks(batch);
     return batch;
@@ -195,6 +265,18 @@ PublishPace::Other& PublishPace::other_of(const crypto::NodeId& publisher, Insta
 
 bool PublishPace::is_quiet(const Other& other, Instant now) const {
     return kQuieter * other.bytes < faded(own_bytes_, now - published_at_);
+}
+
+bool PublishPace::has_quiet(Instant since, Instant now) const {
+    if (others_.empty()) return false;
+    double most = faded(own_bytes_, now - published_at_);
+    if (large_at_ >= now - kHeardFor) most = wire::kPayloadSizeMax;
+    double least = kBeginner;
+    for (const Other& other : others_) {
+        if (now - other.heard_at < kHeardFor) most = std::max(most, other.bytes);
+        if (other.heard_at >= since) least = std::min(least, other.bytes);
+    }
+    return least < kBeginner && kQuieter * least < most;
 }
 
 void PublishPace::note_heard(const crypto::NodeId& publisher, std::uint64_t created_ms,
@@ -240,7 +322,11 @@ void PublishPace::end_step_if_due(Instant now) {
     step_bytes_ = 0;
 }
 
-void PublishPace::note_published(std::size_t bytes, Instant now) {
+void PublishPace::note_published(std::size_t bytes, Instant now, bool is_large) {
+    if (is_large) {
+        large_at_ = now;
+        return;
+    }
     const auto amount = static_cast<double>(bytes);
     own_bytes_ = faded(own_bytes_, now - published_at_);
     if (own_bytes_ < kBeginner && now - heard_at_ < kHeardFor) {

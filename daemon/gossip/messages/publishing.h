@@ -10,6 +10,7 @@
 #include "crypto/partial_tree.h"
 #include "daemon/gossip/core/core.h"
 #include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/snapshot.h"
 #include "wire/limits.h"
 
 namespace hearsay::gossip {
@@ -92,7 +93,9 @@ public:
     // A batch of another publisher has come first from somebody.
     void note_heard(const crypto::NodeId& publisher, std::uint64_t created_ms, std::size_t bytes,
                     Now now);
-    void note_published(std::size_t bytes, Instant now);
+    void note_published(std::size_t bytes, Instant now, bool is_large = false);
+    // Whether somebody was heard since then who says little beside this node or a third.
+    bool has_quiet(Instant since, Instant now) const;
     // Before that the next batch waits.
     Instant next_at() const { return next_at_; }
     // Bytes a second; nullopt: as fast as there is room.
@@ -118,6 +121,7 @@ private:
     bool has_slowed_ = false;  // since rate_ was set
     Instant next_at_{};
     Instant published_at_{};
+    std::optional<Instant> large_at_;  // large messages are not paced
     double own_bytes_ = 0;      // lately, as of published_at_
     Instant heard_at_{};        // anybody
     Instant quiet_heard_at_{};  // somebody quieter than us
@@ -140,7 +144,8 @@ private:
 // took.
 //
 // Order: messages of one topic and lifetime leave in the order they came in. Those of different
-// topics may overtake each other by one batch.
+// topics may overtake each other by one batch. Programs take turns, batch by batch, as far as that
+// keeps the order of each topic and of each program.
 //
 // Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
 class PublishQueue {
@@ -150,6 +155,11 @@ public:
     static constexpr std::size_t kChunksMax = wire::kFloodedChunksMax;
     // Batches that are still open to more messages, one for each topic and lifetime.
     static constexpr std::size_t kOpenMax = 16;
+    static constexpr std::size_t kShortMax = 2048;  // bytes of a batch's payloads
+    // Batches that are looked at for one that may overtake.
+    static constexpr std::size_t kLookedMax = 1024;
+    // A batch that has waited longer is dated when it leaves, or it might leave expired.
+    static constexpr Duration kDatedAgainAfter = std::chrono::milliseconds(250);
     static constexpr double kStretchMax = 4;
     static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
     static constexpr double kStretchDecay = 0.97;   // with any other
@@ -163,6 +173,7 @@ public:
         std::vector<std::size_t> sizes;
         std::vector<PublishTicket> tickets;
         Bytes letter;  // encoded; none: for everybody
+        bool is_urgent = false;  // it left out of turn
 
         std::vector<ByteView> payloads() const;
     };
@@ -172,9 +183,14 @@ public:
     }
     // Precondition: has_room(), and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
-              PublishTicket ticket, Now now, Bytes letter = {});
+              PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0);
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Batch> take(Duration delay, Instant now);
+    // Out of turn: a short one, of another topic than this.
+    std::optional<Batch> take_short(std::string_view but_topic, Instant now);
+    // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
+    void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
+    std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
     std::optional<Instant> next_deadline(Duration delay) const;
     bool is_empty() const { return waiting_.empty(); }
     // The next batch is one message of more than kChunksMax chunks.
@@ -187,6 +203,7 @@ private:
         std::size_t room;  // bytes of its body that still fit kChunksMax chunks
         bool is_open = true;
         bool is_large = false;
+        std::uint64_t programs = 0;  // a bit for each that has a message in it
 
         // False when a payload of so many bytes no longer fits: nothing has changed then.
         bool take_room(std::size_t payload_size);
@@ -194,10 +211,17 @@ private:
 
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, std::uint32_t lifetime_ms,
                        Bytes letter, Now now);
+    using Place = std::deque<Waiting>::iterator;
+    template <typename Fits>
+    Place first_free(const Fits& fits);
+    void pass_turn();
+    Batch remove(Place place, Instant now);
     Instant due_at(Duration delay) const;
     void note_lateness(Duration delay, Instant now);
 
-    std::deque<Waiting> waiting_;  // in the order they were begun
+    std::deque<Waiting> waiting_;  // in the order they were begun, but for the first
+    std::uint64_t served_ = 0;     // programs that have had their turn in this round
+    std::uint64_t batch_size_ = UINT64_MAX;
     std::optional<Instant> last_left_;
     double stretch_ = 1;  // of the delay
     std::size_t message_count_ = 0;

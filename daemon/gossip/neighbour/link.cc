@@ -11,6 +11,7 @@ using namespace std::chrono_literals;
 constexpr Duration kRekeyInitiator = 120s;
 constexpr Duration kRekeyResponder = 150s;
 constexpr Duration kRekeyJitter = 10s;
+constexpr std::size_t kCableOverhead = 14 + 40 + 8;  // Ethernet, IPv6, UDP
 
 }  // namespace
 
@@ -116,6 +117,7 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     lost_.clear();
     extras_.handle_ack(channel.facts().our_session, ack);
     path_.handle_ack(channel.facts().our_session, ack);
+    channel.recovery().keep_queues_short(core_.has_quiet_publishers);
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
     handle_fates(channel.recovery(), now);
     is_slow_ = is_slow_ && channel.recovery().progress_at() != now;
@@ -180,7 +182,7 @@ void Link::drop_chunks(ChunkStore& store) {
 
 bool Link::drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store) {
     touch();
-    return std::erase_if(chunks_.lane_of({.flow = publisher.bytes[0]}), [&](const ChunkRef& ref) {
+    return std::erase_if(chunks_.lane_of({.flow = flow_of(publisher)}), [&](const ChunkRef& ref) {
                StoredBatch* batch = store.find(ref);
                if (batch == nullptr || !batch->is_message() || batch->header.publisher != publisher)
                    return false;
@@ -442,7 +444,7 @@ void Link::fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEn
                        Instant now) {
     SendQueue::Lane* lane = &chunks_.next_lane(preferred().recovery());
     while (lane != nullptr && fill_from(*lane, writer, store, encodings, now))
-        lane = chunks_.next_filled();
+        lane = chunks_.next_filled(preferred().recovery());
 }
 
 bool Link::fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, ChunkStore& store,
@@ -457,6 +459,7 @@ bool Link::fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, Chunk
             if (writer.add_encoded(encoded)) {
                 sending_.push_back(ref);
                 core_.count(Counter::chunks_sent);
+                if (batch->is_message() && batch->first_from == 0) ++sending_own_;
             } else if (!writer.is_empty()) {
                 path_.want_larger(now);
                 return false;  // it opens the next datagram
@@ -510,6 +513,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         wire::PlaintextWriter writer(MutableBytes(plain).first(wire::kPlaintextSizeDefault));
         fill_control(writer, now);
         sending_.clear();
+        sending_own_ = 0;
         if (may_send_chunks(now.monotonic)) {
             // Only chunks are acknowledged: whatever is larger holds some, or its loss went unseen.
             writer.widen(MutableBytes(plain).first(path_.size() - wire::kSealedOverhead));
@@ -520,6 +524,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         const std::uint64_t number = send(channel, writer.written());
         if (sending_.empty()) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
+        core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_.size();
         channel.recovery().note_sent({number, now.monotonic, size, sending_});
         pacer_.note_sent(weight_of(size), channel.recovery().window(), round_trip_, now.monotonic);
     }

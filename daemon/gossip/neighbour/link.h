@@ -112,6 +112,7 @@ public:
     bool has_room_for_chunks() const { return chunks_queued() < kChunksQueuedMax; }
     // Without pieces of large messages, which are in nobody's way.
     std::size_t chunks_queued() const { return chunks_.quick_size(); }
+    std::size_t chunks_queued(std::uint8_t flow) const { return chunks_.size_of(flow); }
     std::size_t bulk_queued() const { return chunks_.bulk_size(); }
 
     // Sends what is due and fits the outbox. True when it was cut short by the outbox's bound.
@@ -220,6 +221,7 @@ private:
     std::uint64_t bytes_received_ = 0;
     std::vector<ChunkRef> lost_;     // scratch
     std::vector<ChunkRef> sending_;  // likewise: the chunks of one datagram
+    std::size_t sending_own_ = 0;    // how many of them this node has published
 };
 
 }  // namespace hearsay::gossip

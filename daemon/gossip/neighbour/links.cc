@@ -178,13 +178,15 @@ std::optional<Instant> Links::next_deadline() const {
 }
 
 std::optional<std::int64_t> Links::clock_offset_ms() const {
-    std::vector<std::int64_t> offsets;
+    std::array<std::int64_t, kLinksMax + 1> all;  // asked for with every message
+    std::size_t count = 0;
     for_each([&](const Link& link) {
-        if (link.clock_offset_ms()) offsets.push_back(*link.clock_offset_ms());
+        if (link.clock_offset_ms()) all[count++] = *link.clock_offset_ms();
     });
-    if (offsets.empty()) return std::nullopt;
-    if (offsets.size() == 1) return offsets.front();  // nobody knows who of the two is right
-    offsets.push_back(0);
+    if (count == 0) return std::nullopt;
+    if (count == 1) return all[0];  // nobody knows who of the two is right
+    all[count++] = 0;
+    const auto offsets = std::span(all).first(count);
     std::sort(offsets.begin(), offsets.end());
     const std::int64_t lower = offsets[(offsets.size() - 1) / 2];
     const std::int64_t upper = offsets[offsets.size() / 2];

@@ -1,6 +1,7 @@
 #include "daemon/gossip/neighbour/loss_recovery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/insist.h"
 
@@ -49,6 +50,28 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
     acked_ = 0;
 }
 
+void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_flight,
+                               const RoundTrip& round_trip, Instant now) {
+    least_ = std::min(least_, took);
+    round_least_ = std::min(round_least_, took);
+    round_most_ = std::max(round_most_, in_flight);
+    if (sent_at < round_since_) return;
+    round_since_ = now;
+    const Duration quickest = std::exchange(round_least_, Duration::max());
+    const std::size_t most = std::exchange(round_most_, 0);
+    if (most < kFloor) return;  // whatever was late, we have not made it so
+    const Duration uneven = round_trip.variation();
+    const Duration allowed =
+        2 * least_ + (is_strict_ ? kQueueTimeStrict + uneven : kQueueTime + 4 * uneven);
+    if (quickest > allowed) {
+        const auto percent = static_cast<std::size_t>(100 * allowed / quickest);
+        // Half of the way there: the next round still meets this queue.
+        size_ = std::max(kFloor, std::min(size_, most) * (100 + percent) / 200);
+    } else if (most >= size_) {
+        size_ = std::min(size_ + size_ / 4, CongestionWindow::kMax);
+    }
+}
+
 void LossRecovery::note_sent(const SentPacket& packet) {
     INSIST(has_room());
     INSIST(sent_.empty() || sent_.back().number < packet.number);
@@ -75,8 +98,13 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
     const auto newest = std::find_if(std::make_reverse_iterator(named_end), sent_.rend(), is_acked);
     if (newest == sent_.rend()) return;
 
-    if (newest->number == ack.ranges.front().last)
-        round_trip.add_sample(now - newest->sent_at, std::chrono::microseconds(ack.delay_us));
+    if (newest->number == ack.ranges.front().last) {
+        const Duration took = now - newest->sent_at;
+        const Duration held = std::chrono::microseconds(ack.delay_us);
+        round_trip.add_sample(took, held);
+        delay_window_.handle_acked(newest->sent_at, held < took ? took - held : took, weight_,
+                                   round_trip, now);
+    }
     largest_acked_ = std::max(largest_acked_, newest->number);
     probe_count_ = 0;
     progress_at_ = now;

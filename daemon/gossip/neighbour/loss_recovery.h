@@ -21,6 +21,7 @@ public:
     Duration smoothed() const { return smoothed_; }
     Duration latest() const { return latest_; }
     Duration least() const { return least_; }
+    Duration variation() const { return variation_; }
     // RFC 9002 6.2.1: smoothed + 4 x variation + the longest the peer holds an ack back.
     Duration probe_timeout() const;
 
@@ -65,6 +66,36 @@ private:
     std::optional<Instant> cut_at_;
 };
 
+// How many packets the way holds without a queue. The CongestionWindow grows until something is
+// lost, so until every buffer on the way is full, and all other messages wait behind that. This one
+// shrinks as soon as a queue stands: when even the quickest packet of a round trip was late,
+// against the quickest of the session (Vegas, Brakmo and Peterson 1995, with the least delay as in
+// CoDel). Ways that are long or uneven by themselves, as by radio, are allowed as much more.
+//
+// Short queues cost hosts that lack processors a third of their rate, as each turn has less to
+// do. So they are kept that short only where somebody gains by it.
+class DelayWindow {
+public:
+    static constexpr Duration kQueueTime = std::chrono::milliseconds(20);
+    static constexpr Duration kQueueTimeStrict = std::chrono::microseconds(200);
+    // Twice what makes a neighbour acknowledge at once, so that the way is never empty.
+    static constexpr std::size_t kFloor = 16;
+
+    std::size_t size() const { return size_; }
+    void set_strict(bool is_strict) { is_strict_ = is_strict; }
+    // `took`: without the time that the ack was held back. `in_flight`: before it came.
+    void handle_acked(Instant sent_at, Duration took, std::size_t in_flight,
+                      const RoundTrip& round_trip, Instant now);
+
+private:
+    std::size_t size_ = CongestionWindow::kMax;
+    bool is_strict_ = false;
+    Duration least_ = Duration::max();
+    Duration round_least_ = Duration::max();
+    std::size_t round_most_ = 0;  // in flight
+    Instant round_since_{};
+};
+
 // What a packet counts against the window and towards the next ack.
 constexpr std::size_t weight_of(std::size_t datagram_size) {
     return std::max<std::size_t>(
@@ -96,6 +127,8 @@ public:
     };
 
     bool has_room() const { return weight_ < window_.size(); }
+    void keep_queues_short(bool is_on) { delay_window_.set_strict(is_on); }
+    bool is_way_full() const { return weight_ >= delay_window_.size(); }
     std::size_t window() const { return window_.size(); }
     // When an ack last settled something, or the first packet in flight was sent.
     Instant progress_at() const { return progress_at_; }
@@ -137,6 +170,7 @@ private:
     void forget_first(std::size_t count);
 
     CongestionWindow window_;
+    DelayWindow delay_window_;
     Instant progress_at_;
     std::deque<Sent> sent_;  // by number, rising
     std::size_t weight_ = 0;  // of all of them

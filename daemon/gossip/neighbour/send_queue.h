@@ -19,9 +19,13 @@ namespace hearsay::gossip {
 // Bulk has every other turn, and leaves a quarter of the congestion window free. So a short message
 // waits for one piece of a large one, not for a thousand, and a flood of short ones cannot stop a
 // large one either.
+//
+// Only here can one overtake another, not in a switch or a socket. So when the way is full
+// (DelayWindow) long lanes wait here, and short ones go on.
 class SendQueue {
 public:
     using Lane = std::deque<ChunkRef>;
+    static constexpr std::size_t kShortLane = 3;  // chunks: 2 KB of messages
 
     Lane& lane_of(const ChunkRef& chunk) {
         return chunk.is_bulk ? bulk_ : lane_of_publisher(chunk.flow);
@@ -30,6 +34,10 @@ public:
         std::size_t size = 0;
         for (const Flow& flow : quick_) size += flow.lane.size();
         return size;
+    }
+    std::size_t size_of(std::uint8_t flow) const {
+        const auto found = std::ranges::find(quick_, flow, &Flow::of);
+        return found == quick_.end() ? 0 : found->lane.size();
     }
     std::size_t bulk_size() const { return bulk_.size(); }
     std::size_t size() const { return quick_size() + bulk_size(); }
@@ -42,19 +50,18 @@ public:
 
     // Whether a datagram with chunks may leave now.
     bool may_send(const LossRecovery& recovery) const {
-        return recovery.has_room() &&
-               (quick_size() > 0 || (!bulk_.empty() && has_room_for_bulk(recovery)));
+        return recovery.has_room() && (may_send_quick(recovery) || may_send_bulk(recovery));
     }
     // The lane that the next datagram begins with. Precondition: may_send().
     Lane& next_lane(const LossRecovery& recovery) {
-        if (quick_size() == 0) return bulk_;
-        is_turn_of_bulk_ = !is_turn_of_bulk_ && !bulk_.empty() && has_room_for_bulk(recovery);
-        return is_turn_of_bulk_ ? bulk_ : *next_quick();
+        if (!may_send_quick(recovery)) return bulk_;
+        is_turn_of_bulk_ = !is_turn_of_bulk_ && may_send_bulk(recovery);
+        return is_turn_of_bulk_ ? bulk_ : *next_quick(recovery);
     }
     // One that has something for the room that is left in a datagram; nullptr: none has.
-    Lane* next_filled() {
-        Lane* const quick = next_quick();
-        return quick != nullptr || bulk_.empty() ? quick : &bulk_;
+    Lane* next_filled(const LossRecovery& recovery) {
+        Lane* const quick = next_quick(recovery);
+        return quick != nullptr || bulk_.empty() || recovery.is_way_full() ? quick : &bulk_;
     }
 
     template <typename Visit>
@@ -73,8 +80,16 @@ private:
         Lane lane;
     };
 
-    static bool has_room_for_bulk(const LossRecovery& recovery) {
-        return recovery.weight() < recovery.window() - recovery.window() / 4;
+    static bool may_go(const Lane& lane, const LossRecovery& recovery) {
+        return !lane.empty() && (lane.size() <= kShortLane || !recovery.is_way_full());
+    }
+    bool may_send_quick(const LossRecovery& recovery) const {
+        return std::ranges::any_of(quick_,
+                                   [&](const Flow& flow) { return may_go(flow.lane, recovery); });
+    }
+    bool may_send_bulk(const LossRecovery& recovery) const {
+        return !bulk_.empty() && !recovery.is_way_full() &&
+               recovery.weight() < recovery.window() - recovery.window() / 4;
     }
 
     // An empty lane is anybody's: there are as many as have been in use at once.
@@ -89,10 +104,10 @@ private:
         return free->lane;
     }
 
-    Lane* next_quick() {
+    Lane* next_quick(const LossRecovery& recovery) {
         for (std::size_t i = 0; i < quick_.size(); ++i) {
             turn_ = (turn_ + 1) % quick_.size();
-            if (!quick_[turn_].lane.empty()) return &quick_[turn_].lane;
+            if (may_go(quick_[turn_].lane, recovery)) return &quick_[turn_].lane;
         }
         return nullptr;
     }

@@ -41,8 +41,10 @@ ChunkStore::ChunkStore(std::uint64_t bytes_max, const crypto::ShortHashKey& hash
       shares_(bytes_max, hash_key) {}
 
 StoredBatch* ChunkStore::find(const crypto::Uid& uid) {
+    if (found_last_ != nullptr && found_last_->uid == uid) return found_last_;
     const auto found = by_uid_.find(uid);
-    return found == by_uid_.end() ? nullptr : slots_[*found].batch.get();
+    found_last_ = found == by_uid_.end() ? nullptr : slots_[*found].batch.get();
+    return found_last_;
 }
 
 StoredBatch* ChunkStore::find(const ChunkRef& ref) {
@@ -76,6 +78,8 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.chunks.assign(header.chunk_count, {});
     batch.held_count = 0;
     batch.hops = 0;
+    batch.first_from = 0;
+    batch.is_urgent = false;
     batch.deadline = deadline;
     batch.byte_count = kBatchOverhead + kChunkOverhead * header.chunk_count +
                        batch.tree.byte_count();
@@ -102,6 +106,7 @@ bool ChunkStore::add_chunk(StoredBatch& batch, const wire::Chunk& chunk, Bytes b
 }
 
 void ChunkStore::remove(StoredBatch& batch) {
+    found_last_ = nullptr;
     by_uid_.erase(batch.slot);
     bytes_ -= batch.byte_count;
     shares_.remove(batch);

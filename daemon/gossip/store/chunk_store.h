@@ -17,6 +17,11 @@ namespace hearsay::gossip {
 
 struct StoredBatch;
 
+// See ChunkRef::flow; 0 is that of records.
+inline std::uint8_t flow_of(const crypto::NodeId& publisher) {
+    return std::max<std::uint8_t>(publisher.bytes[0], 1);
+}
+
 // Which batch leaves a full store: the oldest of the publisher whose batches take most (max-min
 // fairness). So a member that floods, or that begins messages of 4,096 chunks and never ends them,
 // pushes out its own and nobody else's, and what a quiet publisher has said stays until it expires.
@@ -89,6 +94,7 @@ struct StoredBatch {
     std::size_t held_count = 0;
     LinkMask first_from = 0;          // the link that brought it first; none: published here
     std::uint8_t hops = 0;            // links it crossed to get here
+    bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
     Instant deadline;
     std::size_t byte_count = 0;
     std::uint32_t slot = 0;
@@ -100,7 +106,7 @@ struct StoredBatch {
     // Its first chunk is flooded, the others are asked for: Fetch.
     bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
     ChunkRef ref(std::uint16_t index) const {
-        const std::uint8_t flow = is_message() ? header.publisher.bytes[0] : 0;
+        const std::uint8_t flow = is_message() && !is_urgent ? flow_of(header.publisher) : 0;
         return {slot, generation, index, is_large() && index > 0, flow};
     }
     // The chunk as a frame to relay; views into this batch and `path`. Who asked for a piece of a
@@ -205,6 +211,7 @@ private:
     std::unordered_set<std::uint32_t, UidHash, SameUid> by_uid_;
     std::vector<Due> due_;  // a heap, the first due on top; batches that have gone leave it later
     StoreShares shares_;
+    StoredBatch* found_last_ = nullptr;  // by its uid: pieces of one message come in thousands
 };
 
 }  // namespace hearsay::gossip

@@ -39,6 +39,8 @@ struct Self {
 struct PublishOptions {
     std::optional<Duration> lifetime;  // default: [flood] lifetime
     std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
+    static constexpr std::size_t kPrograms = 64;
+    std::uint8_t program = 0;  // tells apart those that publish here: they take turns
 };
 
 }  // namespace hearsay::gossip

@@ -80,6 +80,29 @@ struct ScanSnapshot {
     std::optional<Duration> next_pass; // from now; none: under way, or not while there are links
 };
 
+// What programs have published here and is not signed yet.
+struct WaitingSnapshot {
+    enum class Reason : std::uint8_t {
+        rate,    // flood.rate
+        others,  // messages of quieter publishers come late
+        large,   // the large message before is still being fetched
+        link,    // `member`, or a host behind it, takes no more
+    };
+    struct Topic {
+        std::string topic;
+        std::size_t messages = 0;
+        std::size_t bytes = 0;
+        Duration age{};  // of the oldest
+    };
+    static constexpr std::size_t kTopicsMax = 8;
+
+    std::optional<Reason> reason;  // none: nothing is held up
+    std::optional<crypto::NodeId> member;
+    std::vector<Topic> topics;
+    std::uint64_t rate = 0;
+    Duration debt{};  // until what has left is within the rate
+};
+
 struct Snapshot {
     crypto::NodeId self;
     std::uint64_t epoch = 0;
@@ -95,6 +118,7 @@ struct Snapshot {
     std::size_t verifications_pending = 0;
     std::optional<std::int64_t> clock_offset_ms;  // neighbours' median minus ours
     KeptUse kept;
+    WaitingSnapshot waiting;
 };
 
 }  // namespace hearsay::gossip

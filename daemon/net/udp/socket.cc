@@ -270,8 +270,7 @@ void UdpSendQueue::add(const Endpoint& to, const LocalAddress& from, ByteView da
         const std::uint32_t place = take_item();
         const ByteView piece = datagram.first(std::min(datagram.size(), kPlaceSize));
         items_[place] = {kNone, size};
-        if (!piece.empty())
-            std::memcpy(bytes_.get() + place * kPlaceSize, piece.data(), piece.size());
+        std::copy(piece.begin(), piece.end(), bytes_.get() + place * kPlaceSize);
         (route.last == kNone ? route.first : items_[route.last].next) = place;
         route.last = place;
         datagram = datagram.subspan(piece.size());

@@ -25,6 +25,7 @@ TEST_CASE("what the first release does not know is not shown to it while it says
           "[config][show]") {
     Config config;
     CHECK(show_to_any(config).find("keeper") == std::string::npos);
+    CHECK(show_to_any(config).find("\nrate") == std::string::npos);
     CHECK(show_to_any(config).find("[files]") == std::string::npos);
     CHECK(show_to_any(config).find("file = ") != std::string::npos);
     config.network.keeper = std::string(52, 'a');
@@ -66,6 +67,7 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
     config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, 1, 64 << 10};
+    config.flood.rate = 1'000'000;
     config.files = {{"ops"}, "/srv/files", std::uint64_t{2} << 40, 20'000'000, 0};
     config.log.level = LogLevel::error;
 

@@ -17,9 +17,9 @@ struct Scene : Stage {
         for (unsigned number = 2; number <= 4; ++number) flush_to(number, after(0s));
     }
     // So many chunks wait for neighbour `number`.
-    void fill(unsigned number, std::size_t count) {
+    void fill(unsigned number, std::size_t count, unsigned publisher = 1) {
         while (link(number).chunks_queued() < count) {
-            const Batch made = Author(60).message(++seq, "x");
+            const Batch made = Author(publisher).message(++seq, "x");
             StoredBatch& batch = store.add(made.header, made.uid, made.signature,
                                            made.built.root, after(1min).monotonic);
             wire::Chunk chunk;
@@ -135,7 +135,7 @@ TEST_CASE("a jam is told to those who bring more, and its end at once", "[backpr
     Scene scene;
     scene.backpressure.note_received(scene.link(2), kPublisher, after(1s).monotonic);
     CHECK(scene.credits_told(2, 1s).empty());
-    scene.fill(3, Backpressure::kQueueMax - 100);
+    scene.fill(3, Backpressure::kQueueMax - 100, 50);
     // Told before the flush that empties what the window takes.
     const auto told = scene.credits_told(2, 1100ms);
     REQUIRE(told.size() == 1);
@@ -143,6 +143,28 @@ TEST_CASE("a jam is told to those who bring more, and its end at once", "[backpr
     scene.link(3).drop_chunks(scene.store);
     CHECK(scene.credits_told(2, 1200ms) == std::vector<std::uint32_t>{Backpressure::kFull});
     CHECK(scene.credits_told(2, 1300ms).empty());
+}
+
+TEST_CASE("the queue of a busy publisher holds no other back, until memory is short",
+          "[backpressure]") {
+    Scene scene;
+    scene.backpressure.note_received(scene.link(2), kPublisher, after(1s).monotonic);
+    scene.fill(3, Backpressure::kQueueMax, 60);
+    CHECK(scene.may_publish());
+    CHECK(scene.credits_told(2, 1s).empty());
+    scene.fill(3, Backpressure::kAllQueuedMax, 60);
+    CHECK_FALSE(scene.may_publish());
+}
+
+TEST_CASE("a relay whose cable is the narrow place goes on telling so", "[backpressure]") {
+    Scene scene;
+    scene.fill(3, Backpressure::kQueueMax / 2, 50);
+    for (Duration now = 1s; now <= 10s; now += 100ms) {
+        scene.backpressure.note_received(scene.link(2), kPublisher, after(now).monotonic);
+        scene.backpressure.update(after(now).monotonic);
+    }
+    scene.fill(3, Backpressure::kQueueMax, 50);
+    CHECK(scene.credits_told(2, 10s) == std::vector<std::uint32_t>{0});
 }
 
 TEST_CASE("a jam further on is passed on to where the messages come from", "[backpressure]") {

@@ -47,6 +47,19 @@ TEST_CASE("who speaks alone is as fast as there is room", "[pace]") {
     CHECK(scene.publish_for(1s, 0ms) > 9.9e6);
 }
 
+TEST_CASE("a publisher is quiet beside a busy one, not beside its like", "[pace]") {
+    PublishPace pace;
+    pace.note_heard(node_of(2), 1, 100, after(1s));
+    pace.note_heard(node_of(3), 1, 100, after(1s));
+    CHECK_FALSE(pace.has_quiet(kStart, kStart + 1s));
+    pace.note_heard(node_of(3), 1, 100'000, after(1min));
+    CHECK(pace.has_quiet(kStart, kStart + 1min));
+    CHECK_FALSE(pace.has_quiet(kStart + 2s, kStart + 1min));
+    CHECK_FALSE(pace.has_quiet(kStart, kStart + 2min));
+    pace.note_published(1 << 20, kStart + 2min, true);
+    CHECK(pace.has_quiet(kStart, kStart + 2min));
+}
+
 TEST_CASE("who begins while others speak begins slowly", "[pace]") {
     Scene scene;
     scene.pace.note_heard(node_of(2), 1, 100, after(9s));

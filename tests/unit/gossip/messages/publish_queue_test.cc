@@ -16,6 +16,9 @@ struct Scene {
               std::uint32_t lifetime_ms = 60'000) {
         queue.push(topic, bytes_of(payload), lifetime_ms, ++ticket, ground::after(0s));
     }
+    void push_by(std::uint8_t program, std::string_view topic, std::size_t size) {
+        queue.push(topic, Bytes(size), 60'000, ++ticket, ground::after(0s), {}, program);
+    }
     // The tickets of each batch that leaves at `elapsed`.
     std::vector<std::vector<PublishTicket>> take(Duration elapsed) {
         std::vector<std::vector<PublishTicket>> result;
@@ -42,6 +45,34 @@ TEST_CASE("a lone message leaves at once, those that follow wait for company", "
     scene.push("d");
     CHECK(scene.take(1s) == Batches{{4}});
     CHECK_FALSE(scene.queue.next_deadline(kDelay));
+}
+
+TEST_CASE("programs take turns, and each program and each topic keeps its order", "[publish]") {
+    Scene scene;
+    for (const char* topic : {"a", "a", "b"}) scene.push_by(1, topic, 50'000);
+    for (const char* topic : {"c", "b", "d"}) scene.push_by(2, topic, 50'000);
+    CHECK(scene.take(0s) == Batches{{1}, {4}, {2}, {3}, {5}, {6}});
+}
+
+TEST_CASE("out of turn leaves only what is short, of another topic and program", "[publish]") {
+    Scene scene;
+    scene.push_by(1, "logs", 50'000);
+    scene.push_by(1, "done", 10);
+    scene.push_by(2, "logs", 10);
+    scene.push_by(3, "table", PublishQueue::kShortMax + 1);
+    CHECK_FALSE(scene.queue.take_short("", kStart));
+    scene.push_by(4, "alarm", 10);
+    CHECK_FALSE(scene.queue.take_short("alarm", kStart));
+    CHECK(scene.queue.take_short("logs", kStart).value().topic == "alarm");
+    CHECK(scene.queue.size() == 4);
+}
+
+TEST_CASE("what has waited long leaves with all of its lifetime", "[publish]") {
+    Scene scene;
+    scene.push("a");
+    const Now created = scene.queue.take(kDelay, kStart + 2min).value().created;
+    CHECK(created.monotonic == kStart + 2min);
+    CHECK(created.wall == ground::after(2min).wall);
 }
 
 TEST_CASE("the delay stretches while batches leave late", "[publish]") {

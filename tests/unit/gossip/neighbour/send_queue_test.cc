@@ -22,15 +22,58 @@ struct Scene {
         lane.pop_front();
         LossRecovery::SentPacket packet;
         packet.number = ++sent;
+        packet.sent_at = now;
         recovery.note_sent(packet);
         return chunk.slot;
     }
+    Instant now{};
     SendQueue queue;
     LossRecovery recovery;
     std::uint64_t sent = 0;
 };
 
+// One busy publisher on a way that carries ten packets a millisecond and buffers all.
+struct Cable : Scene {
+    void run(int ticks) {
+        for (; ticks > 0; --ticks) {
+            now += std::chrono::microseconds(100);
+            if (acked < sent) {
+                const std::array<wire::NumberRange, 1> all{{{1, ++acked}}};
+                wire::Ack ack;
+                ack.ranges = all;
+                std::vector<ChunkRef> lost;
+                recovery.handle_ack(ack, round_trip, now, lost);
+            }
+            while (queue.size() < 2000) push(by(1, 0));
+            while (queue.may_send(recovery)) send();
+        }
+    }
+    RoundTrip round_trip;
+    std::uint64_t acked = 0;
+};
+
 }  // namespace
+
+TEST_CASE("a flood keeps a cable busy without filling its buffers, and a quiet one passes",
+          "[link]") {
+    Cable cable;
+    cable.run(10'000);
+    CHECK(cable.recovery.in_flight() < 300);
+    CHECK(cable.recovery.in_flight() > 100);
+    cable.recovery.keep_queues_short(true);
+    cable.run(5'000);
+    CHECK(cable.recovery.in_flight() == DelayWindow::kFloor);
+    CHECK(cable.acked == 14'999);
+
+    cable.push(bulk(100));
+    cable.push(by(2, 200));
+    CHECK(cable.send() == 200);
+    CHECK_FALSE(cable.queue.may_send(cable.recovery));
+
+    cable.recovery.keep_queues_short(false);
+    cable.run(5'000);
+    CHECK(cable.recovery.in_flight() > 100);
+}
 
 TEST_CASE("pieces of large messages and all other chunks take turns", "[link]") {
     Scene scene;
