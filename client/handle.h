@@ -123,7 +123,7 @@ private:
     static std::string request_line(std::uint64_t id, std::string_view members);
     hearsay_code fail_refused(std::string_view answer);
 
-    // ---- come_back.cc
+    // ---- coming back
     // So that a request can be sent.
     hearsay::client::Failure make_ready(const hearsay::client::Deadline& deadline);
     // Connects anew and listens on, behind all that has come.

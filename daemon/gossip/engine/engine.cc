@@ -190,11 +190,9 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         if (const auto refused =
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
             return *refused;
-    } else {
-        if (!parts.gate.has_room(topic, payload.size())) return refusals::kBusy;
-        parts.publishes.push(
-            topic, payload, static_cast<std::uint32_t>(lifetime), ++parts.last_ticket, now,
-            options.letter ? encode_letter(*options.letter) : Bytes(), options.program);
+    } else if (!parts.gate.push(topic, payload, static_cast<std::uint32_t>(lifetime), options,
+                                ++parts.last_ticket, now)) {
+        return refusals::kBusy;
     }
     parts.is_due_now = true;
     parts.last_call = std::max(parts.last_call, now.monotonic);

@@ -3,7 +3,6 @@
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
-#include "daemon/gossip/messages/publish_gate.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/repair.h"
 #include "daemon/gossip/neighbour/pings.h"
@@ -97,8 +96,7 @@ struct Engine::Parts {
     wire::FrameArena arena;
 
     // Commands: they act at the next timeout.
-    PublishQueue publishes;
-    PublishGate gate{core, publishes, pace, backpressure, fetch};
+    PublishGate gate{core, pace, backpressure, fetch};
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/batch_body.h"
 
 namespace hearsay::gossip {
 namespace {

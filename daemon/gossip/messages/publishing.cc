@@ -3,45 +3,10 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/byte_io.h"
 #include "base/insist.h"
-#include "crypto/leaves/leaf_hashes.h"
 
 namespace hearsay::gossip {
 namespace {
-
-std::vector<CutChunk> cut(std::span<const ByteView> payloads, std::size_t chunk_max) {
-    std::vector<CutChunk> chunks(1);
-    std::size_t at = 0;
-    for (std::size_t i = 0; i < payloads.size(); ++i) {
-        const auto index = static_cast<std::uint32_t>(i);
-        const std::size_t begin = at;
-        const std::size_t end = begin + wire::kMessageOverhead + payloads[i].size();
-        while (at < end) {
-            if (at - chunks.back().begin == chunk_max) {
-                const std::size_t lead = at == begin ? 0 : std::min(end - at, chunk_max);
-                chunks.push_back({index, static_cast<std::uint16_t>(lead), at, at});
-            }
-            at = std::min(end, chunks.back().begin + chunk_max);
-            chunks.back().end = at;
-        }
-    }
-    return chunks;
-}
-
-void hash_chunks(BuiltBatch& batch) {
-    std::vector<crypto::Leaf> leaves;
-    leaves.reserve(batch.chunks.size());
-    for (std::size_t i = 0; i < batch.chunks.size(); ++i) {
-        const CutChunk& chunk = batch.chunks[i];
-        leaves.push_back(
-            {{static_cast<std::uint16_t>(i), chunk.first_message, chunk.lead}, batch.bytes(i)});
-    }
-    std::vector<crypto::Hash> hashes(leaves.size());
-    crypto::hash_leaves(leaves, hashes);
-    batch.tree = crypto::PartialTree(hashes);
-    batch.root = batch.tree.root();
-}
 
 double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
@@ -207,49 +172,6 @@ std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
     return due_at(delay);
 }
 
-// ---- cutting a batch ----------------------------------------------------------------------------
-
-BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size) {
-    BuiltBatch batch;
-    std::size_t size = 0;
-    for (const ByteView payload : payloads) size += wire::kMessageOverhead + payload.size();
-    batch.body.reserve(size);
-    ByteWriter writer(batch.body);
-    for (const ByteView payload : payloads) {
-        writer.u32(static_cast<std::uint32_t>(payload.size()));
-        writer.bytes(payload);
-    }
-    // A deeper tree leaves less room per chunk, so try the shallow ones first.
-    std::size_t count_max = 1;
-    while (count_max < wire::kChunksPerBatchMax &&
-           count_max * wire::chunk_bytes_max(topic_size, count_max) < size)
-        count_max *= 2;
-    batch.chunks = cut(payloads, wire::chunk_bytes_max(topic_size, count_max));
-    INSIST(batch.chunks.size() <= wire::kChunksPerBatchMax);
-    hash_chunks(batch);
-    return batch;
-}
-
-BuiltBatch build_record(ByteView body) {
-    BuiltBatch batch;
-    batch.body.assign(body.begin(), body.end());
-    batch.chunks.push_back({0, 0, 0, body.size()});
-    hash_chunks(batch);
-    return batch;
-}
-
-bool split_body(ByteView body, std::vector<ByteView>& payloads) {
-    payloads.clear();
-    ByteReader reader(body);
-    while (!reader.rest().empty()) {
-        const std::uint32_t size = reader.u32();
-        if (size > wire::kPayloadSizeMax || payloads.size() >= kMessagesPerBatchMax) return false;
-        payloads.push_back(reader.bytes(size));
-        if (!reader.ok()) return false;
-    }
-    return !payloads.empty();
-}
-
 // ---- the pace -----------------------------------------------------------------------------------
 
 PublishPace::Other& PublishPace::other_of(const crypto::NodeId& publisher, Instant now) {
@@ -346,6 +268,100 @@ void PublishPace::note_published(std::size_t bytes, Instant now, bool is_large) 
     if (!rate_) return;
     const std::chrono::duration<double> pause(amount / *rate_);
     next_at_ = std::max(next_at_, now) + std::chrono::duration_cast<Duration>(pause);
+}
+
+// ---- the gate -----------------------------------------------------------------------------------
+
+PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch)
+    : core_(core), pace_(pace), backpressure_(backpressure), fetch_(fetch) {
+    configure();
+}
+
+// With headers and a copy for each of twelve links, such a batch is paid for within kDebtMax.
+void PublishGate::configure() {
+    const std::uint64_t rate = core_.config.flood.rate;
+    queue_.set_batch_size(rate == 0 ? UINT64_MAX : rate / 16);
+}
+
+void PublishGate::pay(Instant now) {
+    const auto rate = static_cast<double>(core_.config.flood.rate);
+    const auto sent = static_cast<double>(std::exchange(core_.own_bytes_sent, 0));
+    const double earned = rate * seconds(now - std::exchange(paid_at_, now));
+    owed_ = rate == 0 ? 0 : std::max(owed_ + sent - earned, -rate * seconds(kSavedMax));
+}
+
+Duration PublishGate::debt() const {
+    const auto rate = static_cast<double>(core_.config.flood.rate);
+    if (owed_ <= 0 || rate == 0) return {};
+    return std::chrono::ceil<std::chrono::microseconds>(
+        std::chrono::duration<double>(owed_ / rate));
+}
+
+bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+                       const PublishOptions& options, PublishTicket ticket, Now now) {
+    if (!queue_.has_room(payload.size())) return false;
+    if (debt() > kDebtMax &&
+        (payload.size() > PublishQueue::kShortMax || topic == last_topic_ || passes_ == kPassesMax))
+        return false;
+    queue_.push(topic, payload, lifetime_ms, ticket, now,
+                options.letter ? encode_letter(*options.letter) : Bytes(), options.program);
+    return true;
+}
+
+std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
+    using enum WaitingSnapshot::Reason;
+    if (owed_ > 0) return Hold{rate, now + debt()};
+    if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
+    if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
+    if (!backpressure_.may_publish(now)) return Hold{link, now + kLookPause};
+    return std::nullopt;
+}
+
+std::optional<PublishQueue::Batch> PublishGate::take(Instant now) {
+    pay(now);
+    const Instant lately = now - kQuietFor;
+    core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
+    hold_.reset();
+    if (queue_.is_empty()) return std::nullopt;
+    hold_ = find_hold(now);
+    if (hold_) held_at_ = now;
+    const bool is_crowded = held_at_ && now - *held_at_ < kCrowdedFor;
+    if (is_crowded && passes_ < kPassesMax)
+        if (auto batch = queue_.take_short(last_topic_, now)) {
+            ++passes_;
+            passed_at_ = now;
+            if (hold_) hold_->look_at = now;  // there may be another
+            return batch;
+        }
+    if (hold_) return std::nullopt;
+    const bool is_large = queue_.is_next_large();  // these leave room by themselves: Fetch
+    auto batch = queue_.take(core_.config.flood.batch_delay, now);
+    if (!batch) return batch;
+    pace_.note_published(batch->bytes.size(), now, is_large);
+    last_topic_ = batch->topic;
+    passes_ = 0;
+    return batch;
+}
+
+void PublishGate::handle_links_flushed(Instant now) {
+    if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && backpressure_.has_room(now))
+        hold_->look_at = now;
+}
+
+std::optional<Instant> PublishGate::next_deadline() const {
+    return hold_ ? hold_->look_at : queue_.next_deadline(core_.config.flood.batch_delay);
+}
+
+WaitingSnapshot PublishGate::snapshot(Instant now) const {
+    WaitingSnapshot result;
+    result.rate = core_.config.flood.rate;
+    result.debt = std::max(Duration{}, paid_at_ + debt() - now);
+    if (result.debt > kDebtMax) result.reason = WaitingSnapshot::Reason::rate;
+    if (!hold_) return result;
+    result.reason = hold_->reason;
+    result.topics = queue_.topics(now);
+    if (hold_->reason == WaitingSnapshot::Reason::link) result.member = backpressure_.narrowest();
+    return result;
 }
 
 }  // namespace hearsay::gossip

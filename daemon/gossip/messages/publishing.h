@@ -7,49 +7,13 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "crypto/partial_tree.h"
-#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/messages/backpressure.h"
+#include "daemon/gossip/messages/fetch.h"
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "wire/limits.h"
 
 namespace hearsay::gossip {
-
-// Between messages and the body of a batch: repeat(length u32 | payload), cut into chunks.
-
-struct CutChunk {
-    std::uint32_t first_message = 0;  // index of the message its bytes begin in or with
-    std::uint16_t lead = 0;           // leading bytes that continue a message begun earlier
-    std::size_t begin = 0;            // in the body
-    std::size_t end = 0;
-};
-
-struct BuiltBatch {
-    Bytes body;
-    std::vector<CutChunk> chunks;
-    crypto::Hash root;
-    crypto::PartialTree tree;
-
-    ByteView bytes(std::size_t chunk) const {
-        return ByteView(body).subspan(chunks[chunk].begin,
-                                      chunks[chunk].end - chunks[chunk].begin);
-    }
-};
-
-// Fills chunks to the last byte, wherever in a message that is: a batch is delivered when it is
-// whole, so a cut between messages would bring nobody anything sooner, and small messages would
-// leave a tenth of each chunk empty.
-// Precondition: each payload at most wire::kPayloadSizeMax, their body at most kBodySizeMax.
-BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size);
-
-// A record's body is one chunk as it is, without lengths.
-BuiltBatch build_record(ByteView body);
-
-// The payloads in a body; false when it is not exactly a list of one or more messages within the
-// limits. Views into `body`.
-bool split_body(ByteView body, std::vector<ByteView>& payloads);
-
-inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
 
 // How fast this node publishes while others speak who say little. A publisher that is only held
 // back by room takes every processor of the network, and then the message of anybody else waits for
@@ -226,6 +190,66 @@ private:
     double stretch_ = 1;  // of the delay
     std::size_t message_count_ = 0;
     std::size_t byte_count_ = 0;
+};
+
+// Whether what waits in the PublishQueue may be signed now, and if not, why: flood.rate, the pace
+// beside quiet publishers, the large message before it, or room at the neighbours.
+//
+// flood.rate is paid afterwards, by the bytes that links have really sent of this node's messages:
+// every copy, header and repair. Links never wait for it, so nothing that was accepted, here or
+// elsewhere, can expire behind it.
+//
+// While something is held, short batches of other topics pass all the same: an alarm beside a flood
+// of logs. They are paid for too, and only kPassesMax pass for each batch that leaves in its turn.
+class PublishGate {
+public:
+    static constexpr std::size_t kPassesMax = 64;
+    // So long after a hold the links may still be full of what came before it.
+    static constexpr Duration kCrowdedFor = std::chrono::milliseconds(100);
+    // Who has said little so long ago may do so again: alarms are rare.
+    static constexpr Duration kQuietFor = std::chrono::minutes(10);
+    // Before it is seen again whether the neighbours have room; an ack usually comes first.
+    static constexpr Duration kLookPause = std::chrono::milliseconds(10);
+    // Of flood.rate: what may be saved up, and the debt beyond which no more is queued.
+    static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
+    static constexpr Duration kDebtMax = std::chrono::seconds(3);
+
+    PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch);
+    // flood.rate may have changed.
+    void configure();
+
+    // False: there is no room.
+    bool push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+              const PublishOptions& options, PublishTicket ticket, Now now);
+    // The next batch to sign.
+    std::optional<PublishQueue::Batch> take(Instant now);
+    // That may have made room.
+    void handle_links_flushed(Instant now);
+    std::optional<Instant> next_deadline() const;
+    WaitingSnapshot snapshot(Instant now) const;
+
+private:
+    struct Hold {
+        WaitingSnapshot::Reason reason;
+        Instant look_at;
+    };
+
+    void pay(Instant now);
+    Duration debt() const;
+    std::optional<Hold> find_hold(Instant now);
+
+    Core& core_;
+    PublishQueue queue_;
+    PublishPace& pace_;
+    Backpressure& backpressure_;
+    Fetch& fetch_;
+    std::optional<Hold> hold_;
+    std::optional<Instant> held_at_;
+    std::optional<Instant> passed_at_;
+    std::string last_topic_;  // that left in its turn
+    std::size_t passes_ = 0;  // since then
+    double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
+    Instant paid_at_{};
 };
 
 }  // namespace hearsay::gossip

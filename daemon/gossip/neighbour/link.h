@@ -8,7 +8,6 @@
 #include "daemon/gossip/neighbour/pacer.h"
 #include "daemon/gossip/neighbour/path_size.h"
 #include "daemon/gossip/neighbour/send_queue.h"
-#include "daemon/gossip/store/chunk_encodings.h"
 #include "daemon/gossip/store/chunk_store.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "wire/plaintext.h"

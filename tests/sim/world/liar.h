@@ -7,7 +7,7 @@
 #include "crypto/network.h"
 #include "crypto/session.h"
 #include "crypto/signing.h"
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/batch_body.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "wire/packet.h"
 #include "wire/plaintext.h"

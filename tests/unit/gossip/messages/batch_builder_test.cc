@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/batch_body.h"
 
 #include <random>
 

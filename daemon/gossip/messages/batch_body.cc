@@ -1,0 +1,88 @@
+#include "daemon/gossip/messages/batch_body.h"
+
+#include <algorithm>
+
+#include "base/byte_io.h"
+#include "base/insist.h"
+#include "crypto/leaves/leaf_hashes.h"
+
+namespace hearsay::gossip {
+namespace {
+
+std::vector<CutChunk> cut(std::span<const ByteView> payloads, std::size_t chunk_max) {
+    std::vector<CutChunk> chunks(1);
+    std::size_t at = 0;
+    for (std::size_t i = 0; i < payloads.size(); ++i) {
+        const auto index = static_cast<std::uint32_t>(i);
+        const std::size_t begin = at;
+        const std::size_t end = begin + wire::kMessageOverhead + payloads[i].size();
+        while (at < end) {
+            if (at - chunks.back().begin == chunk_max) {
+                const std::size_t lead = at == begin ? 0 : std::min(end - at, chunk_max);
+                chunks.push_back({index, static_cast<std::uint16_t>(lead), at, at});
+            }
+            at = std::min(end, chunks.back().begin + chunk_max);
+            chunks.back().end = at;
+        }
+    }
+    return chunks;
+}
+
+void hash_chunks(BuiltBatch& batch) {
+    std::vector<crypto::Leaf> leaves;
+    leaves.reserve(batch.chunks.size());
+    for (std::size_t i = 0; i < batch.chunks.size(); ++i) {
+        const CutChunk& chunk = batch.chunks[i];
+        leaves.push_back(
+            {{static_cast<std::uint16_t>(i), chunk.first_message, chunk.lead}, batch.bytes(i)});
+    }
+    std::vector<crypto::Hash> hashes(leaves.size());
+    crypto::hash_leaves(leaves, hashes);
+    batch.tree = crypto::PartialTree(hashes);
+    batch.root = batch.tree.root();
+}
+
+}  // namespace
+
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size) {
+    BuiltBatch batch;
+    std::size_t size = 0;
+    for (const ByteView payload : payloads) size += wire::kMessageOverhead + payload.size();
+    batch.body.reserve(size);
+    ByteWriter writer(batch.body);
+    for (const ByteView payload : payloads) {
+        writer.u32(static_cast<std::uint32_t>(payload.size()));
+        writer.bytes(payload);
+    }
+    // A deeper tree leaves less room per chunk, so try the shallow ones first.
+    std::size_t count_max = 1;
+    while (count_max < wire::kChunksPerBatchMax &&
+           count_max * wire::chunk_bytes_max(topic_size, count_max) < size)
+        count_max *= 2;
+    batch.chunks = cut(payloads, wire::chunk_bytes_max(topic_size, count_max));
+    INSIST(batch.chunks.size() <= wire::kChunksPerBatchMax);
+    hash_chunks(batch);
+    return batch;
+}
+
+BuiltBatch build_record(ByteView body) {
+    BuiltBatch batch;
+    batch.body.assign(body.begin(), body.end());
+    batch.chunks.push_back({0, 0, 0, body.size()});
+    hash_chunks(batch);
+    return batch;
+}
+
+bool split_body(ByteView body, std::vector<ByteView>& payloads) {
+    payloads.clear();
+    ByteReader reader(body);
+    while (!reader.rest().empty()) {
+        const std::uint32_t size = reader.u32();
+        if (size > wire::kPayloadSizeMax || payloads.size() >= kMessagesPerBatchMax) return false;
+        payloads.push_back(reader.bytes(size));
+        if (!reader.ok()) return false;
+    }
+    return !payloads.empty();
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <vector>
+
+#include "base/bytes.h"
+#include "crypto/partial_tree.h"
+#include "wire/limits.h"
+
+namespace hearsay::gossip {
+
+// Between messages and the body of a batch: repeat(length u32 | payload), cut into chunks.
+
+struct CutChunk {
+    std::uint32_t first_message = 0;  // index of the message its bytes begin in or with
+    std::uint16_t lead = 0;           // leading bytes that continue a message begun earlier
+    std::size_t begin = 0;            // in the body
+    std::size_t end = 0;
+};
+
+struct BuiltBatch {
+    Bytes body;
+    std::vector<CutChunk> chunks;
+    crypto::Hash root;
+    crypto::PartialTree tree;
+
+    ByteView bytes(std::size_t chunk) const {
+        return ByteView(body).subspan(chunks[chunk].begin, chunks[chunk].end - chunks[chunk].begin);
+    }
+};
+
+// Fills chunks to the last byte, wherever in a message that is: a batch is delivered when it is
+// whole, so a cut between messages would bring nobody anything sooner, and small messages would
+// leave a tenth of each chunk empty.
+// Precondition: each payload at most wire::kPayloadSizeMax, their body at most kBodySizeMax.
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size);
+
+// A record's body is one chunk as it is, without lengths.
+BuiltBatch build_record(ByteView body);
+
+// The payloads in a body; false when it is not exactly a list of one or more messages within the
+// limits. Views into `body`.
+bool split_body(ByteView body, std::vector<ByteView>& payloads);
+
+inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
+
+}  // namespace hearsay::gossip
