@@ -99,7 +99,7 @@ BANNED_IN_CORE = re.compile(
 )
 TESTS = "tests/"
 COLUMNS_MAX = 100
-METHOD = re.compile(r"^(?=\S)(?:[^(=/\n]*[ &*>])?([A-Z]\w*(?:::[A-Z]\w*)*)::~?\w+\(", re.MULTILINE)
+METHOD = re.compile(r"^(?=\S)(?:[^(=/\n]*[ &*>])?((?:[A-Z]|hearsay_)\w*(?:::[A-Z]\w*)*)::~?\w+\(", re.MULTILINE)
 
 
 def folder_of(path):

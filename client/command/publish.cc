@@ -142,11 +142,19 @@ std::size_t publish_together(Client& client, const PublishOptions& options,
     }
 }
 
+// A line waits for those before it: under the least flood.rate, with twelve links, 3 ms a byte.
+int timeout_ms_for(std::span<const std::string> lines) {
+    std::size_t bytes = 0;
+    for (const std::string& line : lines.first(lines.size() - 1)) bytes += line.size();
+    return Visit::kTimeoutMs + 3 * static_cast<int>(bytes);
+}
+
 // In one request. What a daemon that ends has not said yes to goes to the next one, so a line may
 // come twice but none is lost. Returns how many were accepted; fewer than all: `reason` says why.
 std::size_t publish_some(Visit& visit, const PublishOptions& options,
                          std::span<const std::string> lines, std::string& reason) {
     const auto end = Clock::now() + kAwayMax;
+    visit.client().set_timeout(timeout_ms_for(lines));
     std::size_t accepted = 0;
     while (true) {
         const std::vector<std::string> left(lines.begin() + static_cast<std::ptrdiff_t>(accepted),
@@ -174,9 +182,6 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
 // Lines go out as they come, those that came together in one request.
 void publish_lines(const Globals& globals, const PublishOptions& options) {
     Visit visit(globals);
-    // Under flood.rate the lines of one request may take minutes.
-    if (visit.ask("status").value("waiting", Json::object()).value("rate", 0.0) > 0)
-        visit.client().set_timeout(-1);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;

@@ -39,8 +39,10 @@ void advise(const std::string& text);
 // The connection of one run of the command. Everything that goes wrong is a Stop.
 class Visit {
 public:
+    static constexpr int kTimeoutMs = 15'000;
+
     // The time limit is for connecting and for each answer. A publish may wait 10 s for room.
-    explicit Visit(const Globals& globals, int timeout_ms = 15'000);
+    explicit Visit(const Globals& globals, int timeout_ms = kTimeoutMs);
 
     // The reply to {"op": op, ...members}.
     Json ask(const char* op, Json members = Json::object());
