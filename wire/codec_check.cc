@@ -106,7 +106,8 @@ private:
             is_accepted = codec_.decode(bytes, arena, frame);
             best = std::min(best, std::clock() - start);
         }
-        if (best > kDecodeClocksMax) report(what, "decode takes longer than linear time allows");
+        if (options_.is_timed && best > kDecodeClocksMax)
+            report(what, "decode takes longer than linear time allows");
         return is_accepted;
     }
 

@@ -11,6 +11,8 @@ struct CodecCheckOptions {
     std::uint64_t seed = 1;
     // Few frames, a fraction of a second: what a daemon runs when it loads a codec.
     bool is_quick = false;
+    // False where a slow or emulated machine must not fail a good codec.
+    bool is_timed = true;
 };
 
 // One line for each thing that is wrong; empty when the codec conforms. Checks: round trip of

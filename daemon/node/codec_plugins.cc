@@ -73,7 +73,7 @@ bool is_codec_name(std::string_view name) {
 
 std::string self_test_problem(wire::Codec& codec) {
     const std::vector<std::string> wrong =
-        wire::check_codec(codec, {.seed = 1, .is_quick = true});
+        wire::check_codec(codec, {.seed = 1, .is_quick = true, .is_timed = false});
     if (wrong.empty()) return {};
     const std::string more =
         wrong.size() == 1 ? "" : " (and " + std::to_string(wrong.size() - 1) + " more)";
