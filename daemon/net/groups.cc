@@ -121,8 +121,8 @@ void Groups::update_ipv6(const Indexes& wanted) {
 void Groups::note_problem(std::uint32_t index, int error) {
     std::array<char, IF_NAMESIZE> name{};
     if (error == ENODEV || if_indextoname(index, name.data()) == nullptr) return;
-    problem_ = std::string("cannot receive beacons on ") + name.data() + ": " +
-               std::strerror(error);
+    problem_ =
+        std::string("cannot receive beacons on ") + name.data() + ": " + std::strerror(error);
 }
 
 std::unique_ptr<UdpSocket> Groups::open(const Endpoint& group) {
@@ -131,19 +131,22 @@ std::unique_ptr<UdpSocket> Groups::open(const Endpoint& group) {
     const int on = 1;
     const int off = 0;
     const SocketAddress address(group, family);
-    // The memberships of other sockets of this host are none of ours (MULTICAST_ALL).
+    // The memberships of other sockets of this host are none of ours (MULTICAST_ALL). Linux before
+    // 4.20 has no such option for IPv6, qemu-user none at all: there a beacon may come twice.
+    const auto hears_only_own = [&](int level, int name) {
+        return set_option(fd.get(), level, name, &off, sizeof off) || errno == ENOPROTOOPT;
+    };
     const bool is_open =
         fd.is_open() && set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) &&
-        (family == AF_INET
-             ? set_option(fd.get(), IPPROTO_IP, IP_MULTICAST_ALL, &off, sizeof off) &&
-                   set_option(fd.get(), IPPROTO_IP, IP_PKTINFO, &on, sizeof on)
-             : set_option(fd.get(), IPPROTO_IPV6, IPV6_MULTICAST_ALL, &off, sizeof off) &&
-                   set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on)) &&
+        (family == AF_INET ? hears_only_own(IPPROTO_IP, IP_MULTICAST_ALL) &&
+                                 set_option(fd.get(), IPPROTO_IP, IP_PKTINFO, &on, sizeof on)
+                           : hears_only_own(IPPROTO_IPV6, IPV6_MULTICAST_ALL) &&
+                                 set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on)) &&
         bind(fd.get(), address.get(), address.size) == 0;
     if (!is_open) {
         if (errno != ENODEV)
-            problem_ = "cannot receive beacons at " + config::to_text(group) + ": " +
-                       std::strerror(errno);
+            problem_ =
+                "cannot receive beacons at " + config::to_text(group) + ": " + std::strerror(errno);
         return nullptr;
     }
     try {
