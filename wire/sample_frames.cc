@@ -207,7 +207,8 @@ SampleFrame SampleFrames::any() {
             const std::size_t topic = has_header ? 1 + below(kTopicSizeMax) : 0;
             const std::size_t path = below(kPathSizeMax + 1);
             const std::size_t room = kChunkBudget - topic - 32 * path;
-            return chunk(values, {topic, below(room + 1), path, has_header});
+            return chunk(values,
+                         {topic, static_cast<std::size_t>(below(room + 1)), path, has_header});
         }
         case 1: return ack(values, below(kAckRangesMax + 1), below(kCreditsMax + 1));
         case 2: {

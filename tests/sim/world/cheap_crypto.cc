@@ -18,9 +18,16 @@ constexpr std::uint64_t scramble(std::uint64_t value) {
 
 // Both halves of the 128-bit product: every bit of both factors reaches the result.
 std::uint64_t fold(std::uint64_t a, std::uint64_t b) {
+#ifdef __SIZEOF_INT128__
     __extension__ using Wide = unsigned __int128;
     const Wide product = static_cast<Wide>(a) * b;
     return static_cast<std::uint64_t>(product) ^ static_cast<std::uint64_t>(product >> 64);
+#else
+    constexpr std::uint64_t kLow = 0xffffffff;
+    const std::uint64_t first = (a >> 32) * (b & kLow) + (((a & kLow) * (b & kLow)) >> 32);
+    const std::uint64_t second = (a & kLow) * (b >> 32) + (first & kLow);
+    return (a * b) ^ ((a >> 32) * (b >> 32) + (first >> 32) + (second >> 32));
+#endif
 }
 
 std::uint64_t word_at(ByteView bytes, std::size_t at) {

@@ -153,7 +153,8 @@ TEST_CASE("the bytes that wait are bounded too") {
     CHECK(pool.dropped() == 3);
 }
 
-TEST_CASE("a command that cannot be run at all ends everything") {
+// Under qemu-user posix_spawn() does not learn that a program is missing.
+TEST_CASE("a command that cannot be run at all ends everything", "[native]") {
     ExecPool pool({{"/nowhere/at/all"}});
     CHECK_THROWS_AS(pool.add(job("")), Stop);
 }

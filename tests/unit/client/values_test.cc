@@ -57,7 +57,8 @@ TEST_CASE("a value is set as it is typed") {
     CHECK_THAT(run("set key a --for 10ms").err, Catch::Contains("out of bounds; 1s"));
 }
 
-TEST_CASE("a value is there while a command runs, whose exit code is ours") {
+// Under qemu-user posix_spawn() does not learn that a program is missing.
+TEST_CASE("a value is there while a command runs, whose exit code is ours", "[native]") {
     const Told told = tell("set leader db3 --while-running sh -c 'echo \"$1\"; exit 7' -- --json");
     CHECK(told.outcome.exit_code == 7);
     CHECK(told.outcome.out == "--json\n");

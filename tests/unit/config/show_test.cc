@@ -87,7 +87,9 @@ struct Randomize {
         if (value->starts_with('/')) *value = "/" + std::to_string(random());
     }
     void operator()(bool* value) const { *value = random() % 2 == 0; }
-    void operator()(Duration* value) const { *value = Duration(static_cast<long>(amount())); }
+    void operator()(Duration* value) const {
+        *value = Duration(static_cast<Duration::rep>(amount()));
+    }
     void operator()(LogLevel* value) const { *value = static_cast<LogLevel>(random() % 4); }
     void operator()(std::vector<std::string>*) const {}
     void operator()(std::vector<AddressRange>* value) const {

@@ -77,7 +77,7 @@ TEST_CASE("the replay window stays right when everything in it is marked, in any
     for (std::size_t i = 0; i < counters.size(); ++i) counters[i] = i;
     // Shuffled over less than the window, so that each is still accepted when it comes.
     for (std::size_t i = 0; i < counters.size(); ++i) {
-        const std::size_t reach = std::min(counters.size() - i, kWidth / 2);
+        const std::size_t reach = std::min<std::size_t>(counters.size() - i, kWidth / 2);
         std::swap(counters[i], counters[i + random.below(reach)]);
     }
     ReplayWindow window;

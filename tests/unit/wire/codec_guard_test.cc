@@ -135,7 +135,7 @@ TEST_CASE("lists inside lists are held to the same", "[guard]") {
 
 TEST_CASE("huge lengths are refused, however they overflow", "[guard]") {
     for (const std::size_t count :
-         {SIZE_MAX, SIZE_MAX / 2, SIZE_MAX / sizeof(NumberRange) + 2, std::size_t{1} << 60}) {
+         {SIZE_MAX, SIZE_MAX / 2, SIZE_MAX / sizeof(NumberRange) + 2, SIZE_MAX / 16 + 1}) {
         CHECK_FALSE(passes([count](ByteView, FrameArena& arena, Frame& frame) {
             frame = Ack{0, {arena.take<NumberRange>(1).data(), count}, {}};
             return true;

@@ -223,7 +223,8 @@ TEST_CASE("a destination the kernel refuses does not hold up the others", "[host
     REQUIRE(b.received.size() == 1);
 }
 
-TEST_CASE("what the kernel drops for want of room is counted", "[host][udp]") {
+// qemu-user does not know SO_RXQ_OVFL.
+TEST_CASE("what the kernel drops for want of room is counted", "[host][udp][native]") {
     Loop loop;
     Socket a(loop, kLoopback, {}, kPlain);  // those put together would count as one
     Socket b(loop, kLoopback, {.receive = 4096}, kPlain);

@@ -20,7 +20,7 @@ public:
         REQUIRE(pthread_getattr_default_np(&before_) == 0);
         pthread_attr_t attributes;
         pthread_attr_init(&attributes);
-        REQUIRE(pthread_attr_setstacksize(&attributes, std::size_t{1} << 46) == 0);
+        REQUIRE(pthread_attr_setstacksize(&attributes, SIZE_MAX - (1 << 20)) == 0);
         REQUIRE(pthread_setattr_default_np(&attributes) == 0);
         pthread_attr_destroy(&attributes);
     }
