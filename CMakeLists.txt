@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)  # Ubuntu 22.04 has 3.22
 project(hearsay VERSION 0.1.0 LANGUAGES C CXX DESCRIPTION "UDP gossip daemon for LAN hosts")
 
 # Other projects want the library; it needs nothing but a compiler.
@@ -9,6 +9,7 @@ option(HEARSAY_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(HEARSAY_BENCH "Build the micro-benchmarks (google-benchmark)" OFF)
 option(HEARSAY_WERROR "Treat warnings as errors" OFF)
 option(HEARSAY_QUICK "Compile sooner, run slower (g++ only)" OFF)
+option(HEARSAY_PACKAGE "Compile once, in large units, and optimise what messages pass" OFF)
 set(HEARSAY_SANITIZE "" CACHE STRING "Sanitizers, as given to -fsanitize=")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -44,6 +45,12 @@ if(HEARSAY_QUICK)
   add_link_options($<$<BOOL:${GOLD}>:-fuse-ld=gold>)
 endif()
 
+if(HEARSAY_PACKAGE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # The same three savings, which leave the programs no slower.
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  add_compile_options(--param=ggc-min-heapsize=500000 -fno-semantic-interposition)
+endif()
+
 # Everything of ours is compiled with these; nothing of anybody else's is.
 add_library(hearsay_options INTERFACE)
 target_include_directories(hearsay_options INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/generated")
@@ -52,6 +59,14 @@ target_compile_options(hearsay_options INTERFACE
   $<$<COMPILE_LANGUAGE:CXX>:-Wswitch-enum -Wold-style-cast -Wnon-virtual-dtor>
   $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>  # of what hearsay_unite() includes
   $<$<BOOL:${HEARSAY_WERROR}>:-Werror>)
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+  # Files beyond 2 GiB, dates beyond 2038. Debian 12's libraries have a shorter time_t: hand none, and no
+  # timeval or stat, to any but the C library (docs/decisions/0046).
+  target_compile_definitions(hearsay_options INTERFACE _FILE_OFFSET_BITS=64 _TIME_BITS=64)
+  target_compile_options(hearsay_options INTERFACE -Wno-psabi)  # notes on what g++ 7 has changed
+  # Numbers of 64 bits serve as sizes where they are bounded, as those of Random::below().
+  target_compile_options(hearsay_options INTERFACE $<$<BOOL:${HEARSAY_WERROR}>:-Wno-error=conversion>)
+endif()
 if(HEARSAY_SANITIZE)
   add_compile_options(-fsanitize=${HEARSAY_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HEARSAY_SANITIZE})
@@ -111,6 +126,25 @@ if(HEARSAY_TESTS)
   add_subdirectory(tests)
 endif()
 add_subdirectory(packaging)
+
+if(HEARSAY_QUICK OR HEARSAY_PACKAGE)
+  # Half of compiling a folder is making the templates that its neighbours make too.
+  foreach(NAME hearsay_gossip hearsay_config hearsay_wire sim_world)
+    if(TARGET ${NAME})
+      set_target_properties(${NAME} PROPERTIES UNITY_BUILD_MODE BATCH)
+    endif()
+  endforeach()
+  get_target_property(SOURCES hearsay_host SOURCES)
+  set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP node)
+  list(FILTER SOURCES INCLUDE REGEX "/daemon/api/")
+  set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP api)
+endif()
+if(HEARSAY_PACKAGE)
+  target_compile_options(hearsay_crypto PRIVATE -O3)  # unrolls the hashing of four leaves
+  foreach(NAME hearsay_config hearsay-codec-check hearsay-handlers hearsay-dns)
+    target_compile_options(${NAME} PRIVATE -O1)
+  endforeach()
+endif()
 if(HEARSAY_QUICK)
   include(tests/tools/quick.cmake)
 endif()

@@ -1,8 +1,5 @@
 find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
-if(CMAKE_SIZEOF_VOID_P EQUAL 4)
-  add_compile_definitions(_FILE_OFFSET_BITS=64)
-endif()
 
 # What the command needs to hand a file to the service.
 file(GLOB FILES_LOCAL_SOURCES CONFIGURE_DEPENDS local/*.cc)

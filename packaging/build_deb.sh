@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds the Debian packages from the files git knows or would add, and leaves them in build/deb.
+# Builds the Debian packages from the files git knows or would add, and leaves them in build/deb, beside
+# the tree that they were built in.
 # DEB_BUILD_OPTIONS=nocheck leaves the unit tests out. The same commit gives the same bytes.
 # Usage: build_deb.sh [FOLDER [SUFFIX [ARCH]]] (of build/; of the version; another than this machine's is
 # cross-compiled, and its tests do not run)
@@ -39,5 +40,4 @@ log=$out/build.log
         echo "build_deb: failed; the whole output is in $log" >&2
         exit 1
     }
-rm -rf "$tree"
 ls -1sh "$out"/*.deb

@@ -14,14 +14,16 @@ if [ ! -d "$root" ]; then
     echo "== making a Debian $release to build for $arch in" >&2
     rm -rf "$root.part"
     for_it="--host-architecture=$arch" compilers=
-    [ "$arch" = "$here" ] || { for_it+=" --build-profiles=cross,nocheck"; compilers=,crossbuild-essential-$arch; }
+    [ "$arch" = "$here" ] || { for_it+=" --build-profiles=cross"; compilers=,crossbuild-essential-$arch; }
     # shellcheck disable=SC2016
     mmdebstrap --quiet --format=directory --variant=buildd --include="git,ccache$compilers" \
+        --dpkgopt=force-unsafe-io --aptopt='Acquire::Languages "none"' \
         --architectures="$here$([ "$arch" = "$here" ] || echo ",$arch")" \
         --customize-hook='mkdir "$1/needed"' --customize-hook='copy-in packaging/debian /needed' \
         --customize-hook="chroot \"\$1\" apt-get build-dep --yes --no-install-recommends $for_it /needed" \
         "$release" "$root.part" >"$root.log" 2>&1 </dev/null ||
         { tail -n 20 "$root.log" >&2; exit 1; }
+    printf '%s localhost\n' 127.0.0.1 ::1 >"$root.part/etc/hosts"  # a unit test looks it up
     mv "$root.part" "$root"
 fi
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the packages of this commit for a Debian release and an architecture, in build/deb-RELEASE-ARCH, and
-# adds them to a signed apt repository of plain files. What else is there stays.
+# adds them to a signed apt repository of plain files. What else is there stays. Debian 12's are also made
+# into the folder for any Linux, FOLDER/hearsay-VERSION-ARCH.tar.gz.
 # Usage: repo.sh FOLDER RELEASE ARCH [KEY] (of gpg; without one "hearsay packages", made the first time)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -41,6 +42,7 @@ packaging/in_root.sh "$release" "$arch" packaging/build_deb.sh "$built" \
 pool=pool/$release
 mkdir -p "$folder/$pool" "$folder/dists/$release/main/binary-$arch"
 cp "build/$built"/*.deb "$folder/$pool"
+[ "$release" != bookworm ] || packaging/folder/make.sh "build/$built" "$arch" "$folder"
 cd "$folder"
 # Each list names the packages for all architectures too, which have just been made again.
 for lists in "dists/$release/main/binary-"*; do

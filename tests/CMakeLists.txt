@@ -24,7 +24,7 @@ function(hearsay_test_sources TARGET)
   if(CCACHE AND NOT HEARSAY_QUICK)
     # What ccache wants to know before it keeps what was compiled with a precompiled header.
     set_target_properties(${TARGET} PROPERTIES
-      CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${CCACHE}")
+      CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${CMAKE_CXX_COMPILER_LAUNCHER}")
   endif()
   if(NOT "${TARGET}" STREQUAL precompiled)
     target_precompile_headers(${TARGET} REUSE_FROM precompiled)
@@ -39,10 +39,10 @@ target_precompile_headers(precompiled PRIVATE catch.h
   <chrono> <deque> <filesystem> <sstream> <thread> <unordered_map> <variant>)
 hearsay_test_sources(precompiled)
 
-# hearsay_unite_tests(NAME): a quick build compiles the program's *_test.cc as one. NAME_apart is the same
-# file by file: for whoever works on one of them, and for editors.
+# hearsay_unite_tests(NAME): a quick or package build compiles the program's *_test.cc as one. NAME_apart is
+# the same file by file: for whoever works on one of them, and for editors.
 function(hearsay_unite_tests NAME)
-  if(NOT HEARSAY_QUICK)
+  if(NOT HEARSAY_QUICK AND NOT HEARSAY_PACKAGE)
     return()
   endif()
   add_executable(${NAME}_apart EXCLUDE_FROM_ALL)

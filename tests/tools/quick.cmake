@@ -42,17 +42,6 @@ function(hearsay_quicken FOLDER)
   endforeach()
 endfunction()
 
-# Half of compiling a folder is making the templates that its neighbours make too.
-foreach(NAME hearsay_gossip hearsay_config hearsay_wire sim_world)
-  if(TARGET ${NAME})
-    set_target_properties(${NAME} PROPERTIES UNITY_BUILD_MODE BATCH)
-  endif()
-endforeach()
-get_target_property(SOURCES hearsay_host SOURCES)
-set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP node)
-list(FILTER SOURCES INCLUDE REGEX "/daemon/api/")
-set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP api)
-
 # Hashing is most of what a busy daemon does. Where strangers' bytes are read, every index is checked.
 set(BY_THEMSELVES hearsay_crypto hearsay_wire hearsay_codec hearsay hearsay_catch hearsay_protobuf_classes)
 target_compile_options(hearsay_crypto PRIVATE -O2)
