@@ -32,7 +32,7 @@ mkdir -p "$root$PWD"
 # shellcheck disable=SC2016
 exec unshare --mount --pid --fork --kill-child bash -euc 'root=$1
     shift
-    mount --bind "$PWD" "$root$PWD"
+    mount --rbind "$PWD" "$root$PWD"
     mount --rbind /dev "$root/dev"
     mount -t proc proc "$root/proc"
     exec chroot "$root" env --chdir="$PWD" "$@"' in_root "$root" "$@"

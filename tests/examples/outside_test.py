@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Programs outside this checkout get the libraries in each way that docs/API.md names, in a clean
-folder, and then publish and receive through a real daemon.
+folder, and then publish and receive through a real daemon. CC, CXX and HEARSAY_PYTHON may name those of another
+architecture.
 """
 import os
 import pathlib
@@ -17,6 +18,7 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 
 from harness import Case
 
+HANDED_ON = ("PATH", "CC", "CXX", "QEMU_CPU", "HEARSAY_PYTHON")
 C = r"""
 #include <hearsay.h>
 #include <stdio.h>
@@ -82,9 +84,9 @@ class Outside(Case):
         """What a shell prints whose home is the clean folder."""
         line = line.replace("/path/to/hearsay", str(self.repository))
         done = subprocess.run(["sh", "-ec", line], cwd=self.folder, text=True, capture_output=True,
-                              timeout=200, check=False,
-                              env={"PATH": os.environ["PATH"], "HOME": self.folder,
-                                   "HEARSAY_SOCKET": f"{self.alpha.folder}/api"})
+                              timeout=900, check=False,
+                              env={"HOME": self.folder, "HEARSAY_SOCKET": f"{self.alpha.folder}/api",
+                                   **{name: os.environ[name] for name in HANDED_ON if name in os.environ}})
         self.assertEqual(done.returncode, 0, f"{line}\n{done.stdout}{done.stderr}")
         return done.stdout
 
@@ -112,12 +114,21 @@ class Outside(Case):
                 said = self.typed("LD_LIBRARY_PATH=~/hearsay/lib ./listen")
                 self.assertEqual(said, "alpha says hello\n")
 
-    def test_installed_by_pip(self):
+    def listen_after_pip(self, *lines):
         (pathlib.Path(self.folder) / "listen.py").write_text(PYTHON)
-        # With Debian's setuptools, not one from the internet.
-        self.typed("/usr/bin/python3 -m venv --system-site-packages env && env/bin/pip install "
-                   "--no-build-isolation --no-index git+file:///path/to/hearsay")
+        # With Debian's pip and setuptools, none from the internet.
+        self.typed("${HEARSAY_PYTHON:-/usr/bin/python3} -m venv --system-site-packages --without-pip env")
+        for line in lines:
+            self.typed(f"{line} --no-build-isolation --no-index")
+        self.assertIn("/env/lib/", self.typed("env/bin/python -Ic 'import hearsay; print(hearsay.__file__)'"))
         self.assertEqual(self.typed("env/bin/python -I listen.py"), "alpha says hello\n")
+
+    def test_installed_by_pip(self):
+        self.listen_after_pip("env/bin/python -m pip install git+file:///path/to/hearsay")
+
+    def test_installed_by_pip_from_a_wheel(self):
+        self.listen_after_pip("/usr/bin/python3 -m pip wheel git+file:///path/to/hearsay",
+                              "env/bin/python -m pip install hearsay-*-py3-none-any.whl")
 
 
 if __name__ == "__main__":

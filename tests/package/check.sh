@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
 # Everything a package must prove before anybody installs it: lintian, the sandbox of its service,
 # and its whole life on two clean Debian hosts that talk to each other.
-# Usage: check.sh [codec|repo FOLDER RELEASE ARCH] (as root; the packages are taken from build/deb; codec: only
-# what is built from them; repo: only the repository, which has just got those in build/deb-RELEASE-ARCH)
+# Usage: check.sh [codec|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb; codec:
+# only what is built from them; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/package
-export RESULTS=$PWD/build/package-check.results
+export RESULTS=${RESULTS:-$PWD/build/package-check.results}
 # shellcheck source=tests/package/results.sh
 . "$here/results.sh"
 : >"$RESULTS"
 
 exposure_max=1.5  # of 10, by systemd's reckoning
-released=9dfde4d  # its package is what hosts upgrade from
 suite=bookworm
-arch=$(dpkg --print-architecture)
+native=$(dpkg --print-architecture)
+arch=$native
 packages=build/deb
 if [ "${1:-}" = repo ]; then
     suite=$3 arch=$4
@@ -52,17 +52,19 @@ check_sandbox() {
 
 # make_root NAME PACKAGE...: a clean Debian with those and what $debs depend on beside each other: the hosts
 # have no way out to fetch anything. Kept in build/, named after the list of its packages; prints where.
+# Of another architecture are only the libraries: an emulated dpkg takes ten times as long.
 make_root() {
     local name=package-$1-$suite-$arch depends include root
     shift
     depends=$(for each in "${debs[@]}"; do dpkg-deb --field "$each" Depends; done | tr ',' '\n' |
         sed -E 's/[|(].*//; s/ //g' | grep -vE '^(lib)?hearsay')
+    [ "$arch" = "$native" ] || depends=$(sed "/^lib/s/$/:$arch/" <<<"$depends")
     include=$(printf '%s\n' "$@" "$depends" | sort -u | paste -sd,)
     root=$PWD/build/$name-$(sha256sum <<<"$include" | head -c 12)
     if [ ! -d "$root" ]; then
         rm -rf "build/$name"-*
-        mmdebstrap --quiet --format=directory --variant=minbase --architectures="$arch" --include="$include" \
-            "$suite" "$root.part" >&2 || return 1
+        mmdebstrap --quiet --format=directory --variant=minbase --architectures="$native,$arch" \
+            --skip=check/qemu --dpkgopt=force-unsafe-io --include="$include" "$suite" "$root.part" >&2 || return 1
         mv "$root.part" "$root"
     fi
     echo "$root"
@@ -102,48 +104,51 @@ check_life() {
 # Other folder, no compiler cache, no tests beside it: nothing of these may be in the packages.
 check_again() {
     heading "the same packages, built again"
-    local version each
+    local version each again=build/again-$suite-$arch
     version=$(dpkg-deb --field "$deb" Version)
     # Asked here: the history of a shared clone is outside this folder, and not to be seen from the root.
     SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
     export SOURCE_DATE_EPOCH
     CCACHE_DISABLE=1 DEB_BUILD_OPTIONS="nocheck noautodbgsym" packaging/in_root.sh "$suite" "$arch" \
-        packaging/build_deb.sh deb-again "+${version#*+}" "$arch" >/dev/null
+        packaging/build_deb.sh "${again#*/}" "+${version#*+}" "$arch" >/dev/null
     for each in "$packages"/*.deb; do
-        if cmp "$each" "build/deb-again/${each##*/}"; then pass "${each##*/}"; else fail "${each##*/} differs"; fi
+        if cmp "$each" "$again/${each##*/}"; then pass "${each##*/}"; else fail "${each##*/} differs"; fi
     done
-    rm -r build/deb-again
+    rm -r "$again"
 }
 
+# check_repo FOLDER [RELEASED_DEB]
 check_repo() {
-    local folder version root old
-    folder=$(realpath "$1") version=$(dpkg-deb --field "$deb" Version)
-    heading "two clean hosts install from the repository"
-    if ! root=$(clean_root); then
-        fail "mmdebstrap could not make a clean root"
-        return
-    fi
-    "$here/world.sh" "$here/repo.sh" "$mode" "$folder" "$root" "$version" || fail "the hosts could not be made"
-    # It was released for this Debian alone.
-    [ "$suite $arch" = "bookworm amd64" ] || return 0
-    heading "two hosts upgrade from $released"
-    if old=$("$here/released.sh" "$released"); then
-        "$here/world.sh" "$here/repo.sh" "$mode" "$folder" "$root" "$version" "$old" || fail "the hosts could not be made"
-    else
-        fail "the package of $released could not be built"
-    fi
+    local root mode=booted
+    # The sandbox of the service forbids what an emulator does.
+    [ "$arch" = "$native" ] || mode=plain
+    root=$(clean_root)
+    "$here/world.sh" "$here/repo.sh" "$mode" "$(realpath "$1")" "$root" "$deb" "${2:-}" ||
+        fail "the hosts could not be made"
+}
+
+check_upgrades() {
+    local released old
+    for released in tests/compat/released/*; do
+        heading "two hosts upgrade from ${released##*/}"
+        old=$("$here/released.sh" "${released##*/}")
+        check_repo "$1" "$old"
+    done
 }
 
 if [ "${1:-}" = repo ]; then
-    # An emulated init cannot set up the sandboxes of its services.
-    mode=booted
-    [ "$arch" = "$(dpkg --print-architecture)" ] || mode=plain
-    check_lintian
-    check_sandbox hearsay.service
-    check_sandbox hearsay-web.service
-    check_sandbox hearsay-files.service
-    check_repo "$2"
-    check_again
+    case $5 in
+        lintian)
+            check_lintian
+            for unit in hearsay hearsay-web hearsay-files; do check_sandbox $unit.service; done ;;
+        root) root=$(clean_root); pass "a clean Debian root" ;;  # its devices cannot be made in emulated.sh
+        twice) check_again ;;
+        apt) check_repo "$2" ;;
+        upgrades) check_upgrades "$2" ;;
+        README) root=$(clean_root); check_life "$root" ;;
+        sandbox) root=$(clean_root); "$here/sandbox.sh" "$root" "$deb" ;;
+        wrong) root=$(clean_root); "$here/world.sh" "$here/wrong.sh" "$root" ;;
+    esac
     closing_line
     exit
 fi

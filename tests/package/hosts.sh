@@ -18,8 +18,11 @@ make_bridge() {
 lay_disk() {
     local name=$1 clean=$2 layers=$3/$1.layers root=$3/$1
     mkdir -p "$root" "$layers/upper" "$layers/work"
+    # Where the ids are those of a user namespace (emulated.sh), overlay may not keep its notes as root does.
+    local notes=,userxattr
+    ! grep -q 4294967295 /proc/self/uid_map || notes=
     mount -t overlay overlay "$root" \
-        -o "lowerdir=$clean,upperdir=$layers/upper,workdir=$layers/work" || return 1
+        -o "lowerdir=$clean,upperdir=$layers/upper,workdir=$layers/work$notes" || return 1
     disk[$name]=$root
     echo "$name" >"$root/etc/hostname"
     printf '127.0.0.1 localhost\n127.0.1.1 %s\n::1 localhost\n' "$name" >"$root/etc/hosts"
@@ -60,7 +63,7 @@ booted_leader() {
 plain_host() {
     local name=$1 root=${disk[$1]} started
     # shellcheck disable=SC2016
-    unshare --mount --net --pid --uts --ipc --fork --kill-child bash -c '
+    unshare --mount --net --pid --uts --ipc --cgroup --fork --kill-child bash -c '
         root=$1
         hostname "$2"
         mount --bind "$root" "$root"
@@ -94,7 +97,7 @@ on_root() { enter "$1" bash -c "$2"; }
 enter() {
     local name=$1
     shift
-    timeout --kill-after=5 120 nsenter --target "${leader[$name]}" --all --root --wd \
+    timeout --kill-after=5 120 nsenter --target "${leader[$name]}" --mount --net --pid --uts --ipc --cgroup --root --wd \
         env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 "$@"
 }
 

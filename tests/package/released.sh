@@ -12,7 +12,10 @@ if [ ! -d "$tree/built" ]; then
     quicker=$PWD/tests/compat/released/$commit/build.cmake
     [ ! -e "$quicker" ] ||
         sed -i "s|dh_auto_configure -- |&-DCMAKE_PROJECT_INCLUDE=$quicker |" "$tree/packaging/debian/rules"
-    DEB_BUILD_OPTIONS=nocheck packaging/in_root.sh bookworm amd64 "$tree/packaging/build_deb.sh" >&2
+    # An upgrade meets its files, scripts and state; optimising would take three times as long.
+    sed -i 's/BUILD_TYPE=Release/BUILD_TYPE=None/' "$tree/packaging/debian/rules"
+    DEB_BUILD_OPTIONS="nocheck noopt noautodbgsym" DEB_CXXFLAGS_STRIP=-g \
+        packaging/in_root.sh bookworm amd64 "$tree/packaging/build_deb.sh" >&2
     mv "$tree/build/deb" "$tree/built"
 fi
 find "$tree/built" -name 'hearsay_*.deb'

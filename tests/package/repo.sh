@@ -2,10 +2,11 @@
 # Two clean hosts install hearsay from a repository, with the lines that docs/OPERATIONS.md prints, and talk.
 # Given a released package, they have that one first, with a network and a changed configuration, and
 # upgrade. Runs inside world.sh.
-# Usage: repo.sh plain|booted FOLDER CLEAN_ROOT VERSION [RELEASED_DEB]
+# Usage: repo.sh plain|booted FOLDER CLEAN_ROOT DEB [RELEASED_DEB]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-mode=$1 folder=$2 clean=$3 newest=$4 released=${5:-}
+mode=$1 folder=$2 clean=$3 released=${5:-}
+newest=$(dpkg-deb --field "$4" Version) arch=$(dpkg-deb --field "$4" Architecture)
 # shellcheck source=tests/package/results.sh
 . tests/package/results.sh
 # shellcheck source=tests/package/hosts.sh
@@ -13,15 +14,13 @@ mode=$1 folder=$2 clean=$3 newest=$4 released=${5:-}
 # shellcheck source=tests/package/steps.sh
 . tests/package/steps.sh
 
-# An emulated program does not get the rights of its file's owner: only root may use sudo there.
-[ "$(chroot "$clean" dpkg --print-architecture)" = "$(dpkg --print-architecture)" ] || operator=root
-
 configuration=/etc/hearsay/hearsay.toml
 # The lines of OPERATIONS.md: the first ones name the repository, the last installs from it.
 lines=$(PYTHONPATH=tests/examples python3 -c '
 from documents import printed
 print(printed("docs/OPERATIONS.md", "A repository of your own", "sh").strip())')
 lines=set\ -e$'\n'${lines//https:\/\/packages.example.org\/hearsay/http:\/\/127.0.0.1:8000}
+[ "$arch" = "$(dpkg --print-architecture)" ] || lines+=:$arch
 
 # serves_repository HOST: on its own loopback. Nothing else can be reached from there; what hearsay depends on
 # is installed.
@@ -34,8 +33,8 @@ serves_repository() {
 
 has_newest() {
     # shellcheck disable=SC2016
-    test "$(on "$1" 'dpkg-query -W -f "\${db:Status-Abbrev}\${Version}" hearsay' | tee /dev/stderr)" = \
-        "ii $newest"
+    test "$(on "$1" 'dpkg-query -W -f "\${db:Status-Abbrev}\${Version} \${Architecture}" hearsay' |
+        tee /dev/stderr)" = "ii $newest $arch"
 }
 
 installs() {
@@ -51,8 +50,6 @@ talk() {
 make_network() {
     expect "a: creates a network" on a 'sudo hearsay network create office' || return 1
     expect "b: joins by the token alone" joins || return 1
-    # Beacons do not arrive at emulated programs.
-    [ "$operator" != root ] || on b 'hearsay connect 10.43.27.1' >/dev/null
     talk
 }
 
