@@ -51,6 +51,8 @@ void Sockets::set_interfaces(std::span<const gossip::Interface> interfaces, bool
 }
 
 void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
+    // Without MULTICAST_ALL (groups.cc) beacons come here too, and nobody can answer from a group.
+    if (is_multicast(datagram.to.address)) return;
     LocalAddress local = datagram.to;
     // Which interface it came in by matters for link-local addresses only; the others follow
     // the routing table.

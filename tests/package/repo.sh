@@ -42,8 +42,13 @@ installs() {
         expect "$1: the service runs" service_starts "$1"
 }
 
+tell_why() {
+    local name
+    for name in a b; do on_root "$name" 'hearsay status; cat /run/hearsayd.log || journalctl -u hearsay' || true; done
+}
+
 talk() {
-    expect "a: lists both hosts, alive" wait_for 20 sees_both_alive a || return 1
+    expect "a: lists both hosts, alive" wait_for 20 sees_both_alive a || { tell_why; return 1; }
     expect "b prints what a publishes" message_arrives 'sudo '
 }
 
