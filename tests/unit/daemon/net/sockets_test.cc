@@ -133,8 +133,9 @@ TEST_CASE("what no socket can reach is counted", "[host][sockets]") {
     REQUIRE(v4.sockets.counts().send_failed == 1);
 }
 
+// For arm64, qemu-user 7.2 loses the interface of IP_ADD_MEMBERSHIP.
 TEST_CASE("a beacon reaches every daemon of the host that joined, from lo's own address",
-          "[host][sockets][groups]") {
+          "[host][sockets][groups][native]") {
     Loop loop;
     Host a(loop, {"::"});
     Host b(loop, {"0.0.0.0"});
@@ -170,8 +171,9 @@ TEST_CASE("beacons stop when the group is left", "[host][sockets][groups]") {
     REQUIRE(a.count_of(beacon) == 0);
 }
 
+// For arm64, qemu-user 7.2 loses the interface of IP_ADD_MEMBERSHIP.
 TEST_CASE("an interface that has just gone is no problem, and costs no other one",
-          "[host][groups]") {
+          "[host][groups][native]") {
     Loop loop;
     Host a(loop, {"::"});
     gossip::Interface gone = lo();
