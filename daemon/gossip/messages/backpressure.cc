@@ -40,13 +40,14 @@ void Backpressure::handle_credits(const Link& from, std::span<const wire::Credit
 }
 
 Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask but,
-                                      Instant now) {
+                                      std::size_t jammed_at, Instant now) {
     const LinkMask skipped = tree_.lazy(publisher, now) | but;
+    const Lane lane{flow_of(publisher), jammed_at};
     Room room;
     links_.for_each([&](const Link& link) {
         if ((skipped & link.mask()) != 0 || link.is_slow()) return;
         const std::uint32_t before = std::min(room.queued, room.told);
-        const std::size_t left = kQueueMax - std::min(queued_for(link, publisher, now), kQueueMax);
+        const std::size_t left = kQueueMax - std::min(queued_for(link, lane, now), kQueueMax);
         room.queued = std::min(room.queued, static_cast<std::uint32_t>(left) * kChunkBytes);
         for (const Told& told : sides_[link.slot()].credits)
             if (told.publisher == publisher && !told.is_doubted && now - told.at < kBelievedFor)
@@ -56,15 +57,16 @@ Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask 
     return room;
 }
 
-bool Backpressure::has_room(Instant now) {
-    const Room left = room(core_.self_id, 0, now);
+bool Backpressure::has_room(Instant now, bool is_flood) {
+    const std::size_t most = is_flood ? kFloodQueueMax : kOwnQueueMax;
+    const Room left = room(core_.self_id, 0, most, now);
     if (left.narrowest != nullptr) narrowest_ = left.narrowest->id();
-    return left.queued > kFull - kOwnQueueMax * kChunkBytes &&
+    return left.queued > kFull - most * kChunkBytes &&
            (left.told > kLeast || now - published_at_ >= kToldPause);
 }
 
-bool Backpressure::may_publish(Instant now) {
-    if (!has_room(now)) return false;
+bool Backpressure::may_publish(Instant now, bool is_flood) {
+    if (!has_room(now, is_flood)) return false;
     published_at_ = now;
     return true;
 }
@@ -74,15 +76,12 @@ std::size_t Backpressure::length_of(const Link& link, Lane lane) {
     return all >= kAllQueuedMax ? all : link.chunks_queued(lane.flow);
 }
 
-// Just where it begins to hold its publisher back, so that a queue which does that has pauses.
 bool Backpressure::is_jammed(const Link& link, Lane lane) {
-    return length_of(link, lane) >= (lane.is_own ? kOwnQueueMax : kQueueMax / 2 + 1);
+    return length_of(link, lane) >= lane.jammed_at;
 }
 
 // As far as it counts.
-std::size_t Backpressure::queued_for(const Link& link, const crypto::NodeId& publisher,
-                                     Instant now) {
-    const Lane lane{flow_of(publisher), publisher == core_.self_id};
+std::size_t Backpressure::queued_for(const Link& link, Lane lane, Instant now) {
     auto& jams = sides_[link.slot()].jammed_since;
     if (!is_jammed(link, lane))
         jams.erase(lane);
@@ -99,7 +98,7 @@ void Backpressure::update(Instant now) {
     links_.for_each([&](Link& link) {
         for (Told& told : sides_[link.slot()].brings) {
             if (now - told.at >= kRecently) continue;
-            const Room found = room(told.publisher, link.mask(), now);
+            const Room found = room(told.publisher, link.mask(), kQueueMax / 2 + 1, now);
             const std::uint32_t left = std::min(found.queued, found.told);
             const bool is_low = left < kFull / 2;
             const bool was_low = told.bytes < kFull / 2;

@@ -31,7 +31,10 @@ public:
     static constexpr std::size_t kPublishersMax = wire::kCreditsMax;
     // Chunks queued on a link at which its node has no room. A chunk is about 1 KB.
     static constexpr std::size_t kQueueMax = 1024;
-    static constexpr std::size_t kOwnQueueMax = wire::kFloodedChunksMax;
+    // A neighbour that has just died must not stop who says some hundred things a second. A flood
+    // would be stopped anyway, and waits better unsigned, where it can be overtaken.
+    static constexpr std::size_t kOwnQueueMax = 256;
+    static constexpr std::size_t kFloodQueueMax = wire::kFloodedChunksMax;
     // Each publisher is judged by its own lane, until all together are so long.
     static constexpr std::size_t kAllQueuedMax = Link::kChunksQueuedMax / 4;
     static constexpr std::uint32_t kChunkBytes = 1000;
@@ -50,9 +53,9 @@ public:
     void handle_link_down(std::size_t slot) { sides_[slot] = {}; }
 
     // Whether this node may sign another batch; it is taken to do so then.
-    bool may_publish(Instant now);
+    bool may_publish(Instant now, bool is_flood = false);
     // The same, only asked.
-    bool has_room(Instant now);
+    bool has_room(Instant now, bool is_flood);
     // The neighbour with least room when that was last asked.
     const crypto::NodeId& narrowest() const { return narrowest_; }
     // Tells the links what has changed, with their next ack. Called before links are flushed.
@@ -68,7 +71,8 @@ private:
     };
     struct Lane {
         std::uint8_t flow;
-        bool is_own;
+        // Just where it holds its publisher back, so that a queue which does that has pauses.
+        std::size_t jammed_at;
         auto operator<=>(const Lane&) const = default;
     };
     struct Side {
@@ -82,7 +86,7 @@ private:
 
     static std::size_t length_of(const Link& link, Lane lane);
     static bool is_jammed(const Link& link, Lane lane);
-    std::size_t queued_for(const Link& link, const crypto::NodeId& publisher, Instant now);
+    std::size_t queued_for(const Link& link, Lane lane, Instant now);
     static Told& entry_of(std::vector<Told>& list, const crypto::NodeId& publisher);
     // The least over the links that get this publisher's chunks, but for some: of what they have
     // queued, and of what their nodes have told.
@@ -91,7 +95,7 @@ private:
         std::uint32_t told = kFull;
         const Link* narrowest = nullptr;
     };
-    Room room(const crypto::NodeId& publisher, LinkMask but, Instant now);
+    Room room(const crypto::NodeId& publisher, LinkMask but, std::size_t jammed_at, Instant now);
 
     Core& core_;
     Links& links_;

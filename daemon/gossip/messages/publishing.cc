@@ -313,7 +313,7 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     if (owed_ > 0) return Hold{rate, now + debt()};
     if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
     if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
-    if (!backpressure_.may_publish(now)) return Hold{link, now + kLookPause};
+    if (!backpressure_.may_publish(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
     return std::nullopt;
 }
 
@@ -344,7 +344,8 @@ std::optional<PublishQueue::Batch> PublishGate::take(Instant now) {
 }
 
 void PublishGate::handle_links_flushed(Instant now) {
-    if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && backpressure_.has_room(now))
+    if (hold_ && hold_->reason == WaitingSnapshot::Reason::link &&
+        backpressure_.has_room(now, queue_.is_flooded()))
         hold_->look_at = now;
 }
 

@@ -157,6 +157,8 @@ public:
     std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
     std::optional<Instant> next_deadline(Duration delay) const;
     bool is_empty() const { return waiting_.empty(); }
+    // Half a batch or more waits.
+    bool is_flooded() const { return byte_count_ >= kChunksMax * wire::kChunkBudget / 2; }
     // The next batch is one message of more than kChunksMax chunks.
     bool is_next_large() const { return !waiting_.empty() && waiting_.front().is_large; }
     std::size_t size() const { return message_count_; }

@@ -167,6 +167,13 @@ TEST_CASE("a relay whose cable is the narrow place goes on telling so", "[backpr
     CHECK(scene.credits_told(2, 10s) == std::vector<std::uint32_t>{0});
 }
 
+TEST_CASE("a queue that stops a flood does not stop who says less", "[backpressure]") {
+    Scene scene;
+    scene.fill(3, Backpressure::kFloodQueueMax);
+    CHECK_FALSE(scene.backpressure.may_publish(after(1s).monotonic, true));
+    CHECK(scene.may_publish());
+}
+
 TEST_CASE("a jam further on is passed on to where the messages come from", "[backpressure]") {
     Scene scene;
     scene.backpressure.note_received(scene.link(2), kPublisher, after(1s).monotonic);
