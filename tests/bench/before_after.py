@@ -2,7 +2,8 @@
 
 HEARSAY_BENCH_BEFORE is the path of the other. Each of HEARSAY_BENCH_ROUNDS (5) makes new networks of both, and who
 goes first alternates. The ratio is the median of the rounds' own, so that a machine whose speed drifts cancels out;
-above 1 this one is better. HEARSAY_BENCH_TRIAL sets the seconds of a trial (2)."""
+above 1 this one is better. HEARSAY_BENCH_TRIAL sets the seconds of a trial (2). A p99 needs more rounds than the
+rest: HEARSAY_BENCH_TAILS=1 measures only those."""
 import pathlib
 import time
 
@@ -36,13 +37,15 @@ def figures_of(lab, namespace):
     setting = Setting(str(flood_max.NODES))
     with setting.network(Hearsay, lab, namespace) as system:
         time.sleep(1)
-        found = at_rest(system, 2 * seconds)
+        found = {} if times("TAILS", 0) else at_rest(system, 2 * seconds)
         quiet = flood_quiet.loaded_row(system, namespace, 4 * seconds)
         found |= {"flood_quiet, p50 ms": quiet["p50_ms"], "flood_quiet, p99 ms": quiet["p99_ms"]}
         flood_loss.lose(namespace)
         for rate in flood_loss.RATES:
             found[f"flood_loss at {rate}/s, p99 ms"] = flood_loss.offer(system, namespace, rate, 2 * seconds)["p99_ms"]
         flood_loss.nft(namespace, "delete table inet loss")
+        if times("TAILS", 0):
+            return found
         found["large_message, ms"] = large_message.row_of(system, namespace, 7)["median_ms"]
         living = list(range(system.nodes))
         found["detection, s"] = median([max(detection.trial(system, living, living.pop())[0]) for _ in range(3)])
