@@ -40,6 +40,11 @@ def documents():
     return sorted(name for name in names if (ROOT / name).exists())
 
 
+def pages():
+    """The pages of the manual."""
+    return [name for name in documents() if re.fullmatch(r"docs/[^/]+", name)]
+
+
 def without_dumps(text):
     return re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
 
@@ -50,17 +55,17 @@ def check_counters():
     counters = re.findall(r'\{Counter::(\w+), "\1"\}', read("daemon/gossip/told/counters.cc"))
     if len(counters) < 20:
         yield "counters.cc: its table cannot be read any more; mend this test"
-    table = read("docs/OPERATIONS.md").split("### Counters", 1)[-1].split("\n## ", 1)[0]
+    table = read("docs/COUNTERS.md")
     rows = [line.split("|")[1] for line in table.splitlines() if line.startswith("| `")]
     listed = [name for row in rows for name in CODE.findall(row)]
     for name in counters:
         if name not in listed:
-            yield f"docs/OPERATIONS.md: the table of counters lacks {name}"
+            yield f"docs/COUNTERS.md: the table of counters lacks {name}"
     for name in listed:
         if name not in counters:
-            yield f"docs/OPERATIONS.md: there is no counter {name}"
+            yield f"docs/COUNTERS.md: there is no counter {name}"
         if listed.count(name) > 1:
-            yield f"docs/OPERATIONS.md: {name} stands twice"
+            yield f"docs/COUNTERS.md: {name} stands twice"
 
 
 def configuration_keys():
@@ -191,7 +196,7 @@ def check_verbs():
     outer, inner = verbs()
     if not outer:
         yield "client/command: no verbs are found any more; mend this test"
-    for document in ("README.md", "docs/OPERATIONS.md"):
+    for document in ("README.md", *pages()):
         commands = re.findall(r"(?:^|[|`(\s])(?:sudo )?hearsay ([a-z]+)(?: ([a-z]+))?\b",
                               "\n".join(shown_commands(read(document))))
         for verb, second in commands:

@@ -47,7 +47,7 @@ class AskingExamples(Case):
         eventually(self.answer, "an answer after the restart")
 
     def test_the_worker_of_the_readme_answers(self):
-        program = self.write("A worker in ten lines", "python", "free.py", "README.md")
+        program = self.write("A responder in Python", "python", "free.py", "docs/REQUEST-REPLY.md")
         self.begin(sys.executable, program)
         eventually(lambda: "GiB are free" in self.alpha.command("ask", "free", "/").stdout, "an answer")
         wrong = self.alpha.command("ask", "free", "/not-there")

@@ -49,7 +49,7 @@ PROGRAMS = {
     "Shell": Program("sh", "example.sh", ["sh"], ["socat"]),
     "Node": Program("js", "example.js", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
-    "Everyday": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
+    "From a program": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
 }
 # The one in README.md has the socket's path in it: it sees the daemon's in that place.
 IN_A_RUN_OF_ITS_OWN = ["unshare", "--mount", *(["--map-root-user"] if os.getuid() else []), "sh",

@@ -12,7 +12,7 @@ from handlers_test import Handlers
 from harness import eventually
 from sharing import FileHost
 
-# What each command of "Everyday" prints, and which go on until they are stopped.
+# What each command of "Common commands" prints, and which go on until they are stopped.
 EVERYDAY = {
     "hearsay status": "office",
     "hearsay members --watch": "gamma",
@@ -24,11 +24,11 @@ EVERYDAY = {
     "hearsay subscribe deploy --follow=jobs": "",
     "hearsay publish deploy v3 --lifetime 7d": "",
     "hearsay kept": "deploy",
-    "hearsay publish deploy v3 --to role=web": "",
+    "hearsay publish deploy v3 --to app=web": "",
     "hearsay answer load --exec uptime": "",
     "hearsay ask load": "beta: ",
-    "hearsay run --to role=web -- uptime": "load average",
-    "hearsay tags set role=web": "",
+    "hearsay run --to app=web -- uptime": "load average",
+    "hearsay tags set app=web": "",
     "hearsay set db/primary db3": "",
     "hearsay get 'db/*'": "db3",
     "hearsay share lab.img": "3 hosts have it",
@@ -48,7 +48,7 @@ class Readme(Typed):
     def test_the_first_five_minutes(self):
         """All but the package, which has a test of its own (tests/package)."""
         a, b = self.daemon("alpha").start(), self.daemon("beta").start()
-        block = printed("README.md", "First five minutes")
+        block = printed("README.md", "Quick start")
         create, join, members, subscribe, publish = re.findall(r"^(sudo hearsay .*?)  +#", block,
                                                                flags=re.M)
         token = re.search(r"hearsay1-\w+", self.finish(a, self.type(a, create), create))[0]
@@ -65,7 +65,7 @@ class Readme(Typed):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         a.call("publish", b"v2 is out", topic="deploy")
         lines = [line.split("  #")[0].rstrip()
-                 for line in printed("README.md", "Everyday").splitlines()]
+                 for line in printed("README.md", "Common commands").splitlines()]
         self.assertEqual(sorted(lines), sorted(EVERYDAY), "say what it prints, in this file")
         (a.folder / "app.log").write_text("one line\n")
         (a.folder / "lab.img").write_text("an image")
@@ -73,9 +73,9 @@ class Readme(Typed):
             self.addCleanup(host.kill)
             host.configure()
             host.start()
-        b.call("tags.set", tags=["role=web"])
+        b.call("tags.set", tags=["app=web"])
         a.call("network.role", member="alpha", name="ops")
-        allowing = printed("docs/OPERATIONS.md", "A command on all hosts", "toml").replace("root", getpass.getuser())
+        allowing = printed("docs/REMOTE-EXECUTION.md", "Example", "toml").replace("nobody", getpass.getuser())
         for service in map(Handlers, (a, b)):
             self.addCleanup(service.stop)
             service.write_file("run", allowing)
