@@ -10,7 +10,8 @@ import tidy
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 CODE = re.compile(r"`([^`\n]+)`")
-LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
+LINKS = [re.compile(r'\]\(([^)\s]+)(?: "[^"]*")?\)'), re.compile(r"^\[[^\]]+\]: +(\S+)", re.M),
+         re.compile(r'<\w+ [^>]*?\b(?:src|href)="([^"]+)"')]
 # What looks like a configuration key or section, but is an operation of the API, a member of its
 # status reply, a file or a tag of Catch2.
 NOT_KEYS = {"network.create", "network.join", "network.open", "network.token", "network.leave",
@@ -91,29 +92,71 @@ def check_keys():
 
 
 def anchors(text):
+    """As GitHub makes them: a repeated heading gets -1, -2 and so on."""
     titles = re.findall(r"^#+ (.+)$", without_dumps(text), flags=re.M)
-    return {re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-") for title in titles}
+    slugs = [re.sub(r"[^\w -]", "", title.lower()).strip().replace(" ", "-") for title in titles]
+    return {f"{slug}-{slugs[:at].count(slug)}" if slug in slugs[:at] else slug for at, slug in enumerate(slugs)}
+
+
+def local_links(document):
+    """Inline links, link definitions and HTML attributes, except URLs."""
+    text = CODE.sub("", without_dumps(read(document)))
+    return [link for form in LINKS for link in form.findall(text) if not re.match(r"\w+:", link)]
 
 
 def check_links():
     for document in documents():
-        text = read(document)
-        for link in LINK.findall(without_dumps(text)):
-            if re.match(r"\w+:", link):
-                continue
+        for link in local_links(document):
             path, _, anchor = link.partition("#")
             target = (ROOT / document).parent / path if path else ROOT / document
             if not target.exists():
                 yield f"{document}: {link} leads nowhere"
-            elif anchor and anchor not in anchors(target.read_text(encoding="utf-8")):
+            elif anchor and (target.suffix != ".md" or anchor not in anchors(read(target))):
                 yield f"{document}: {link}: there is no such heading"
+
+
+def check_index():
+    linked = local_links("README.md")
+    for page in pages():
+        if page not in linked:
+            yield f"README.md: the table of pages lacks {page}"
+
+
+def check_page_names():
+    """Pages that are named without a link: in prose, man pages, units, messages and comments."""
+    known = {pathlib.Path(document).name for document in documents()}
+    for path, text in {**sources(), **{document: read(document) for document in documents()}}.items():
+        if str(path).startswith("tests/compat/released/"):
+            continue  # frozen, so they name the pages of their own release
+        for name in sorted(set(re.findall(r"\b[A-Z][A-Z-]+\.md\b", text.replace("\\-", "-"))) - known):
+            yield f"{path}: there is no page {name}"
+
+
+def check_decisions():
+    records = sorted((ROOT / "docs/decisions").glob("[0-9]*.md"))
+    numbers = [int(record.name[:4]) for record in records]
+    for record, number in zip(records, numbers):
+        if numbers.count(number) > 1:
+            yield f"docs/decisions/{record.name}: another record has this number"
+        if not re.match(rf"# 0*{number}\b", read(record)):
+            yield f"docs/decisions/{record.name}: the title lacks the number {number}"
+
+
+def check_man_references():
+    manuals = {page.name: read(page).replace("\\-", "-") for page in (ROOT / "packaging/man").iterdir()}
+    for name, text in sorted(manuals.items()):
+        for title, section in re.findall(r"(hearsay[\w.-]*) ?\((\d)\)", text):
+            if f"{title}.{section}" not in manuals:
+                yield f"packaging/man/{name}: there is no man page {title}({section})"
+        if name != "hearsay.1" and f"{name[:-2]} ({name[-1]})" not in manuals["hearsay.1"].split(".SH SEE ALSO")[1]:
+            yield f"packaging/man/hearsay.1: SEE ALSO lacks {name}"
 
 
 @functools.cache
 def sources():
     """Every file of the tree that is no document: path -> text."""
     tops = ["base", "client", "config", "crypto", "daemon", "files", "handlers", "packaging", "services",
-            "tests", "wire"]
+            "tests", "web", "wire"]
     paths = [path for top in tops for path in (ROOT / top).rglob("*") if path.is_file()]
     return {path.relative_to(ROOT): path.read_text(encoding="utf-8", errors="replace")
             for path in [*paths, ROOT / "dev", ROOT / "CMakeLists.txt"]
@@ -233,7 +276,8 @@ def check_manual():
 
 def main():
     checks = [check_counters, check_keys, check_links, check_paths, check_comments,
-              check_names, check_rooms, check_verbs, check_chores, check_manual]
+              check_names, check_rooms, check_verbs, check_chores, check_manual,
+              check_index, check_page_names, check_decisions, check_man_references]
     errors = [error for check in checks for error in check()]
     print("\n".join(errors) or f"{len(documents())} documents say what is so")
     return bool(errors)
