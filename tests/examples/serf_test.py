@@ -41,7 +41,7 @@ class Serf(Typed):
         return str(path)
 
     def test_a_handler_for_events_gets_its_variables(self):
-        handler, = tomllib.loads(printed("docs/SERF.md", "Handlers as they are", "toml"))["on"]
+        handler, = tomllib.loads(printed("docs/SERF.md", "Reusing Serf handlers", "toml"))["on"]
         words = [self.handler if word == "/usr/local/bin/deploy.sh" else word for word in handler["run"]]
         said = subprocess.run(words, input="v2", text=True, capture_output=True, check=True)
         self.assertEqual(said.stdout, "user deploy: v2\n")
@@ -57,10 +57,10 @@ class Serf(Typed):
     def as_serf(self):
         if shutil.which("jq") is None:
             self.skipTest("there is no jq")
-        return self.program("as-serf", printed("docs/SERF.md", "Handlers as they are", "sh"))
+        return self.program("as-serf", printed("docs/SERF.md", "Reusing Serf handlers", "sh"))
 
     def line_of_unit(self, key):
-        unit = printed("docs/SERF.md", "Handlers as they are", "ini")
+        unit = printed("docs/SERF.md", "Reusing Serf handlers", "ini")
         line = re.search(f"^{key}=-?/usr/bin/(.*)$", unit, re.M)[1]
         return line.replace("/usr/local/bin/as-serf", self.as_serf()).replace("HANDLER", self.handler)
 
@@ -126,7 +126,7 @@ class Both(Typed):
     def test_messages_become_events_of_serf(self):
         self.type(self.beta, f"{self.agent} -event-handler 'user=echo \"$SERF_USER_EVENT $(cat)\" >>seen'")
         eventually(lambda: self.serf("members").returncode == 0, "the agent")
-        line = printed("docs/SERF.md", "Changing over").strip()
+        line = printed("docs/SERF.md", "Migration steps").strip()
         self.type(self.alpha, line.replace("serf event", f"serf event {self.rpc}"))
         eventually(lambda: self.alpha.call("status")["api"]["subscribers"], "the subscription")
         self.beta.call("publish", b"v2 is out", topic="deploy")
