@@ -213,14 +213,14 @@ def check_names():
 
 
 def check_rooms():
-    """The table of rooms in ARCHITECTURE.md names each folder of C++, and none above those it includes."""
-    table = read("docs/ARCHITECTURE.md").split("## Rooms", 1)[-1].split("\n## ", 1)[0]
+    """The table of modules in ARCHITECTURE.md names each folder of C++, and none above those it includes."""
+    table = read("docs/ARCHITECTURE.md").split("## Modules", 1)[-1].split("\n## ", 1)[0]
     rows = [{name.rstrip("/") for name in CODE.findall(row)} for row in table.splitlines() if row.startswith("| `")]
     place = {name: number for number, names in reversed(list(enumerate(rows))) for name in names}
     folders = {str(path.parent) for path in sources() if path.suffix == ".cc" and path.parts[0] != "tests"}
     for room in sorted(folders | set(tidy.MAY_INCLUDE)):
         if room not in place:
-            yield f"docs/ARCHITECTURE.md: the table of rooms lacks {room}"
+            yield f"docs/ARCHITECTURE.md: the table of modules lacks {room}"
             continue
         for other in tidy.MAY_INCLUDE.get(room, ()):
             if place.get(other, 0) > place[room]:

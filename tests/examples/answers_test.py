@@ -37,7 +37,7 @@ class Answers(Case):
     def setUp(self):
         super().setUp()
         self.alpha, self.beta = self.network_of("alpha", "beta")
-        self.alpha.call("tags.set", tags=["role=web"])
+        self.alpha.call("tags.set", tags=["app=web"])
 
     def test_answers_have_the_keys_that_are_shown(self):
         for heading, operations in ANSWERS.items():
@@ -50,7 +50,7 @@ class Answers(Case):
         with self.alpha.api() as api:
             api.call("events")
             api.call("subscribe", topics=["*"])
-            self.beta.call("tags.set", tags=["role=web"])
+            self.beta.call("tags.set", tags=["app=web"])
             self.beta.call("publish", b"x", topic="t")
             for heading, kind in (("events", "member_updated"), ("subscribe", "message")):
                 event, _ = api.next_event(kind)

@@ -46,7 +46,7 @@ class AskingExamples(Case):
         self.alpha.start()
         eventually(self.answer, "an answer after the restart")
 
-    def test_the_worker_of_the_readme_answers(self):
+    def test_the_responder_of_the_manual_answers(self):
         program = self.write("A responder in Python", "python", "free.py", "docs/REQUEST-REPLY.md")
         self.begin(sys.executable, program)
         eventually(lambda: "GiB are free" in self.alpha.command("ask", "free", "/").stdout, "an answer")
@@ -55,8 +55,8 @@ class AskingExamples(Case):
         self.assertIn("No such file", wrong.stdout + wrong.stderr)
 
     def test_a_program_asks_and_tells(self):
-        self.alpha.call("tags.set", tags=["role=web"])
-        program = self.write("Asking and telling", "python", "asking.py")
+        self.alpha.call("tags.set", tags=["app=web"])
+        program = self.write("Requests and values", "python", "asking.py")
         text = pathlib.Path(program).read_text().replace(', "db3"]', "]")  # which is not there
         result = subprocess.run([sys.executable, "-c", text], env=self.environment, timeout=30, text=True,
                                 capture_output=True, check=True)
