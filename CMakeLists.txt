@@ -1,5 +1,7 @@
 cmake_minimum_required(VERSION 3.22...3.25)  # Ubuntu 22.04 has 3.22
-project(hearsay VERSION 0.1.0 LANGUAGES C CXX DESCRIPTION "UDP gossip daemon for LAN hosts")
+file(STRINGS config/version.txt HEARSAY_VERSION)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS config/version.txt)
+project(hearsay VERSION ${HEARSAY_VERSION} LANGUAGES C CXX DESCRIPTION "UDP gossip daemon for LAN hosts")
 
 # Other projects want the library; it needs nothing but a compiler.
 string(COMPARE NOTEQUAL "${PROJECT_NAME}" "${CMAKE_PROJECT_NAME}" IS_PART_OF_ANOTHER)

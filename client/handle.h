@@ -106,7 +106,7 @@ struct hearsay_client {
     }
     // Sends `members` ("\"op\":...", without braces) and `payload`; `reply` is then the answer.
     hearsay_code ask(std::string_view members, std::string_view payload = {});
-    // The same for what a daemon of 0.1.0 does not know.
+    // The same for what a daemon before 0.2.0 may not know.
     hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
     hearsay_code receive_reply(std::uint64_t id, const hearsay::client::Deadline& deadline);
     void keep(hearsay::client::Frame&& frame);

@@ -209,7 +209,7 @@ hearsay_code hearsay_subscribe_with(hearsay_client* handle, const char* const* t
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "since_id is the id of a message, and excludes since_ms");
         hearsay_code code = handle->ask(request + R"(,"runs":true)" + more);
-        // A daemon of version 0.1.0 knows no runs.
+        // A daemon before 0.2.0 may know no runs.
         if (more.empty() && code == HEARSAY_REFUSED && handle->error_code == "bad_request")
             code = handle->ask(request + R"(,"batch":true)");
         if (code == HEARSAY_OK && handle->following.is_on())

@@ -12,7 +12,7 @@ add_library(hearsay_host STATIC ${HOST_SOURCES})
 hearsay_unite(hearsay_host)
 target_link_libraries(hearsay_host
   PUBLIC hearsay_gossip
-  PRIVATE PkgConfig::UV Threads::Threads nlohmann_json::nlohmann_json)
+  PRIVATE hearsay_commit PkgConfig::UV Threads::Threads nlohmann_json::nlohmann_json)
 
 add_executable(hearsayd main.cc)
 target_link_libraries(hearsayd PRIVATE hearsay_host)

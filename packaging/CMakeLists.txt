@@ -34,7 +34,7 @@ endif()
 
 if(HEARSAY_TESTS)
   add_test(NAME version_is_one
-    COMMAND "${PROJECT_SOURCE_DIR}/tests/package/version.sh" "${PROJECT_VERSION}"
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/package/version.sh"
       "$<TARGET_FILE:hearsayd>" "$<TARGET_FILE:hearsay>")
   set_tests_properties(version_is_one PROPERTIES LABELS unit)
 endif()

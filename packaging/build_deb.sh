@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the Debian packages from the files git knows or would add, and leaves them in build/deb, beside
+# Builds the Debian packages from a clone or a source archive, and leaves them in build/deb, beside
 # the tree that they were built in.
 # DEB_BUILD_OPTIONS=nocheck leaves the unit tests out. The same commit gives the same bytes.
 # Usage: build_deb.sh [FOLDER [SUFFIX [ARCH]]] (of build/; of the version; another than this machine's is
@@ -8,24 +8,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 out=$PWD/build/${1:-deb}
-version=$(sed -nE 's/^project\(hearsay VERSION ([0-9.]+).*/\1/p' CMakeLists.txt)
-packaged=$(dpkg-parsechangelog -l packaging/debian/changelog -S Version)
-if [ "$version" != "$packaged" ]; then
-    echo "build_deb: CMakeLists.txt says $version, packaging/debian/changelog $packaged" >&2
-    exit 1
-fi
-
-SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
-export SOURCE_DATE_EPOCH
-
-tree=$out/hearsay-$version
+tree=$out/hearsay-$(cat config/version.txt)
 rm -rf "$out"
-mkdir -p "$tree"
-git ls-files -z --cached --others --exclude-standard |
-    while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
-    tar --create --mtime="@$SOURCE_DATE_EPOCH" --null --files-from=- | tar --extract --directory "$tree"
-cp -a "$tree/packaging/debian" "$tree/debian"
-sed -i "1s/)/${2:-})/" "$tree/debian/changelog"
+packaging/stage_source.sh "$tree" "${2:-}"
 
 # debhelper gives the build another home; the compiler cache stays where it was.
 CCACHE_DIR=${CCACHE_DIR:-$(ccache --get-config cache_dir 2>/dev/null || echo "$out/ccache")}

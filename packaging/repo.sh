@@ -28,16 +28,13 @@ key=$(fingerprint --list-secret-keys "${key:-=$owner}")
     stop "$folder is signed with another key. To go over to this one: rm $folder/hearsay.gpg," \
         "run this for every release in there, and give hosts the new hearsay.gpg"
 
-# Later commits are later versions, and those for a later Debian too.
+# Asked here: the history of a shared clone cannot be seen from the build root.
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
-# shellcheck disable=SC2016
-system=$(packaging/in_root.sh "$release" "$arch" sh -c '. /etc/os-release; echo "$ID$VERSION_ID"')
 built=deb-$release-$arch
 # What a debugger wants is not in there, and takes longer to pack than all the rest.
 export DEB_BUILD_OPTIONS="${DEB_BUILD_OPTIONS:-} noautodbgsym"
-packaging/in_root.sh "$release" "$arch" packaging/build_deb.sh "$built" \
-    "+$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)~$system" "$arch"
+packaging/in_root.sh "$release" "$arch" packaging/build_deb.sh "$built" "" "$arch"
 
 pool=pool/$release
 mkdir -p "$folder/$pool" "$folder/dists/$release/main/binary-$arch"

@@ -5,6 +5,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
+#include "config/commit.h"
 #include "config/text/endpoint.h"
 
 namespace hearsay::client {
@@ -40,14 +41,21 @@ void connect_to(const Globals& globals, const ControlOptions& options) {
     advise("Dialling. If it answers it appears in: sudo hearsay links\n");
 }
 
+std::string commit_text(const Json& commit) {
+    return commit.is_string() ? printable(commit.get<std::string>()) : "unknown";
+}
+
 // Says what this command is even when there is no daemon to ask.
 void show_version(const Globals& globals, const ControlOptions& options) {
     Json versions{{"client", hearsay_library_version()}, {"daemon", nullptr}, {"api", nullptr}};
+    versions["client_commit"] = *config::commit() == '\0' ? Json() : Json(config::commit());
+    versions["daemon_commit"] = nullptr;
     std::string missing;
     try {
         const Json reply = Visit(globals).ask("version");
         versions["daemon"] = reply["version"];
         versions["api"] = reply["api"];
+        versions["daemon_commit"] = reply.value("commit", Json());
     } catch (const Stop& stop) {
         missing = stop.text.substr(0, stop.text.find('\n'));
         if (missing.starts_with("hearsayd ")) missing.erase(0, 9);
@@ -59,6 +67,11 @@ void show_version(const Globals& globals, const ControlOptions& options) {
     else
         std::printf("hearsayd  %s (API %d)\n", versions["daemon"].get<std::string>().c_str(),
                     versions["api"].get<int>());
+    // On a line of its own, without a program's name: scripts search and cut the two above.
+    std::string commits = commit_text(versions["client_commit"]);
+    if (!versions["daemon"].is_null() && versions["daemon_commit"] != versions["client_commit"])
+        commits += " (daemon: " + commit_text(versions["daemon_commit"]) + ")";
+    std::printf("commit    %s\n", commits.c_str());
 }
 
 }  // namespace

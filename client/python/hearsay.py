@@ -373,7 +373,7 @@ class Client:
         return self.ask("status")
 
     def _ask_newer(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
-        """For what a daemon of version 0.1.0 does not know."""
+        """For what a daemon before 0.2.0 may not know."""
         try:
             return self.ask(op, payload, **keys)
         except Refused as error:

@@ -14,7 +14,7 @@ std::vector<Finding> findings_in(const Json& reply) {
                                 one["commands"].get<std::vector<std::string>>(),
                                 one["severity"] == "notice"});
     } else if (const auto health = reply.find("health"); health != reply.end()) {
-        // Daemons of 0.1.0 have sentences alone.
+        // Daemons before 0.2.0 may have sentences alone.
         for (const Json& sentence : *health)
             findings.push_back({"health", sentence.get<std::string>(), {}});
     }

@@ -1,5 +1,6 @@
 #include "daemon/api/answers/operations.h"
 
+#include "config/commit.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"
@@ -83,6 +84,7 @@ void answer_version(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         json.key("api").number(kApiVersion);
         json.key("version").text(to.context.target.status().version);
+        if (*config::commit() != '\0') json.key("commit").text(config::commit());
     });
 }
 

@@ -409,6 +409,11 @@ TEST_CASE("version tells both versions, and its own without a daemon") {
     CHECK_THAT(alone.out, Catch::Contains("hearsayd  is not running"));
 }
 
+TEST_CASE("version names the commit of a daemon that was built from another") {
+    FakeDaemon daemon(replies(R"("ok":true,"api":1,"version":"9.9","commit":"0123456789ab")"));
+    CHECK_THAT(ask(daemon, "version").out, Catch::EndsWith(" (daemon: 0123456789ab)\n"));
+}
+
 TEST_CASE("config check tells every problem and where it is") {
     std::string pattern = "/tmp/hearsay-config-XXXXXX";
     const std::string folder = mkdtemp(pattern.data());
