@@ -14,6 +14,10 @@ namespace hearsay::gossip {
 // last those that another living member names too. What leads to this very node is left out for
 // others who live.
 //
+// Open links count first, closed ones next: a node has no link for a moment whenever a busy seed
+// hands it on, and its addresses must not change meanwhile. If that link closed before the seed's
+// presence was verified, no member was reached; then a subnet that has other members comes first.
+//
 // Good while the members do not change. Looks at all of them once, if anybody has a choice.
 class Ways {
 public:
@@ -26,12 +30,14 @@ private:
     // `is_counted`: its own claims are among `claimed_`.
     void order(std::vector<Endpoint>& addresses, bool is_counted);
     void survey();
-    int distance_of(const Endpoint& at) const;
+    // `named`: all addresses of the host that has `at`.
+    bool is_alone_in_subnet(const Endpoint& at, const std::vector<Endpoint>& named) const;
 
     const Membership& membership_;
     bool is_surveyed_ = false;
     std::vector<Endpoint> claimed_;  // sorted; once for each living member that names it
-    std::vector<Endpoint> reached_;  // of neighbours
+    std::vector<Endpoint> linked_;   // sorted; of neighbours
+    std::vector<Endpoint> reached_;  // sorted; of all members that ever were neighbours
 };
 
 }  // namespace hearsay::gossip
