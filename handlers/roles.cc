@@ -5,10 +5,10 @@
 namespace hearsay::handlers {
 
 std::optional<std::vector<std::string>> Roles::of(const std::string& key) {
-    if (Clock::now() >= next_look_) look();
-    if (!are_known_) return std::nullopt;
-    const auto found = roles_.find(key);
-    return found == roles_.end() ? std::vector<std::string>() : found->second;
+    if (Clock::now() >= (roles_.contains(key) ? next_look_ : next_search_)) look();
+    if (const auto found = roles_.find(key); found != roles_.end()) return found->second;
+    if (has_no_rules_) return std::vector<std::string>();
+    return std::nullopt;
 }
 
 void Roles::look() {
@@ -16,14 +16,16 @@ void Roles::look() {
     try {
         const client::Json rules =
             client::Json::parse(client_.request(R"({"op":"network.rules"})"), nullptr, false);
-        for (const client::Json& host : rules.value("hosts", client::Json::array()))
-            if (host.value("standing", "") == "in")
-                roles_[host["id"]] = host.value("roles", std::vector<std::string>());
-        are_known_ = true;
+        for (const client::Json& host : rules.value("hosts", client::Json::array())) {
+            std::vector<std::string>& roles = roles_[host["id"]];
+            if (host.value("standing", "") == "in") roles = host.value("roles", roles);
+        }
+        has_no_rules_ = roles_.empty();
     } catch (const client::Error& error) {
-        are_known_ = error.code() == HEARSAY_REFUSED;  // no network, or a daemon without rules
+        has_no_rules_ = error.code() == HEARSAY_REFUSED;  // no network, or a daemon without rules
     }
     next_look_ = Clock::now() + kFresh;
+    next_search_ = roles_.empty() ? next_look_ : Clock::now() + kSearchPause;
 }
 
 }  // namespace hearsay::handlers

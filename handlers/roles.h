@@ -16,10 +16,13 @@ namespace hearsay::handlers {
 class Roles {
 public:
     static constexpr std::chrono::seconds kFresh{1};
+    // Between requests for a host that was not listed. A guess: its presence is a round trip away.
+    static constexpr std::chrono::milliseconds kSearchPause{100};
 
     explicit Roles(client::Client& client) : client_(client) {}
 
-    // Of the host with this key; nullopt: the daemon does not say, as while it is restarted.
+    // Of the host with this key; nullopt: the daemon does not say, as while it is restarted or
+    // until it has met that host.
     std::optional<std::vector<std::string>> of(const std::string& key);
 
 private:
@@ -27,8 +30,9 @@ private:
 
     client::Client& client_;
     std::map<std::string, std::vector<std::string>> roles_;
-    bool are_known_ = false;
+    bool has_no_rules_ = false;
     Clock::time_point next_look_{};
+    Clock::time_point next_search_{};
 };
 
 }  // namespace hearsay::handlers
