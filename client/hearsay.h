@@ -308,10 +308,11 @@ typedef enum hearsay_kind {
 
     /* Of hearsay_ask(): what the host `publisher`, `name`, `label` says to the question `id`.
      * `event` is "ok"; "error": `payload` says what went wrong; "nobody": no program answers this
-     * topic there; "gone": the host has failed or left; "silent": it had time enough. */
+     * topic there; "gone": it has failed, or left meanwhile; "silent": it had time enough. */
     HEARSAY_ANSWER,
     /* No more comes to the question `id`: `missed` hosts were silent, gone or had an error. `event`
-     * is "asked", or "lost" when the daemon went away before all had answered. */
+     * is "asked", or "lost" when the daemon went away before all had answered. Hosts that had left
+     * before the question do not count: `line` names them in "left". */
     HEARSAY_ASKED,
     /* Of hearsay_answer(): `publisher` asks `topic` with `payload`, and waits `lifetime` seconds.
      */

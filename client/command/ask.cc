@@ -61,6 +61,7 @@ struct Others {
     std::vector<std::string> gone;
     std::vector<std::string> away;     // before they were asked
     std::vector<std::string> without;  // a program that answers
+    bool has_failed_away = false;      // of `away`; a clean leave is no failure
 };
 
 void tell_hosts(const char* what, const std::string& names) {
@@ -96,6 +97,7 @@ void show_answer(const hearsay_item& item, const Globals& globals, const AskOpti
     if (status == "gone") {
         const auto state = json_text(json_member(item.line, "state"));
         state ? others.away.push_back(host + " (" + *state + ")") : others.gone.push_back(host);
+        others.has_failed_away |= state && *state != "left";
     }
     if (status == "nobody") others.without.push_back(host);
 }
@@ -118,6 +120,9 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
             show_answer(*item, globals, options, others);
         }
         if (item->kind != HEARSAY_ASKED) continue;
+        ListScanner left(json_member(item->line, "left"));
+        for (std::string_view label; left.next(label);)
+            others.away.push_back(json_text(label).value_or("") + " (left)");
         if (options.is_json) {
             Json end = object_of(*item);
             end["hosts"] = reach.hosts;
@@ -156,7 +161,7 @@ void ask(const Globals& globals, const AskOptions& options) {
                                      " --exec COMMAND"};
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
-    if (!is_complete || !others.away.empty()) throw Stop{kExitRefused, ""};
+    if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
 }
 
 }  // namespace

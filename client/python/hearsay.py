@@ -1041,19 +1041,22 @@ class Answers(_Listener[Answer]):
     """What hosts say to a question, as it comes; ask() puts it. The loop ends when no more comes.
 
     `hosts` is how many living hosts were asked, `too_old` names those whose daemon cannot be asked, and
-    `missing`, at the end, those that were silent, have failed or left, or answered with an error.
+    `missing`, at the end, those that were silent, have failed, left while they were asked, or answered with an
+    error. `left`, at the end, names those that had left before: they give no Answer and are not missing.
     """
 
     def __init__(self, request: dict[str, Any], payload: bytes, path: str | None) -> None:
         self.hosts = 0
         self.too_old: list[str] = []
         self.missing: list[str] = []
+        self.left: list[str] = []
         super().__init__(request, _answers_in, path, ANSWER_TIMEOUT, False, payload)
         self._open()
 
     def _note_reply(self, reply: dict[str, Any]) -> None:
         if reply.get("event") == "asked":
             self.missing = reply["missing"]
+            self.left = reply.get("left", [])
             self.close()
             return
         super()._note_reply(reply)

@@ -410,7 +410,8 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
     put(line);
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = hub_.now().monotonic;
-    hub_.asked().begin(*publish.ids[0], *this, publish.meant, now, now + *publish.timeout);
+    hub_.asked().begin(*publish.ids[0], publish.topic, *this, publish.meant, now,
+                       now + *publish.timeout);
 }
 
 void Conversation::withdraw(const ApiRequest& request) {

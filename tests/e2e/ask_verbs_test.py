@@ -79,13 +79,25 @@ class Asking(Verbs):
         self.assertIn("not there to be asked: beta (failed), gamma (left);", result.stderr)
         *answers, end = map(json.loads, alpha.command("ask", "load", "--json").stdout.splitlines())
         self.assertEqual([(one["status"], one.get("state")) for one in answers],
-                         [("ok", None), ("gone", "failed"), ("gone", "left")])
-        self.assertEqual((end["hosts"], end["missing"]), (1, ["beta", "gamma"]))
+                         [("ok", None), ("gone", "failed")])
+        self.assertEqual((end["hosts"], end["missing"], end["left"]), (1, ["beta"], ["gamma"]))
         self.assertIn("asked: beta (failed);", alpha.command("ask", "load", "--to", "beta").stderr)
         self.assertEqual(alpha.command("ask", "load", "--to", "alpha").returncode, 0)
         for name in ("beta", "gamma"):
             alpha.command("forget", name)
         self.assertEqual(alpha.command("ask", "load").returncode, 0)
+
+    def test_a_clean_leave_is_named_and_is_no_failure(self):
+        alpha, beta = self.network_of("alpha", "beta")
+        self.answer(alpha, "load", "echo", "0.7")
+        beta.command("leave")
+        eventually(lambda: alpha.members()["beta"]["state"] == "left", "the goodbye")
+        result = alpha.command("ask", "load")
+        self.assertEqual((result.returncode, result.stdout), (0, "alpha: 0.7\n"))
+        self.assertIn("not there to be asked: beta (left);", result.stderr)
+        self.assertEqual(alpha.command("ask", "load", "--json").returncode, 0)
+        self.assertEqual(alpha.command("ask", "load", "--to", "beta").returncode, 1)
+        self.assertIn("off: beta\n", alpha.command("run", "--to", "beta", "true").stdout)
 
     def test_nobody_answers(self):
         alpha, _ = self.network_of("alpha", "beta")

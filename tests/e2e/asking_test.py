@@ -58,6 +58,13 @@ class Asking(Case):
         self.assertEqual((answers["gamma"].status, answers["gamma"].payload), ("nobody", b""))
         self.assertEqual(answers["alpha"].host, self.alpha.call("key")["node"])
 
+    def test_a_host_that_left_before_is_named_and_is_not_missing(self):
+        self.gamma.call("leave")
+        eventually(lambda: self.alpha.members()["gamma"]["state"] == "left", "the goodbye")
+        asked = hearsay.ask("load", path=self.path(self.alpha))
+        self.assertEqual(sorted(answer.name for answer in asked), ["alpha", "beta"])
+        self.assertEqual((asked.missing, asked.left), ([], ["gamma"]))
+
     def test_who_is_silent_or_answers_late_twice_or_too_much(self):
         with hearsay.questions("load", path=self.path(self.alpha)) as questions:
             asked = hearsay.ask("load", to="alpha", timeout=0.5, path=self.path(self.beta))

@@ -19,6 +19,12 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
     return "error";
 }
 
+// Runs (client/run_protocol.h) and shared files (files/local/line.h) report on every listed host,
+// and their clients learn from a "gone" answer that one is offline.
+bool reports_on_every_host(std::string_view topic) {
+    return topic == "hearsay/run" || topic == "hearsay/files";
+}
+
 }  // namespace
 
 std::size_t AskedQuestions::count_of(const Recipient& asker) const {
@@ -26,14 +32,16 @@ std::size_t AskedQuestions::count_of(const Recipient& asker) const {
         questions_, [&](const auto& entry) { return entry.second.asker == &asker; }));
 }
 
-void AskedQuestions::begin(const gossip::MessageId& id, Recipient& asker,
+void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Recipient& asker,
                            std::vector<MeantHost> hosts, Instant now, Instant until) {
     Question question;
     question.asker = &asker;
     question.asked = now;
     question.until = until;
     for (MeantHost& host : hosts) {
-        if (host.is_away())
+        if (host.state == gossip::MemberState::left && !reports_on_every_host(topic))
+            question.left.push_back(std::move(host.label));
+        else if (host.is_away())
             question.away.push_back(std::move(host));
         else if (host.reads_letters)
             question.awaited.emplace(host.id, std::move(host));
@@ -73,6 +81,8 @@ AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator q
     json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
     json.key("ok").number(asked.answered).key("missing").begin_array();
     for (const std::string& label : asked.missing) json.text(label);
+    json.end_array().key("left").begin_array();
+    for (const std::string& label : asked.left) json.text(label);
     json.end_array().end_object();
     asked.asker->hand(line + '\n', {});
     return questions_.erase(question);

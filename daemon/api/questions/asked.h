@@ -20,9 +20,10 @@ public:
 
     std::size_t count_of(const Recipient& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
-    // told last, behind one answer for each who lives.
-    void begin(const gossip::MessageId& id, Recipient& asker, std::vector<MeantHost> hosts,
-               Instant now, Instant until);
+    // told last, behind one answer for each who lives. Those that have left are only named at the
+    // end, because programs take a "gone" answer or a missing host for a failure.
+    void begin(const gossip::MessageId& id, std::string_view topic, Recipient& asker,
+               std::vector<MeantHost> hosts, Instant now, Instant until);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
@@ -42,6 +43,7 @@ private:
         std::vector<MeantHost> away;
         std::size_t answered = 0;
         std::vector<std::string> missing;  // labels
+        std::vector<std::string> left;     // labels
     };
     using Questions = std::map<gossip::MessageId, Question>;
 
