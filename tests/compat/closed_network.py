@@ -115,6 +115,16 @@ def secret_over_the_network(old: Build, new: Build) -> str:
     with lan({"new1": new, "new2": new, "old": old}) as hosts:
         keeper, other, released = hosts
         join_all(hosts)
+        if old.keeps_messages:  # the same release began to take secrets over the network
+            released.run("network", "keeper", "import", input=keeper.run("network", "keeper", "export"))
+            for rotating in (keeper, released):
+                before = rotating.run("network", "token")
+                token = rotating.run("network", "rotate")
+                assert token != before
+                wait_until(lambda: all(host.run("network", "token") == token for host in hosts), PATIENCE,
+                           "all have the new secret")
+            require_heard(hosts, {host.name for host in hosts})
+            return "a keeper of either build replaced the secret on all hosts"
         first = keeper.command("network", "rotate", "--wait", "1s")
         assert first.returncode == 1 and "one: old (older hearsay)\n" in first.stderr, first.stderr
         released.run("network", "join", input=first.stdout)
@@ -172,7 +182,7 @@ def places_and_journal(old: Build, new: Build) -> str:
         with handlers_at(host):
             other.run("publish", "job", "second")
             require_runs(host, "first", "second")
-            wait_until(lambda: sum(file.read_text().count("end ") for file in (host.folder / "runs").iterdir()) == 2,
+            wait_until(lambda: (host.folder / "runs/runs").read_text().count("end ") == 2,
                        PATIENCE, "the journal has both runs")
         host.stop()
         readers.write_bytes(places)

@@ -3,7 +3,7 @@ import unittest
 
 from golden import Promises
 from harness import HEARSAY, HEARSAYD
-from record_command import run
+from record_command import WAITS, run
 
 PROGRAMS = {"hearsay": HEARSAY, "hearsayd": HEARSAYD}
 
@@ -14,7 +14,7 @@ class Command(Promises):
             broken = []
             for line in (release / "command.txt").read_text().splitlines():
                 promised, name, *words = line.split(" ")
-                done = run(PROGRAMS[name], words)
+                done = run(PROGRAMS[name], words, 0.3 if int(promised) == WAITS else 20)
                 # `hearsay check` says "critical" with the 2 of a command line not understood.
                 if done.returncode != int(promised) or promised == "2" and "See: " in done.stderr:
                     broken.append(f"`{name} {' '.join(words)}` ended with {promised} without a "

@@ -1,4 +1,4 @@
-"""Messages that live for days, beside hosts that know none."""
+"""Messages that live for days, in one network with hosts of a release."""
 import json
 
 from api import Listener
@@ -12,7 +12,32 @@ def delivered(host: BuiltHost) -> int:
     return int(host.ask(op="status")["counters"]["messages_delivered"])
 
 
+def handed_on(ends: Build, between: Build) -> None:
+    """The publisher is offline when the recipient is back, so the message comes from the other build."""
+    with lan({"publisher": ends, "between": between, "off": ends}) as hosts:
+        join_all(hosts)
+        publisher, relay, off = hosts
+        off.stop()
+        wait_until(lambda: publisher.states()["off"] == "left", 15, "one has left")
+        sent = json.loads(publisher.run("publish", "deploy", "x" * 60_000, "--lifetime", "7d", "--json"))
+        assert (sent["hosts"], sent["too_old"], sent["away"]) == (2, [], ["off"]), sent
+        wait_until(lambda: publisher.ask(op="kept")["kept"][0]["waiting"] == ["off"], 15, "the receipt")
+        publisher.stop()
+        off.start()
+        off.wait_ready()
+        wait_until(lambda: [one["bytes"] for one in off.ask(op="kept")["kept"]] == [60_000], 20, "it is handed on")
+        publisher.build = between
+        publisher.start()
+        publisher.wait_ready()
+        publisher.ask(op="withdraw", message=sent["message"])
+        wait_until(lambda: not any(host.ask(op="kept")["kept"] for host in (relay, off)), 20, "it is withdrawn")
+
+
 def kept_messages(old: Build, new: Build) -> str:
+    if old.keeps_messages:
+        handed_on(old, new)
+        handed_on(new, old)
+        return "each build stored a message of the other, handed it on, and withdrew it from the other's state folder"
     with lan({"new1": new, "old1": old, "new2": new, "old2": old, "new3": new}) as hosts:
         join_all(hosts)
         publisher, old1, new2, old2, off = hosts

@@ -64,11 +64,13 @@ def main() -> None:
     from record_config import record_config
     from record_library import record_library
     from record_state import record_state, record_tokens
+    from record_stores import record_stores
     from vectors import digests_of
 
     folder = GOLDEN / commit
     folder.mkdir()
     record_state(folder / "state")
+    record_stores(build, folder / "stores")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")
     record_command(build, folder / "command.txt")

@@ -10,11 +10,17 @@ from release import Build
 # What stands for a value of that type, as --help names it.
 SAMPLES = {"DURATION": "1s", "N": "1", "ID|DURATION": "1min", "COMMAND": "true", "PATH": "/nothing",
            "FILE": "/nothing/hearsay.toml", "KEY=VALUE": "role=web", "TAG": "role=web"}
+WAITS = 124  # stands for the exit code of a line that waits for a daemon, as in timeout(1)
 # What would wait for long by itself.
 ALWAYS = {"wait": {"--members": "1", "--timeout": "100ms"}}
 OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["--socket", "/nothing", "--color", "never", "status"],
-               ["status", "--socket=/nothing", "--color=always"]]
+               ["status", "--socket=/nothing", "--color=always"],
+               # Options that need another one, or a value that SAMPLES does not have.
+               ["subscribe", "something", "--since", "1min"], ["run", "--later", "7d", "true"],
+               ["answer", "something", "--exec-jobs", "1", "--exec", "true"],
+               ["files", "--remove", "something", "--everywhere"],
+               ["network", "token", "--new", "--role", "web", "--expires", "1h", "--passing"]]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]
 
@@ -51,7 +57,7 @@ class Verb:
         kind = re.split(r" ?(?:Excludes|Needs|REQUIRED)", rest)[0]
         if kind:
             words.append(sample(kind))
-        return words + ["--exec", "true"] * ("Needs: --exec" in rest)
+        return words + ["--exec", "true"] * ("Needs: --exec" in rest) + ["--watch"] * ("Needs: --watch" in rest)
 
     def lines(self) -> Iterator[list[list[str]]]:
         """For each option the lines that may be right: some verbs want a place filled that --help
@@ -63,26 +69,33 @@ class Verb:
             others = [word for name, value in always.items() if name not in option
                       for word in (name, value)]
             yield [[*self.words, *places, *others, *option]
-                   for places in (self.demanded, self.places)]
+                   for places in (self.demanded, self.places)] + [[*self.words, *option, *self.places]]
         yield [[*self.words, *self.places]]
 
 
 def lines_of(command: pathlib.Path, words: list[str]) -> Iterator[list[str]]:
     verb = Verb(command, words)
     for lines in verb.lines():
-        yield from [line for line in lines if is_understood(command, line)][:1]
+        understood = next((line for line in lines if is_understood(command, line)), None)
+        if understood is None:
+            print("refused by the release, so left to OTHER_LINES:", *lines[0])
+        else:
+            yield understood
     for name in verb.verbs:
         yield from lines_of(command, [*words, name])
 
 
-def run(program: pathlib.Path | str, words: list[str]) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([str(program), *words], stdin=subprocess.DEVNULL, capture_output=True,
-                          env={"HEARSAY_SOCKET": "/nothing", "PATH": "/usr/bin:/bin"}, timeout=20,
-                          text=True, check=False)
+def run(program: pathlib.Path | str, words: list[str], seconds: float = 3) -> subprocess.CompletedProcess[str]:
+    try:
+        return subprocess.run([str(program), *words], stdin=subprocess.DEVNULL, capture_output=True,
+                              env={"HEARSAY_SOCKET": "/nothing", "PATH": "/usr/bin:/bin"}, timeout=seconds,
+                              text=True, check=False)
+    except subprocess.TimeoutExpired:
+        return subprocess.CompletedProcess(words, WAITS, "", "it waits")
 
 
 def is_understood(command: pathlib.Path, words: list[str]) -> bool:
-    done = run(command, words)
+    done = run(command, words, 1)
     is_critical = words[0] == "check" and "See: " not in done.stderr  # it means that by 2
     return done.returncode != 2 or is_critical
 

@@ -1,7 +1,8 @@
-"""A released commit, built from the git history below build/compat, once."""
+"""A released commit, built once from the git history: in build/releases, or in $HEARSAY_RELEASES,
+which several clones may share."""
+import fcntl
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 
@@ -17,11 +18,15 @@ class Build:
         self.commit = commit
         # And all that came with them: extras, letters, values, readers with a name, handlers.
         self.knows_keepers = commit != "9dfde4d"
+        # And all that came with them: runs, shared files, services and duties.
+        self.keeps_messages = commit not in ("9dfde4d", "25bfaef")
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"
         self.command = self.build / "client/hearsay"
         self.handlers = self.build / "handlers/hearsay-handlers"
+        self.services = self.build / "services/hearsay-services"
+        self.files = self.build / "files/hearsay-files"
         self.library = self.build / "client/libhearsay.so"
         self.headers = self.source / "client"
         self.python = self.source / "client/python"
@@ -52,20 +57,31 @@ def require_history(commit):
     sys.exit(f"compat: the git history lacks the release {commit}: {remedy}")
 
 
-def release(commit):
-    """Its programs; takes minutes the first time."""
+def compile_release(built: Build) -> None:
     if not (ROOT / ".git").exists():
         sys.exit("compat: releases are built from the git history; run this in a clone")
-    require_history(commit)
-    source = ROOT / "build/compat" / commit
-    built = Build(source, ROOT / f"build/compat-{commit}", commit)
-    if not (source / "CMakePresets.json").exists():
-        shutil.rmtree(source, ignore_errors=True)
-        run("git", "worktree", "prune")  # after `./dev clean` it is only gone, not forgotten
-        run("git", "worktree", "add", "--force", "--detach", source, commit)
-    quicker = GOLDEN / commit / "build.cmake"
+    require_history(built.commit)
+    # Files get the time of the commit, so an interrupted build resumes.
+    archive = built.source / "source.tar"
+    run("git", "archive", "--output", archive, built.commit)
+    run("tar", "--extract", "--file", archive, cwd=built.source)
+    archive.unlink()
+    quicker = GOLDEN / built.commit / "build.cmake"
     run("cmake", "--preset", "dev", "-B", built.build, "-DHEARSAY_TESTS=OFF",
-        *([f"-DCMAKE_PROJECT_INCLUDE={quicker}"] if quicker.exists() else []), cwd=source)
+        *([f"-DCMAKE_PROJECT_INCLUDE={quicker}"] if quicker.exists() else []), cwd=built.source)
     run("cmake", "--build", built.build, "--target", *TARGETS,
-        *(["hearsay-handlers"] if built.knows_keepers else []), cwd=source)
+        *(["hearsay-handlers"] if built.knows_keepers else []),
+        *(["hearsay-services", "hearsay-files"] if built.keeps_messages else []), cwd=built.source)
+
+
+def release(commit):
+    """Its programs; takes minutes the first time."""
+    source = pathlib.Path(os.environ.get("HEARSAY_RELEASES") or ROOT / "build/releases").resolve() / commit
+    built = Build(source, source / "build/dev", commit)
+    built.build.mkdir(parents=True, exist_ok=True)
+    with open(source / "build/lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (built.build / "complete").exists():
+            compile_release(built)
+            (built.build / "complete").touch()
     return built

@@ -1,8 +1,10 @@
 """`hearsay run` in one network with hosts of a release."""
 import getpass
 import subprocess
+import tempfile
 
 from api import Listener
+from full_host import network
 from host import end_with_parent
 from lab import wait_until
 from mixed import BuiltHost, join_all, lan
@@ -18,7 +20,20 @@ def allow(host: BuiltHost, key: str) -> subprocess.Popen[bytes]:
                             stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
 
 
+def run_on_both(old: Build, new: Build) -> str:
+    with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as hosts:
+        for host in hosts:
+            host.start_runs(*(each.call("key")["node"] for each in hosts))
+        for host in hosts:
+            for options in ([], ["--at-once", "1"], ["--later", "7d"]):
+                said = host.run("run", *options, "--", "echo", "up")
+                assert said == "new, old (2 hosts): exit 0\n  up\n", f"{host.name} {options}: {said}"
+    return "at once, rolling and for later: both hosts ran what either ordered"
+
+
 def run_command(old: Build, new: Build) -> str:
+    if old.keeps_messages:
+        return run_on_both(old, new)
     with lan({"asker": new, "old": old, "new": new}) as hosts:
         asker, released, willing = hosts
         join_all(hosts)

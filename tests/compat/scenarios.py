@@ -12,6 +12,7 @@ from api import Listener
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from cluster_test import publish_round, require_once_everywhere
 from conversation import broken_answers
+from exit_codes import exit_codes
 from kept_messages import kept_messages
 from lab import wait_until
 from later_kinds import kept_network, later_kinds, questions
@@ -19,6 +20,7 @@ from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
 from services_and_duties import services_and_duties
+from shared_files import shared_files
 from upgrade import there_and_back, upgrade
 
 LARGE = 300_000  # bytes: a message of many chunks, which neighbours ask each other for
@@ -124,4 +126,4 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties]
+             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes]

@@ -1,10 +1,38 @@
 """Services and duties in one network with a host of a release."""
+import signal
+import tempfile
+
+from full_host import network
 from mixed import join_all, lan
+from record_stores import offer_service
 from release import Build
 from serving import Machine, lines_of, until
 
 
+def take_turns(first: Build, second: Build) -> None:
+    with tempfile.TemporaryDirectory() as place, network(place, a=first, b=second) as hosts:
+        a, b = hosts
+
+        def leaders(host):
+            return {duty["label"]: duty["state"] for duty in host.listed("duties") if duty["duty"] == "leader"}
+        for host in hosts:
+            offer_service(host)
+        until(lambda: all(len(host.names()[1:]) == 2 for host in hosts), "the name leads to both")
+        ran = [host.run("once", "backup", "--within", "1h", "--", "echo", "ran") for host in hosts]
+        assert ran == ["ran\n", ""], ran
+        a.spawn(first.command, "hold", "leader", "--", "sleep", "120")
+        until(lambda: leaders(b) == {"a": "holds"}, "a holds")
+        b.spawn(second.command, "hold", "leader", "--", "sleep", "120")
+        until(lambda: leaders(a) == {"a": "holds", "b": "waits"}, "b waits")
+        a.stop(signal.SIGKILL)
+        until(lambda: leaders(b).get("b") == "holds" and len(b.names()[1:]) == 1, "b takes over")
+
+
 def services_and_duties(old: Build, new: Build) -> str:
+    if old.keeps_messages:
+        take_turns(old, new)
+        take_turns(new, old)
+        return "each build saw the other's service and run, waited for its duty and took it over"
     with lan({"h1": new, "h2": new, "old": old}) as hosts:
         join_all(hosts)
         a, b, released = machines = [Machine(host, f"10.79.0.{number}") for number, host in enumerate(hosts, 1)]

@@ -138,6 +138,29 @@ COMMANDS = [
     run("alpha", "wait", "--members", "2", "--timeout", "10s"),
     run("alpha", "connect", "$beta"),
 ]
+QUESTIONS_AND_VALUES = [
+    ask("beta/worker", "answer", topics=["load"]),
+    ask("alpha/asker", "ask", "now?", topic="load", to=["beta"], keep={"question": "question"}),
+    hear("beta/worker", "question"),
+    ask("beta/worker", "reply", "0.7", question="$question"),
+    hear("alpha/asker", "answer"),
+    hear("alpha/asker", "asked"),
+    run("alpha", "ask", "hearsay/links", "--json"),
+    ask("beta/watch", "get", keys=["color"], watch=True),
+    ask("alpha", "set", key="color", value="green"),
+    hear("beta/watch", "value"),
+    ask("beta", "get", keys=["color"]),
+    run("beta", "get", "color", "--json"),
+    ask("alpha", "unset", key="color"),
+]
+KEPT_MESSAGES = [
+    ask("alpha", "publish", "v4", topic="later", lifetime=86400, keep={"kept": "message"}),
+    ask("alpha", "kept", payloads=True, until={"kept.0.waiting_count": 0}),
+    run("alpha", "kept", "--json"),
+    run("alpha", "kept"),
+    ask("alpha", "withdraw", message="$kept"),
+    run("alpha", "publish", "later", "v5", "--lifetime", "7d", "--json"),
+]
 CHANGES = [
     {"configure": "alpha", "config": QUEUE + '[flood]\nlifetime = "30s"\n[limits]\nlinks = 9\n'},
     ask("alpha", "reload"),
@@ -185,4 +208,5 @@ PARTING = [
     hear("alpha/events", "duplicate_identity"),
     ask("alpha", "doctor", until={"duplicate": "*"}),
 ]
-STEPS = WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + CHANGES + PARTING
+STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
+         + CHANGES + PARTING)
