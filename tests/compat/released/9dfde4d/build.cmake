@@ -8,6 +8,7 @@ set(CMAKE_CXX_FLAGS -w)
 function(hearsay_spare_clashes)
   set_target_properties(hearsay_crypto hearsay_command PROPERTIES UNITY_BUILD OFF)
   target_precompile_headers(hearsay_command PRIVATE <nlohmann/json.hpp> <CLI/CLI.hpp>)
+  target_compile_options(hearsay_command PRIVATE -O0)
   foreach(FILE wire/plaintext.cc wire/flatbuffers/read.cc daemon/gossip/flood.cc)
     set_source_files_properties(${CMAKE_SOURCE_DIR}/${FILE} TARGET_DIRECTORY
       hearsay_wire hearsay_gossip PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
