@@ -21,11 +21,13 @@ constexpr auto kNewsInterval = 250ms;  // between two writes of the status
 constexpr const char* kReaderName = "handlers";
 
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
-constexpr std::uint64_t kRequestMs = 100;  // a guess: until a busy daemon has read a request
-// The daemon does not say when all that is old has been sent. It has when it is quiet, or, on a
-// busy topic, after many times as long as a handler's full queue takes.
+constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
+// The daemon does not say when all that is old has been sent. It has when it is quiet; a busy topic
+// never is for long, so after kMissedPatience an empty connection is enough.
 constexpr int kQuietMs = 50;
 constexpr auto kMissedPatience = 1s;
+// Under a flood it is never empty. Far more than the queues of all handlers hold.
+constexpr std::size_t kMissedCountMax = 4 * Runner::kWaitingMax;
 
 bool is_program_replaced() {
     if (Installation::current().is_of_user) return false;  // nobody would start the next one
@@ -44,6 +46,22 @@ std::uint32_t unserved_ms(const Folder& folder) {
     if (until_ms == 0) return 0;
     return static_cast<std::uint32_t>(
         std::clamp(std::max(unix_ms(), until_ms) - until_ms, kBootMs, kKeptMaxMs));
+}
+
+// The daemon counts back from when it reads the request. If that took longer than was allowed for,
+// the oldest messages are left out, so it is asked again.
+client::Client subscribe_since(const std::string& socket, const std::vector<std::string>& topics,
+                               std::uint64_t since_ms) {
+    for (std::uint64_t allowed_ms = kRequestMs;; allowed_ms *= 2) {
+        client::Client past;
+        past.connect(socket);
+        past.version();  // it is awake now
+        const auto deadline = Clock::now() + std::chrono::milliseconds(allowed_ms);
+        const std::uint64_t ago_ms = std::max(unix_ms(), since_ms) - since_ms + allowed_ms;
+        past.subscribe(topics,
+                       {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
+        if (Clock::now() < deadline) return past;
+    }
 }
 
 }  // namespace
@@ -151,14 +169,15 @@ void Service::catch_up() {
 }
 
 void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
-    client::Client past;
-    past.connect(places_.socket);
-    past.version();  // the daemon counts back from when it reads the request: it is awake now
-    const std::uint64_t ago_ms = std::max(unix_ms(), since_ms) - since_ms + kRequestMs;
-    past.subscribe(topics,
-                   {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
-    for (const auto until = Clock::now() + kMissedPatience; Clock::now() < until;) {
-        auto item = past.next(kQuietMs);
+    client::Client past = subscribe_since(places_.socket, topics, since_ms);
+    const auto patient_until = Clock::now() + kMissedPatience;
+    for (std::size_t count = 0;; ++count) {
+        const bool is_patient = Clock::now() < patient_until;
+        if (!is_patient && count >= kMissedCountMax) {
+            tell("messages may be missing here: too many came since a handler's file was written");
+            break;
+        }
+        auto item = past.next(is_patient ? kQuietMs : 0);
         if (!item) {
             past.version();  // quiet, and not just short of a processor
             item = past.next(0);

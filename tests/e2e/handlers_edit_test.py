@@ -3,6 +3,7 @@ import unittest
 
 import handlers_test
 from harness import HEARSAY, Case, eventually
+from slow_api import slow_api
 
 # Runs until the test opens the gate.
 GATED = 'n=$(cat); echo "begin $n" >> $OUT; until [ -e $OUT.gate ]; do sleep 0.1; done; echo "end $n" >> $OUT'
@@ -65,6 +66,20 @@ class Edits(Case):
         self.handlers.write("new", "cat >> $OUT", topic="u")
         self.say(*range(3, 9), topic="u")
         self.expect(*"12345678")
+
+    def catch_up_through(self, api):
+        self.handlers.socket = self.enterContext(api)
+        self.handlers.write("job", "cat >> $OUT")
+        texts = [f"missed {number}" for number in range(4)]
+        self.say(*texts)
+        self.handlers.start()
+        self.expect(*texts)
+
+    def test_a_new_file_misses_nothing_when_the_daemon_reads_the_request_late(self):
+        self.catch_up_through(slow_api(self.a, b'"since"', 0.5))
+
+    def test_a_new_file_misses_nothing_when_the_daemon_replays_slowly(self):
+        self.catch_up_through(slow_api(self.a, b"missed ", 0.4))
 
     def test_remarks_neighbours_and_another_name_leave_one_run_at_a_time(self):
         self.handlers.write("job", GATED)

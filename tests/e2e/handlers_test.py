@@ -21,6 +21,7 @@ class Handlers:
         self.daemon = daemon
         self.files = daemon.folder / "handlers.d"
         self.ran = daemon.folder / "ran"
+        self.socket = f"{daemon.folder}/api"
         self.process = None
         for name in ("handlers.d", "runs", "run"):
             (daemon.folder / name).mkdir()
@@ -34,8 +35,8 @@ class Handlers:
                               f'run = ["{program}"]\nuser = "{getpass.getuser()}"\n{more}\n')
 
     def write_file(self, name, text):
-        """Whole at once, as an editor does."""
-        new = self.files / f".{name}.new"
+        """As one change of the folder: a draft inside it would make the service read it too early."""
+        new = self.daemon.folder / f".{name}.new"
         new.write_text(text)
         new.replace(self.files / f"{name}.toml")
 
@@ -43,7 +44,7 @@ class Handlers:
         with (self.daemon.folder / "handlers.log").open("a") as log:
             self.process = subprocess.Popen(
                 [PROGRAM, "--handlers", str(self.files), "--state", str(self.daemon.folder / "runs"),
-                 "--run", str(self.daemon.folder / "run"), "--socket", f"{self.daemon.folder}/api"],
+                 "--run", str(self.daemon.folder / "run"), "--socket", self.socket],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def start(self):
