@@ -4,8 +4,10 @@ import os
 import pathlib
 import random
 import struct
+import subprocess
 import unittest
 
+from harness import eventually
 from sharing import MIB, PIECE, SharingCase, noise, overwrite
 
 SEED = int(os.environ.get("HEARSAY_SEED", "1"))
@@ -18,6 +20,18 @@ def entry(kind, path, target=""):
 
 
 class Names(SharingCase):
+    def test_a_deeply_nested_answer_is_taken_for_that_of_another_program(self):
+        alpha, beta = self.hosts(alpha={}, beta=None)
+        nested = b'{"a":' + b"[" * 200_000 + b"]" * 200_000 + b',"state":"whole"}'
+        answering = subprocess.Popen(
+            beta.daemon.command_line("answer", "hearsay/files", "--exec", "cat", self.original("answer", nested)))
+        self.addCleanup(answering.wait)
+        self.addCleanup(answering.kill)
+        eventually(beta.answers, "the other program to answer")
+        done = alpha.run("share", self.original("file", b"x"))
+        self.assertEqual(done.returncode, 1, done)
+        self.assertRegex(done.stdout + done.stderr, "beta.*hearsay-files")
+
     def test_a_folder_comes_as_it_is(self):
         alpha, beta = self.hosts(alpha={}, beta={})
         names = ["CON", "a:b", "dots...", "two\nlines", "\u00e4", "a\u0308", "..\\up", "-rf", "latin\udce4", "x" * 255,

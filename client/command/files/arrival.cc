@@ -79,8 +79,10 @@ void Arrival::note(const hearsay_item& answer) {
     host.problem.clear();
     if (status == "ok" && answer.payload_size > 0) {
         try {
+            // Json copies itself recursively, so deep nesting would overflow the stack.
             const Json said = Json::parse(
-                std::string(static_cast<const char*>(answer.payload), answer.payload_size));
+                std::string(static_cast<const char*>(answer.payload), answer.payload_size),
+                [](int depth, Json::parse_event_t, Json&) { return depth <= 1; });
             state = said.at("state");
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
