@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "base/insist.h"
 #include "daemon/loop/unset_clock.h"
 
 // As bytes:
@@ -167,6 +168,7 @@ Bytes NamedReaders::encode(WallTime now) {
 }
 
 bool NamedReaders::decode(ByteView content, WallTime now) {
+    for (const auto& [key, known] : readers_) INSIST(!known.is_read());
     readers_.clear();
     ByteReader reader(content);
     const std::uint16_t count = reader.u16();

@@ -38,7 +38,8 @@ public:
     // What the file holds; places that are over are left out.
     Bytes encode(WallTime now);
     // Replaces all. False: damaged, and nobody has a place. Readers have a minute from `now`
-    // on to come back, however long the daemon was away.
+    // on to come back, however long the daemon was away. Precondition: nobody reads, since a
+    // connection points to its reader.
     bool decode(ByteView content, WallTime now);
 
 private:

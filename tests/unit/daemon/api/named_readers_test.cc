@@ -90,6 +90,7 @@ TEST_CASE("after a crash everything comes again to the daemon, and to the reader
     restarted.subscribe(R"("name":"jobs")");
     CHECK(restarted.read() == Texts{"gap", "10"});
     // Damage is noticed, and takes only the places.
+    restarted.reader.reset();
     CHECK_FALSE(restarted.hub.readers().decode(ByteView(file).first(file.size() - 1), f.now.wall));
     CHECK(restarted.hub.readers().size() == 0);
 }
