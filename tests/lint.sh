@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What a reviewer should not have to say: source rules, formatting, shell scripts, clang-tidy.
 # Usage: lint.sh [--all | FILE...]; without either, the files changed since the main branch.
-# Formatting and clang-tidy are reported, source rules and shell scripts must be clean.
+# Formatting is only reported; any other finding fails. build/dev has to be configured.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -18,7 +18,6 @@ case ${1:-} in
 esac
 of_kind() { printf '%s\n' "${files[@]}" | grep -E "$1" || true; }
 mapfile -t sources < <(of_kind '\.(h|hpp|c|cc)$')
-mapfile -t units < <(of_kind '\.cc$')
 mapfile -t scripts < <(git ls-files --cached --others --exclude-standard | while read -r file; do
     [ -f "$file" ] && head -c 64 "$file" | head -n 1 | tr -d '\0' | grep -qE '^#!.*(bash|/sh)' && echo "$file"
 done)
@@ -37,16 +36,9 @@ if [ ${#sources[@]} -gt 0 ]; then
     echo "== formatting (${#sources[@]} files, report only)"
     clang-format --dry-run "${sources[@]}" 2>&1 | grep -c 'warning: code should' |
         sed 's/$/ places clang-format would write otherwise (clang-format -i FILE does)/' || true
-fi
 
-if [ ${#units[@]} -gt 0 ]; then
-    echo "== clang-tidy (${#units[@]} files, report only)"
-    # Not the dev preset: clang cannot read the headers that g++ has precompiled.
-    cmake --preset release -B build/tidy -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
-    # Generated headers have to be there before anything that includes them can be read.
-    cmake --build build/tidy --target hearsay_wire >/dev/null
-    printf '%s\0' "${units[@]}" |
-        xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet -p build/tidy 2>/dev/null || true
+    echo "== clang-tidy"
+    python3 tests/tools/clang_tidy.py build/dev "${sources[@]}" || result=1
 fi
 
 [ "$result" -eq 0 ] || { echo "== not clean"; exit 1; }

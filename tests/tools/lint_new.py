@@ -7,6 +7,7 @@ import sys
 
 EXEMPT = "25bfaef"
 GOLDEN = "tests/compat/released/"
+C_SUFFIXES = (".h", ".hpp", ".c", ".cc")
 MYPY = ["mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports",
         "--scripts-are-modules", "--no-error-summary", "--cache-dir=build/mypy"]
 # Each file without what it includes: clang-tidy, which reads all that, takes as long as the compiler.
@@ -25,20 +26,29 @@ def is_script(name: str, suffix: str, interpreter: bytes) -> bool:
     return name.endswith(suffix) or bool(re.match(rb"#!.*\b" + interpreter, pathlib.Path(name).read_bytes()))
 
 
+def has_commit(commit: str) -> bool:
+    return subprocess.run(["git", "cat-file", "-e", commit], capture_output=True).returncode == 0
+
+
+def added_since(commit: str) -> list[str]:
+    """Committed or not. A file that was moved is not new."""
+    added = git("diff", "--name-only", "--find-renames", "--diff-filter=A", commit)
+    return [name for name in added + git("ls-files", "--others", "--exclude-standard")
+            if not name.startswith(GOLDEN) and pathlib.Path(name).is_file()]
+
+
 def main(exempt: str = EXEMPT) -> int:
-    if subprocess.run(["git", "cat-file", "-e", exempt], capture_output=True).returncode:
+    if not has_commit(exempt):
         print(f"skipped: without commit {exempt} new files cannot be told from old ones (git fetch --unshallow)")
         return 77
-    added = git("diff", "--name-only", "--find-renames", "--diff-filter=A", exempt)
-    new = [name for name in added + git("ls-files", "--others", "--exclude-standard")
-           if not name.startswith(GOLDEN) and pathlib.Path(name).is_file()]
+    new = added_since(exempt)
     python = [name for name in new if is_script(name, ".py", b"python")]
     source = [name for name in python if not re.match(r"tests/(?!tools/)|.*_test\.py$", name)]
     checks = [(["flake8", "--jobs=1"], python),
               *((MYPY, [name]) for name in source),  # one by one: two scripts may have one name
               (["shellcheck", "--severity=warning", "--external-sources"],
                [name for name in new if is_script(name, ".sh", rb"(ba)?sh\b")]),
-              (CPPCHECK, [name for name in new if name.endswith((".h", ".hpp", ".c", ".cc"))])]
+              (CPPCHECK, [name for name in new if name.endswith(C_SUFFIXES)])]
     failed = {command[0] for command, names in checks if names and subprocess.run(command + names).returncode}
     print(f"not clean: {', '.join(sorted(failed))}" if failed else f"{len(new)} new files are clean")
     return bool(failed)
