@@ -11,7 +11,7 @@ else()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_source_files_properties(catch_main.cc PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
   endif()
-  target_compile_options(hearsay_catch PRIVATE -O0)
+  target_compile_options(hearsay_catch PRIVATE ${HEARSAY_UNOPTIMISED})
   # No try block around each assertion: an exception ends the case, which fails all the same.
   target_compile_definitions(hearsay_catch PUBLIC CATCH_CONFIG_FAST_COMPILE)
   target_link_libraries(hearsay_catch PUBLIC Catch2::Catch2 PRIVATE hearsay_options)
@@ -20,7 +20,7 @@ endif()
 # hearsay_test_sources(TARGET): compiled for one short run. Reading Catch2 is most of the work, so all
 # programs share one precompiled header; with that, g++ 12 crashes when it optimises.
 function(hearsay_test_sources TARGET)
-  target_compile_options(${TARGET} PRIVATE -O0 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+  target_compile_options(${TARGET} PRIVATE ${HEARSAY_UNOPTIMISED} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
   if(CCACHE AND NOT HEARSAY_QUICK)
     # What ccache wants to know before it keeps what was compiled with a precompiled header.
     set_target_properties(${TARGET} PROPERTIES
@@ -76,7 +76,7 @@ function(hearsay_test NAME)
   add_executable(${NAME} ${SOURCES})
   target_link_libraries(${NAME} PRIVATE ${ARG_LINK} hearsay_options hearsay_catch)
   hearsay_test_sources(${NAME})
-  add_test(NAME ${NAME} COMMAND ${NAME})
+  add_test(NAME ${NAME} COMMAND ${NAME} --warn NoAssertions)
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
   # When the caller has said all about it.
   cmake_language(EVAL CODE "cmake_language(DEFER CALL hearsay_unite_tests ${NAME})")

@@ -17,8 +17,7 @@ class Once(Served):
         link = self.lab.folder / f"clock{seconds}"
         if not link.is_symlink():
             link.symlink_to(str(seconds))
-        return {**os.environ, "LD_PRELOAD": str(clock_shim()), "CLOCK_AHEAD": str(link),
-                "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        return {**os.environ, "LD_PRELOAD": str(clock_shim()), "CLOCK_AHEAD": str(link)}
 
     def expect_runs(self, count, *programs):
         self.assertEqual([program.wait(60) for program in programs], [0] * len(programs))

@@ -7,6 +7,7 @@ import sys
 import threading
 import unittest
 
+import sanitizer_runtime
 from harness import Case, eventually
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
@@ -240,5 +241,6 @@ class Library:
 
 
 if __name__ == "__main__":
+    sanitizer_runtime.load_into_python()
     logging.basicConfig(level=logging.CRITICAL)
     unittest.main(verbosity=2)

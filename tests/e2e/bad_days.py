@@ -38,8 +38,7 @@ def set_clock(daemon, seconds_ahead):
     """From its next start on; at once, if its clock was set before its last start."""
     (daemon.folder / "clock.new").symlink_to(str(seconds_ahead))
     (daemon.folder / "clock.new").replace(daemon.folder / "clock")
-    daemon.environment.update(LD_PRELOAD=str(clock_shim()), CLOCK_AHEAD=str(daemon.folder / "clock"),
-                              ASAN_OPTIONS="verify_asan_link_order=0")
+    daemon.environment.update(LD_PRELOAD=str(clock_shim()), CLOCK_AHEAD=str(daemon.folder / "clock"))
 
 
 def come_back(daemon, *to, ahead=None):

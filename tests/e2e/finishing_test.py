@@ -136,7 +136,7 @@ class Work(Finishing):
         def comparisons(*words):
             done = subprocess.run(
                 self.alpha.command_line("subscribe", "t", "--since=10min", f"--count={self.COUNT}", *words),
-                env={**os.environ, "LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"},
+                env={**os.environ, "LD_PRELOAD": library},
                 capture_output=True, text=True, timeout=PATIENCE, check=True)
             return int(done.stderr.split()[-1])
 

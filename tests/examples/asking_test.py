@@ -11,6 +11,7 @@ from installed import install
 
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 
+import sanitizer_runtime
 from harness import Case, eventually
 
 
@@ -70,7 +71,7 @@ class AskingExamples(Case):
                  if line.startswith("gcc ")]
         subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
         self.begin(f"{self.folder}/listen", **{name: value for name, value in surroundings.items()
-                                               if name not in self.environment})
+                                               if name not in self.environment}, **sanitizer_runtime.preload())
         eventually(self.answer, "an answer")
         self.alpha.stop()
         self.alpha.start()

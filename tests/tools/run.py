@@ -17,6 +17,8 @@ import subprocess
 import sys
 import time
 
+from sanitizer_reports import UNKNOWN_TEST, SanitizerReports
+
 SKIPPED = 77
 CORES = len(os.sched_getaffinity(0))
 SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
@@ -35,6 +37,8 @@ class Job:
     timeout: float = float("inf")
     is_alone: bool = False
     verdict: str = ""
+    has_sanitizer_report: bool = False
+    skipped: int = 0  # cases, or 1 for a test that ends before it comes to any
     began: float = 0
     seconds: float = 0
     processor_seconds: float = 0
@@ -69,12 +73,40 @@ def chosen(tests: list[Job], words: list[str], is_long: bool) -> list[Job]:
         (not words or test.labels & set(words)) and (is_long or "long" in words or "long" not in test.labels))]
 
 
+def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
+    """The targets that their command lines name. ctest shows no command before its program is built."""
+    names = {test.name for test in tests}
+    programs = set()
+    for file in build.rglob("CTestTestfile.cmake"):
+        for name, command in re.findall(r"^add_test\((\S+) (.*)", file.read_text(), re.MULTILINE):
+            if name.strip("[=]") in names:
+                programs.update(re.findall(rf'"{re.escape(str(build))}/([^"]+)"', command))
+    return sorted(programs)
+
+
+def count_in(output: str, pattern: str) -> int:
+    return sum(map(int, re.findall(pattern, output, re.MULTILINE)))
+
+
+def judge(exit_code: int, output: str) -> tuple[str, int]:
+    """The verdict, and how many cases were skipped: by unittest, or with a line `skipped: why`."""
+    skipped = count_in(output, r"^(?:OK|FAILED) \(.*\bskipped=(\d+)")
+    is_all_skipped = skipped > 0 and skipped == count_in(output, r"^Ran (\d+) tests? in ")
+    skipped += len(re.findall(r"^skipped: ", output, re.MULTILINE))
+    if exit_code == SKIPPED or (exit_code == 0 and is_all_skipped):
+        return "skipped", max(skipped, 1)
+    # unittest and Catch2 exit with 0 when a filter matches no case.
+    if re.search(r"^(Ran 0 tests in |No tests ran$)", output, re.MULTILINE):
+        return "skipped" if exit_code == 0 and skipped else "FAILED", skipped
+    return "FAILED" if exit_code else "ok", skipped
+
+
 def minutes(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
 
 class Run:
-    def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str) -> None:
+    def __init__(self, build: pathlib.Path, tests: list[Job], is_timed: bool, again: str, builds_all: bool) -> None:
         self.build, self.tests, self.is_timed, self.again = build, tests, is_timed, again
         self.began = self.last_said = time.monotonic()
         self.running: dict[subprocess.Popen[bytes], Job] = {}
@@ -82,10 +114,12 @@ class Run:
         folders = [f"{path.parent.name}/all" for path in build.glob("*/cmake_install.cmake")]
         ninja = ["ninja", f"-j{CORES}"]
         self.builds = [Job(PROGRAMS, ninja + sorted(set(folders) - {"tests/all"}), str(build), set())]
-        if not all(test.waits or "source" in test.labels for test in tests):
-            self.builds.append(Job(TESTS, ninja, str(build), set()))
+        targets = ["all"] if builds_all else programs_of(tests, build)
+        if targets:
+            self.builds.append(Job(TESTS, ninja + targets, str(build), set()))
         self.queue = self.builds + sorted(tests, key=self.expected, reverse=True)
         (build / "logs").mkdir(exist_ok=True)
+        self.sanitizers = SanitizerReports(build)
 
     def run(self) -> bool:
         try:
@@ -93,7 +127,9 @@ class Run:
             self.try_alone()
         finally:
             self.interrupt()
-        return self.report()
+            stray_reports = self.sanitizers.take()
+            self.sanitizers.close()
+        return self.report(stray_reports)
 
     def work(self) -> None:
         while (self.queue or self.running) and not any(job.verdict == "FAILED" for job in self.builds):
@@ -107,11 +143,11 @@ class Run:
                 self.say("...", ", ".join(map(self.state_of, self.running.values())))
 
     def try_alone(self) -> None:
-        """A daemon that others keep from the processor is rightly taken for failed: the verdict is that alone."""
+        """A daemon that others keep from the processor is rightly taken for failed, so its test is retried."""
         if self.is_timed or len(self.tests) == 1 or self.queue or self.running:
             return
         for job in self.tests:
-            if job.verdict == "FAILED" and job.is_in_real_time:
+            if job.verdict == "FAILED" and job.is_in_real_time and not job.has_sanitizer_report:
                 self.log_of(job).rename(self.log_of(job).with_suffix(".first"))
                 self.say("again", f"{job.name}, alone")
                 job.verdict = ""
@@ -120,7 +156,7 @@ class Run:
                 if job.verdict != "ok":
                     job.verdict = "FAILED"
                     return
-                job.verdict = "unsteady"
+                job.verdict = "retried"
 
     def may_start(self, job: Job) -> bool:
         others = list(self.running.values())
@@ -140,7 +176,8 @@ class Run:
         if not job.command:  # ctest names none before its program is built
             job.command = next(test.command for test in known_tests(self.build) if test.name == job.name)
         yields = not job.is_in_real_time and job.name != PROGRAMS
-        environment = {"HEARSAY_SLACK": str(1 if self.is_timed else SLACK), **os.environ, **job.environment}
+        environment = {"HEARSAY_SLACK": str(1 if self.is_timed else SLACK), **os.environ, **job.environment,
+                       **self.sanitizers.environment(job.name)}
         job.began = time.monotonic()
         with self.log_of(job).open("wb") as log:
             # A group, not a session: Linux shares the processors evenly between sessions, however nice.
@@ -157,11 +194,15 @@ class Run:
             return
         self.end([process])
         job.processor_seconds = sum(os.times()[2:4]) - sum(before[2:4])
-        job.verdict = "FAILED" if is_late else {0: "ok", SKIPPED: "skipped"}.get(process.returncode, "FAILED")
+        output = self.output_of(job)
+        job.verdict, job.skipped = judge(1 if is_late else process.returncode, output)
+        if reports := self.sanitizers.take(job.name):
+            job.verdict, job.has_sanitizer_report = "FAILED", True
+            self.log_of(job).write_text(output + reports)
         self.say(job.verdict, f"{job.name} ({'stopped after ' if is_late else ''}{job.seconds:.0f} s, "
                               f"{job.processor_seconds:.0f} s of a core)")
         if job.verdict == "FAILED":
-            print(*self.output_of(job).splitlines()[-100:], sep="\n", flush=True)
+            print(*output.splitlines()[-100:], *reports.splitlines()[:100], sep="\n", flush=True)
 
     def end(self, processes: list[subprocess.Popen[bytes]]) -> None:
         """With all that they have started. They get the time to remove their namespaces."""
@@ -205,24 +246,29 @@ class Run:
         done = sum(bool(test.verdict) for test in self.tests)
         print(f"[{done:3}/{len(self.tests)}, about {minutes(self.seconds_left())} left] {verdict:7} {text}", flush=True)
 
-    def report(self) -> bool:
+    def report(self, stray_reports: str) -> bool:
         jobs = self.builds + self.tests
         seconds = {job.name: round(job.seconds) for job in jobs if job.verdict == "ok"}
         (self.build / USUAL_SECONDS.name).write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")
         for job in jobs:
             log = self.log_of(job)
-            for why in re.findall(r"^skipped: (.*)", self.output_of(job) if job.verdict else "", re.MULTILINE):
-                print(f"skipped in {job.name}: {why}")
-            if job.verdict == "unsteady":
-                print(f"UNSTEADY {job.name}: passed alone, but not beside others ({log.with_suffix('.first')})")
+            if job.skipped:
+                reasons = re.findall(r"(?:^skipped:|\.\.\. skipped) (.*)", self.output_of(job), re.MULTILINE)
+                print(f"{job.skipped} skipped in {job.name}: {'; '.join(dict.fromkeys(reasons)) or log}")
+            if job.verdict == "retried":
+                print(f"RETRIED {job.name}: failed beside other tests, then passed alone; not counted as passed "
+                      f"({log.with_suffix('.first')})")
             if job.verdict == "FAILED":
                 print(f"FAILED {job.name} ({log}); again: {self.again}{'' if job in self.builds else ' ' + job.name}")
         verdicts = [test.verdict for test in self.tests]
-        failed = sum(job.verdict == "FAILED" for job in jobs)
+        if stray_reports:
+            print(f"{stray_reports}FAILED {UNKNOWN_TEST}: the sanitizer reports above")
+        if "" in verdicts:
+            print(f"{verdicts.count('')} not run")
+        failed = sum(job.verdict == "FAILED" for job in jobs) + bool(stray_reports)
+        skipped = sum(test.skipped for test in self.tests)
         print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
-        print(f"{verdicts.count('ok') + verdicts.count('unsteady')} passed, {failed} failed" + "".join(
-            f", {verdicts.count(verdict)} {verdict or 'not run'}"
-            for verdict in ("skipped", "unsteady", "") if verdict in verdicts))
+        print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
         return not failed
 
 
@@ -240,7 +286,7 @@ def main() -> int:
         return 0
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
-    return 0 if Run(options.build.resolve(), tests, options.long, options.again).run() else 1
+    return 0 if Run(options.build.resolve(), tests, options.long, options.again, not options.words).run() else 1
 
 
 if __name__ == "__main__":

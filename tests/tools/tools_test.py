@@ -26,9 +26,9 @@ class InFolder(unittest.TestCase):
 
 
 class Runner(InFolder):
-    def run_tests(self, *words, build="true", **tests):
+    def run_tests(self, *words, build="true", cmake="", **tests):
         self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"
-                   f"add_custom_target(program ALL {build})\n" + "".join(
+                   f"add_custom_target(program ALL {build})\n{cmake}\n" + "".join(
                        f'add_test(NAME {name} COMMAND sh -c "{line}")\n'
                        f"set_tests_properties({name} PROPERTIES LABELS {label})\n"
                        for name, (label, line) in tests.items()))
@@ -48,7 +48,41 @@ class Runner(InFolder):
 
     def test_only_tests_in_real_time_get_a_second_run_and_it_is_told(self):
         self.assertEqual(self.run_tests(a=("e2e", "! mkdir a"), b=("unit", "! mkdir b")),
-                         (1, "1 passed, 1 failed, 1 unsteady"))
+                         (1, "0 passed, 1 failed"))
+        self.assertRegex(self.said, r"RETRIED a: .*\nFAILED b ")
+
+    def test_skipped_cases_are_counted_and_a_test_without_cases_does_not_pass(self):
+        self.write("cases.py", "import unittest\nclass Cases(unittest.TestCase):\n"
+                   "    def test_runs(self): pass\n"
+                   "    def test_unfit_a(self): self.skipTest('no radio')\n"
+                   "    def test_unfit_b(self): self.skipTest('no radio')\n"
+                   "unittest.main()\n")
+        for command, expected in (("python3 ../cases.py", (0, "1 passed, 0 failed, 2 skipped")),
+                                  ("python3 ../cases.py -k unfit", (0, "0 passed, 0 failed, 2 skipped")),
+                                  ("python3 ../cases.py -k typo", (1, "0 passed, 1 failed")),
+                                  ("echo skipped: no radio", (0, "1 passed, 0 failed, 1 skipped"))):
+            self.assertEqual(self.run_tests(a=("unit", command)), expected, command)
+
+    def test_a_sanitizer_report_fails_though_the_test_ignores_the_process(self):
+        self.write("faulty.c", """#include <stdlib.h>
+            int main(int count, char** words) {
+                char* block = malloc(1);
+                free(block);
+                return count == 1 ? 0 : words[1][0] == 'f' ? *block : count + 2147483647;
+            }""")
+        cmake = f"""enable_language(C)
+            set(HEARSAY_SANITIZE address,undefined)
+            add_library(hearsay_options INTERFACE)
+            include("{TOOLS}/sanitizers.cmake")
+            add_executable(faulty faulty.c)
+            target_link_libraries(faulty hearsay_options)"""
+        commands = dict(clean="./faulty", freed="./faulty freed", overflow="./faulty overflow",
+                        bare="env -i ./faulty freed")
+        tests = {name: ("e2e", f"{command} 2>/dev/null || true") for name, command in commands.items()}
+        self.assertEqual(self.run_tests(cmake=cmake, **tests), (1, "2 passed, 3 failed"), self.said)
+        for part in ("heap-use-after-free", "add_overflow", "FAILED freed", "FAILED overflow", "FAILED unknown test"):
+            self.assertIn(part, self.said)
+        self.assertNotIn(", alone", self.said)
 
     def test_those_that_wait_run_side_by_side(self):
         os.mkfifo(self.folder / "pipe")
@@ -59,7 +93,8 @@ class Runner(InFolder):
         self.assertEqual(self.run_tests(a=("unit TIMEOUT 1", "sleep 60")), (1, "0 passed, 1 failed"))
 
     def test_nothing_passes_when_the_build_fails(self):
-        self.assertEqual(self.run_tests(build="false", a=("e2e", "true")), (1, "0 passed, 1 failed, 1 not run"))
+        self.assertEqual(self.run_tests(build="false", a=("e2e", "true")), (1, "0 passed, 1 failed"))
+        self.assertIn("1 not run", self.said)
 
 
 class Linters(InFolder):
@@ -74,6 +109,31 @@ class Linters(InFolder):
         code, said = self.call(sys.executable, TOOLS / "lint_new.py", "HEAD")
         self.assertEqual((code, said.splitlines()[-1]), (1, "not clean: cppcheck, flake8, mypy, shellcheck"))
         self.assertNotRegex(said, r"old\.py|untyped\.py")
+
+    @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
+    def test_clang_tidy_fails_on_new_sources_and_headers_alone(self):
+        def tidy(exempt="HEAD"):
+            return self.call(sys.executable, TOOLS / "clang_tidy.py", "build", "--exempt", exempt)
+
+        shutil.copy(TOOLS.parents[1] / ".clang-tidy", self.folder)
+        self.write(".gitignore", "build\n")
+        self.write("web/old.h", "inline int* old() { return 0; }\n")
+        self.write("web/moved.cc", "int* moved() { return 0; }\n")
+        self.call("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@localhost commit -m old"
+                  " && git mv web/moved.cc web/here.cc")
+        self.write("build/build.ninja", "")
+        self.write("build/compile_commands.json", '[{"command": "c++ -I. -DOF_TARGET=1 -c unity.cxx"}]')
+        self.write("web/new.cc", '#include "web/old.h"\nint one() { return OF_TARGET; }\n')
+        self.assertEqual(tidy(), (0, "clang-tidy: 0 findings in 1 new files\n"))
+        self.assertEqual(tidy("0123abc")[0], 1)
+        for name, text, cause in (("tests/new_test.cc", "int* none() { return 0; }\n", "use-nullptr"),
+                                  ("files/alone.h", "inline int* none() { return 0; }\n", "use-nullptr"),
+                                  ("web/broken.cc", '#include "missing.h"\n', "could not check")):
+            self.write(name, text)
+            code, said = tidy()
+            self.assertEqual(code, 1)
+            self.assertRegex(said, f"{name}:.*{cause}")
+            (self.folder / name).unlink()
 
 
 class WrongUse(InFolder):
@@ -106,4 +166,4 @@ class WrongUse(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/catch.h"
+#include "tests/support/skip.h"
 #include "tests/unit/client/fake_daemon.h"
 #include "tests/unit/client/run_command.h"
 
@@ -83,14 +84,14 @@ std::string refused_with_group(gid_t group) {
 }
 
 TEST_CASE("no permission: the command names the group and what to do") {
-    if (geteuid() != 0) return;  // another user is needed to be refused
-    constexpr gid_t kMail = 8;   // Debian's base-passwd has it everywhere
+    SKIP_UNLESS(geteuid() == 0, "only root can become another user");
+    constexpr gid_t kMail = 8;  // Debian's base-passwd has it everywhere
     CHECK_THAT(refused_with_group(kMail), Catch::Contains("it is for root and the group mail") &&
                                               Catch::Contains("sudo adduser $USER mail"));
 }
 
 TEST_CASE("no permission: nobody is told to join the group root") {
-    if (geteuid() != 0) return;
+    SKIP_UNLESS(geteuid() == 0, "only root can become another user");
     const std::string text = refused_with_group(0);
     CHECK_THAT(text, Catch::Contains("it is for root.") && Catch::Contains("Use sudo"));
     CHECK_THAT(text, !Catch::Contains("adduser"));

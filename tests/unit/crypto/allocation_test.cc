@@ -4,6 +4,7 @@
 #include "crypto/session.h"
 #include "crypto/short_hash.h"
 #include "tests/support/allocations.h"
+#include "tests/support/skip.h"
 #include "tests/unit/crypto/support.h"
 
 namespace hearsay::crypto::test {
@@ -11,7 +12,7 @@ namespace hearsay::crypto::test {
 using hearsay::test::allocations;
 
 TEST_CASE("the counter of allocations counts") {
-    if (!hearsay::test::counts_allocations()) return;
+    SKIP_UNLESS(hearsay::test::counts_allocations(), "a sanitizer has its own operator new");
     const std::size_t before = allocations();
     const Bytes bytes(100);
     CHECK(allocations() - before >= 1);

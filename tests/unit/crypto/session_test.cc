@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "tests/unit/crypto/reference_aead.h"
+#include "tests/support/skip.h"
 #include "tests/unit/crypto/support.h"
 
 namespace hearsay::crypto::test {
@@ -87,7 +88,7 @@ TEST_CASE("sealing is ChaCha20-Poly1305 with the counter as nonce, beside a plai
 
 // The sealed text is OpenSSL's.
 TEST_CASE("with instructions for AES sealing is also AES-256-GCM, the counter as nonce") {
-    if (sealers().size() == 1) return;
+    SKIP_UNLESS(sealers().size() > 1, "no AES instructions");
     const Bytes sealed = seal(counting_secret(1), 0x0102030405060708, counting(9, 12),
                               bytes_of("a message between two neighbours"), kAesSealer);
     CHECK(to_hex(sealed) ==

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tests/catch.h"
+#include "tests/support/skip.h"
 
 namespace hearsay::host {
 namespace {
@@ -45,9 +46,9 @@ int check_heap() {
 
 TEST_CASE("a store grows in huge pages, and a daemon at rest has none") {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-    SUCCEED("a sanitizer has a heap of its own");
+    SKIP_UNLESS(false, "a sanitizer has a heap of its own");
 #else
-    if (access("/sys/kernel/mm/transparent_hugepage", F_OK) != 0) return;
+    SKIP_UNLESS(access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0, "no huge pages");
     const pid_t child = fork();
     if (child == 0) _exit(check_heap());
     int status = 0;

@@ -75,9 +75,12 @@ TEST_CASE("without a service manager nothing happens", "[host][notify]") {
 
 TEST_CASE("a service manager that has gone is no error", "[host][notify]") {
     const TemporaryFolder folder;
-    SdNotify((folder / "gone").c_str(), nullptr, nullptr).ready();
-    SdNotify(("/" + std::string(300, 'x')).c_str(), nullptr, nullptr).ready();
-    SUCCEED();
+    for (const std::string& path : {folder / "gone", "/" + std::string(300, 'x')}) {
+        SdNotify notify(path.c_str(), nullptr, nullptr);
+        REQUIRE(notify.is_active());
+        notify.ready();
+        CHECK_FALSE(notify.has_unsent());
+    }
 }
 
 TEST_CASE("the watchdog is fed twice as often as asked", "[host][notify]") {

@@ -53,10 +53,11 @@ TEST_CASE("what posted work posts waits for the turn after", "[host][loop]") {
 TEST_CASE("posted work keeps the loop from waiting", "[host][loop]") {
     Loop loop;
     Timer far(loop, [] {});
-    far.start_in(1h);
+    const Instant due = Loop::now() + 1min;
+    far.start_at(due);
     loop.post([&] { loop.stop(); });
-    loop.run();  // would hang
-    SUCCEED();
+    loop.run();
+    CHECK(Loop::now() < due - 1s);
 }
 
 TEST_CASE("work still posted when the loop ends is dropped", "[host][loop]") {

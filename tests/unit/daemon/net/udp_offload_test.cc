@@ -8,6 +8,7 @@
 #include "daemon/net/udp/socket.h"
 #include "daemon/net/udp/socket_address.h"
 #include "tests/catch.h"
+#include "tests/support/skip.h"
 
 using namespace hearsay;
 using namespace hearsay::host;
@@ -82,7 +83,7 @@ TEST_CASE("together or one by one, the same datagrams arrive in the same order",
         REQUIRE(b.received[i] == Received{a.udp.bound(), kLoopback, datagrams[i]});
     REQUIRE(a.udp.counts().sent == datagrams.size());
     REQUIRE(b.udp.counts().received == datagrams.size());
-    if (!kernel_offloads()) return;
+    SKIP_UNLESS(kernel_offloads(), "no UDP offload");
     REQUIRE((a.udp.counts().sent_together > 0) == sends_together);
     REQUIRE((b.udp.counts().received_together > 0) == (sends_together && receives_together));
 }
@@ -129,7 +130,7 @@ TEST_CASE("where segments are refused the datagrams go one by one from then on",
     Loop loop;
     Socket a(loop, kLoopback, true);
     Socket b(loop, kLoopback, true);
-    if (!a.udp.sends_together()) return;
+    SKIP_UNLESS(a.udp.sends_together(), "no UDP offload");
     // A socket without checksums: the kernel answers EINVAL to segments and to nothing else.
     const int on = 1;
     REQUIRE(setsockopt(a.udp.fd(), SOL_SOCKET, SO_NO_CHECK, &on, sizeof on) == 0);
@@ -146,7 +147,7 @@ TEST_CASE("a destination that takes nothing is no reason to stop segmenting", "[
     Loop loop;
     Socket a(loop, kLoopback, true);
     Socket b(loop, kLoopback, true);
-    if (!a.udp.sends_together()) return;
+    SKIP_UNLESS(a.udp.sends_together(), "no UDP offload");
     const Endpoint bad = Endpoint::ipv4(255, 255, 255, 255, 9);  // no SO_BROADCAST
     std::size_t unsendable = 0;
     a.udp.on_unsendable = [&](const Endpoint& to) { unsendable += to == bad ? 1 : 0; };
@@ -165,7 +166,8 @@ TEST_CASE("segments longer than any datagram of ours are counted and dropped", "
     Socket a(loop, kLoopback, true);
     const int fd = socket(AF_INET, SOCK_DGRAM, 0);
     const int segment = static_cast<int>(UdpSocket::kDatagramMax) + 1;
-    if (setsockopt(fd, SOL_UDP, UDP_SEGMENT, &segment, sizeof segment) != 0) return;
+    SKIP_UNLESS(setsockopt(fd, SOL_UDP, UDP_SEGMENT, &segment, sizeof segment) == 0,
+                "no UDP offload");
     const Bytes three(3 * static_cast<std::size_t>(segment), 1);
     const SocketAddress to(a.udp.bound(), AF_INET);
     REQUIRE(sendto(fd, three.data(), three.size(), 0, to.get(), to.size) ==

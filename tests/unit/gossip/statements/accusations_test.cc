@@ -199,7 +199,13 @@ TEST_CASE("a presence that refutes nothing lapses all the same", "[suspicion]") 
     Scene scene;
     scene.accuse(3, 2, 0s, 2);
     const Bytes body = encode_presence({});
-    scene.accept(Author(2).record(wire::Kind::presence, kEpoch, 2, body, 10'000), 200ms);
+    scene.accept(Author(2).record(wire::Kind::presence, kEpoch, 2, body, 1'000), 200ms);
+    scene.accuse(3, 4, 0s, 2);  // for comparison: one accuser alone takes longer
+    scene.timeout(1s);
+    CHECK(scene.state(2) == MemberState::suspect);
+    scene.timeout(2s);
+    CHECK(scene.state(2) == MemberState::failed);
+    CHECK(scene.state(4) == MemberState::suspect);
 }
 
 TEST_CASE("a made-up state far ahead is not remembered", "[suspicion]") {
