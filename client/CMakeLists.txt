@@ -9,7 +9,10 @@ set_target_properties(hearsay_shared PROPERTIES OUTPUT_NAME hearsay SOVERSION 0 
   VERSION "0.${PROJECT_VERSION}" LINK_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
 target_link_libraries(hearsay_shared PRIVATE hearsay_base)
 target_link_options(hearsay_shared PRIVATE
-  "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map" -Wl,-z,defs)
+  "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
+if(NOT HEARSAY_SANITIZE)  # clang leaves the runtime to the program
+  target_link_options(hearsay_shared PRIVATE -Wl,-z,defs)
+endif()
 install(TARGETS hearsay_shared EXPORT hearsay LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}")
 install(FILES hearsay.h hearsay.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 

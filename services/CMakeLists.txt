@@ -22,7 +22,9 @@ target_link_libraries(hearsay_names PUBLIC hearsay_base)
 add_library(nss_hearsay SHARED names/nss.c)
 set_target_properties(nss_hearsay PROPERTIES SOVERSION 2 DISABLE_PRECOMPILE_HEADERS ON)
 target_link_libraries(nss_hearsay PRIVATE hearsay_names)
-target_link_options(nss_hearsay PRIVATE -Wl,-z,defs)
+if(NOT HEARSAY_SANITIZE)  # clang leaves the runtime to the program
+  target_link_options(nss_hearsay PRIVATE -Wl,-z,defs)
+endif()
 
 file(GLOB DNS_SOURCES CONFIGURE_DEPENDS dns/*.cc)
 add_executable(hearsay-dns ${DNS_SOURCES})
