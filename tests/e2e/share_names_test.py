@@ -22,7 +22,7 @@ def entry(kind, path, target=""):
 class Names(SharingCase):
     def test_a_deeply_nested_answer_is_taken_for_that_of_another_program(self):
         alpha, beta = self.hosts(alpha={}, beta=None)
-        nested = b'{"a":' + b"[" * 200_000 + b"]" * 200_000 + b',"state":"whole"}'
+        nested = b'{"a":' + b"[" * 200_000 + b"]" * 200_000 + b',"b":1}'
         answering = subprocess.Popen(
             beta.daemon.command_line("answer", "hearsay/files", "--exec", "cat", self.original("answer", nested)))
         self.addCleanup(answering.wait)

@@ -9,7 +9,7 @@ namespace {
 void check_name(const std::string& name) {
     INSIST(!name.empty() && name.size() <= 255);
     INSIST(name != "." && name != ".." && name != kWorkFolder);
-    for (const unsigned char byte : name) INSIST(byte >= ' ' && byte != '/');
+    for (const std::uint8_t byte : bytes_of(name)) INSIST(byte >= ' ' && byte != '/');
     INSIST(landing_name(name) == name);
 }
 

@@ -31,7 +31,7 @@ bool is_in_huge_pages(std::uintptr_t wanted) {
 }
 
 // In a process of its own, whose heap may be changed. 0: as it should be.
-int check_heap() {
+[[maybe_unused]] int check_heap() {
     const auto place = [] { return reinterpret_cast<std::uintptr_t>(std::malloc(1 << 20)); };
     // What other tests have left free is used up first.
     for (const void* const end = sbrk(0); sbrk(0) == end;) place();
