@@ -35,9 +35,10 @@ def generate_headers(build: pathlib.Path) -> None:
 def findings_in(file: pathlib.Path, flags: list[str], new: set[pathlib.Path]) -> list[str]:
     command = ["clang-tidy", "--quiet", "--config-file=.clang-tidy", str(file)]
     if file.suffix in (".h", ".hpp"):  # what a header declares is used elsewhere
-        command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls")
+        command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls,"
+                       "-clang-diagnostic-pragma-once-outside-header")
     # Not -xc++-header: clang-tidy 14 then drops all flags.
-    language = ["-std=gnu11"] if file.suffix == ".c" else ["-xc++", "-std=c++20", "-Wno-pragma-once-outside-header"]
+    language = ["-std=gnu11"] if file.suffix == ".c" else ["-xc++", "-std=c++20"]
     done = subprocess.run([*command, "--", *language, *flags], capture_output=True, text=True, errors="replace")
     if done.returncode or "Running without flags" in done.stderr:
         return [f"{file}: clang-tidy could not check it\n{done.stdout}{done.stderr}"]

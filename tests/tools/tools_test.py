@@ -124,7 +124,8 @@ class Linters(InFolder):
         self.write("build/build.ninja", "")
         self.write("build/compile_commands.json", '[{"command": "c++ -I. -DOF_TARGET=1 -c unity.cxx"}]')
         self.write("web/new.cc", '#include "web/old.h"\nint one() { return OF_TARGET; }\n')
-        self.assertEqual(tidy(), (0, "clang-tidy: 0 findings in 1 new files\n"))
+        self.write("web/new.h", "#pragma once\nnamespace a { struct B; }\nusing a::B;\n")
+        self.assertEqual(tidy(), (0, "clang-tidy: 0 findings in 2 new files\n"))
         self.assertEqual(tidy("0123abc")[0], 1)
         for name, text, cause in (("tests/new_test.cc", "int* none() { return 0; }\n", "use-nullptr"),
                                   ("files/alone.h", "inline int* none() { return 0; }\n", "use-nullptr"),
