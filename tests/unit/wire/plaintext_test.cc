@@ -27,8 +27,8 @@ public:
     }
 
 private:
-    alignas(8) std::array<std::uint8_t, 4096> memory_{};
-    alignas(8) std::array<std::uint8_t, 4096> received_{};
+    alignas(8) std::array<std::uint8_t, kPlaintextSizeMax> memory_{};
+    alignas(8) std::array<std::uint8_t, kPlaintextSizeMax> received_{};
 };
 
 // A codec to which any bytes are a frame: what it does not read, the container refused.
