@@ -76,7 +76,7 @@ function(hearsay_test NAME)
   add_executable(${NAME} ${SOURCES})
   target_link_libraries(${NAME} PRIVATE ${ARG_LINK} hearsay_options hearsay_catch)
   hearsay_test_sources(${NAME})
-  add_test(NAME ${NAME} COMMAND ${NAME} --warn NoAssertions)
+  add_test(NAME ${NAME} COMMAND ${NAME})
   set_tests_properties(${NAME} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT 900)
   # When the caller has said all about it.
   cmake_language(EVAL CODE "cmake_language(DEFER CALL hearsay_unite_tests ${NAME})")
