@@ -199,6 +199,7 @@ TEST_CASE("the places that failed most go first", "[overlay]") {
     Scene scene;
     scene.add(2, LearntFrom::close);
     scene.run_for(1min, 50ms);
+    REQUIRE(scene.overlay.snapshot(kStart + scene.now).size() == 1);
     for (unsigned i = 0; i < Overlay::kCandidatesMax; ++i)
         scene.add(100 + i, LearntFrom::close);
     for (const CandidateSnapshot& candidate : scene.overlay.snapshot(kStart + scene.now))
