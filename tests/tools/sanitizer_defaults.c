@@ -18,4 +18,11 @@ const char* __ubsan_default_options(void) { return "abort_on_error=1:" FROM_FILE
 
 const char* __tsan_default_options(void) { return FROM_FILE; }
 
+// libuv closes descriptors by a raw system call, which TSan does not see. A user lookup that
+// outlives the loop gets the same number again, and seems to close the loop's descriptor.
+// Nor does it see the reference count of an exception, which is inside libstdc++.
+const char* __tsan_default_suppressions(void) {
+    return "race:libnss_systemd.so\nrace:exception_ptr::_M_release";
+}
+
 // NOLINTEND(bugprone-reserved-identifier)
