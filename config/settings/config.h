@@ -74,6 +74,12 @@ struct Discovery {
     bool operator==(const Discovery&) const = default;
 };
 
+// A leaf's filter travels in one frame.
+inline constexpr std::size_t kLeafTopicsMax = 32;
+inline constexpr std::size_t kLeafTopicBytesMax = 900;  // all together; 1 to 255 each
+// Every leaf receives these: hearsay's own services use them.
+inline constexpr std::string_view kInternalTopics = "hearsay/*";
+
 // [flood]: what the protocol core reads, together with [limits].
 struct Flood {
     Duration lifetime = 60s;                      // default of a message: 1 s to 1 h
@@ -81,6 +87,9 @@ struct Flood {
     Duration batch_delay = 3ms;                   // 0 to 100 ms
     std::uint32_t redundancy = 2;                 // 1 to 4; 0: everybody tells everybody
     std::uint64_t rate = 0;                       // bytes a second; 0: no limit
+    bool leaf = false;                            // receives `topics` only, and relays nothing
+    std::vector<std::string> topics;              // patterns; see kLeafTopicsMax
+    std::string site_tag;                         // the tag that names a host's site; empty: none
     bool operator==(const Flood&) const = default;
 };
 

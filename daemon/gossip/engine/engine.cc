@@ -475,6 +475,8 @@ Bytes Engine::save(Now) const {
     return encode_state(state);
 }
 
+Bytes Engine::save_progress(ByteView, Now) const { return {}; }
+
 Bytes Engine::save_deliveries(ByteView saved, Now now) const {
     PastDeliveries past = parts_->deliverer.history().save(now);
     past.epoch = parts_->core.epoch;

@@ -37,6 +37,7 @@ struct EngineSetup {
     bool has_lost_kept = false;        // or only some
     Bytes saved;                       // what save() returned before a clean stop; or empty
     Bytes saved_deliveries;            // likewise
+    Bytes saved_progress;              // likewise
     bool is_first_start = false;       // nothing was ever delivered with this state
     crypto::Secret seed;               // of all randomness
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
@@ -146,6 +147,8 @@ public:
     // Belongs to it: what was delivered in which order, so that a reader who comes back after the
     // restart goes on where it was.
     Bytes save_deliveries(ByteView saved, Now now) const;
+    // Likewise: how far each stream was complete, so that what is missed meanwhile is reported.
+    Bytes save_progress(ByteView saved, Now now) const;
     // The part of it that may be kept while running: members only.
     Bytes save_members(Now now) const;
 

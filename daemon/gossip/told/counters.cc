@@ -86,6 +86,8 @@ constexpr std::array<Named, kCounterCount> kNames{{
     {Counter::partial_evicted, "partial_evicted"},
     {Counter::jams_doubted, "jams_doubted"},
     {Counter::accusers_doubted, "accusers_doubted"},
+    {Counter::batches_missed, "batches_missed"},
+    {Counter::hosts_outrun, "hosts_outrun"},
     {Counter::links_opened, "links_opened"},
     {Counter::links_lost, "links_lost"},
     {Counter::handshakes_failed, "handshakes_failed"},

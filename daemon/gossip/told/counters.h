@@ -90,6 +90,8 @@ enum class Counter : std::uint8_t {
     partial_evicted,   // batches that never became whole
     jams_doubted,      // neighbours that told of no room for too long to be believed
     accusers_doubted,  // members that accused more others than a correct one can
+    batches_missed,    // never arrived; readers got a gap
+    hosts_outrun,      // stayed below the minimum rate, so publishing stopped waiting for them
     // Links.
     links_opened,
     links_lost,

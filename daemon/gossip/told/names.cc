@@ -50,6 +50,8 @@ std::string_view name_of(EventKind kind) {
             return "withdrawn";
         case EventKind::decided:
             return "decided";
+        case EventKind::messages_missed:
+            return "messages_missed";
     }
     return {};
 }
@@ -64,6 +66,8 @@ std::string_view name_of(ReplayGap gap) {
             return "restarted";
         case ReplayGap::dropped:
             return "dropped";
+        case ReplayGap::never_came:
+            return "never_came";
     }
     return {};
 }

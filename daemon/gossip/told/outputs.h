@@ -77,9 +77,19 @@ enum class EventKind : std::uint8_t {
     value_restored,  // neighbours held a newer one of this host than its disk; the key is `text`
     withdrawn,       // the kept message `id` of `member` has ended early; the topic is `text`
     decided,         // `text` says what else the keeper has: roles of `member`, a rule for topics
+    messages_missed,  // `missed`, published by `member`, have not arrived and nobody offers them
 };
 
 std::string_view name_of(EventKind kind);
+
+// Batches of one stream that this host has not received. Their topics are unknown.
+struct MissedBatches {
+    std::uint64_t epoch = 0;
+    wire::NumberRange within;    // the lowest and the highest of their numbers
+    std::uint64_t batches = 0;
+    std::uint64_t messages = 0;  // at least; 0 if they may all have been for other hosts
+    bool was_offline = false;    // they expired while this host was not running
+};
 
 struct Event {
     EventKind kind{};
@@ -91,6 +101,7 @@ struct Event {
     std::string name;              // of the member, as it calls itself: member_*, equivocation
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer
+    MissedBatches missed;                // messages_missed
 };
 
 struct Outputs {

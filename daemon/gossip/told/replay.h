@@ -25,6 +25,7 @@ enum class ReplayGap : std::uint8_t {
     unknown_id,  // `after` is not remembered here: all that is there follows
     restarted,   // what was delivered before this node started is gone
     dropped,     // it left the store before it was read
+    never_came,  // it did not reach this host: EventKind::messages_missed
 };
 std::string_view name_of(ReplayGap gap);
 

@@ -37,6 +37,7 @@ struct MemberSnapshot {
     std::optional<Duration> rtt;       // linked members
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
     bool keeps_messages = false;                  // that live for more than an hour
+    bool is_leaf = false;                         // flood.leaf
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };
@@ -103,6 +104,34 @@ struct WaitingSnapshot {
     Duration debt{};  // until what has left is within the rate
 };
 
+// What keeps messages from being delivered, or from being published at full speed.
+struct DeliverySnapshot {
+    // Publishers wait for a host that receives at least so many bytes of messages a second.
+    static constexpr std::uint32_t kRateMin = 24'000;
+    static constexpr Duration kLossShownFor = std::chrono::minutes(10);
+
+    // Without what expired while this host was not running.
+    struct Loss {
+        crypto::NodeId publisher;
+        std::uint64_t batches = 0;
+        Duration age{};  // of the latest; below kLossShownFor
+    };
+    // A host whose bandwidth limits what this one publishes. This host itself: its own uplink.
+    struct SlowHost {
+        crypto::NodeId host;
+        crypto::NodeId reported_by;  // a neighbour, or this host
+        std::uint32_t rate = 0;      // bytes of messages a second
+        Duration duration{};         // for how long it has been the limit
+        bool is_outrun = false;      // below kRateMin: it is not waited for, and gets gaps
+    };
+
+    std::vector<Loss> losses;
+    std::vector<SlowHost> slow_hosts;
+    // For how long neighbours have had more for this host than its link carries; zero: not now.
+    Duration congested_for{};
+    std::vector<crypto::NodeId> hubs;  // of a leaf; without one it acts as a full host
+};
+
 struct Snapshot {
     crypto::NodeId self;
     std::uint64_t epoch = 0;
@@ -119,6 +148,7 @@ struct Snapshot {
     std::optional<std::int64_t> clock_offset_ms;  // neighbours' median minus ours
     KeptUse kept;
     WaitingSnapshot waiting;
+    DeliverySnapshot delivery;
 };
 
 }  // namespace hearsay::gossip
