@@ -35,6 +35,8 @@ constexpr bool is_record(Kind kind) {
     return kind == Kind::presence || kind == Kind::suspect || kind == Kind::leave;
 }
 constexpr bool is_message(Kind kind) { return kind == Kind::message || kind == Kind::letter; }
+// The end of its body says whom it is for.
+constexpr bool is_addressed(Kind kind) { return kind == Kind::letter || kind == Kind::answer; }
 // Not one of a later version. An answer is passed on like those where its way is not known.
 constexpr bool is_known(Kind kind) { return is_message(kind) || is_record(kind); }
 

@@ -35,6 +35,14 @@ enum class Extra : std::uint8_t {
     kept_offers = 27,  // gossip::Courier
     kept_wants = 28,
     kept_piece = 29,
+    // For neighbours that set kFlagTracksStreams (daemon/gossip/messages/delivery_frames.h):
+    heads = 32,
+    inquiry = 33,
+    listing = 34,
+    filter = 35,
+    backlog = 36,
+    receive_rate = 37,
+    congestion = 38,
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -56,6 +64,12 @@ inline constexpr std::uint16_t kFlagReadsLetters = 8;
 inline constexpr unsigned kSecretsMarkShift = 8;
 // Likewise: it keeps messages that live for more than an hour.
 inline constexpr std::uint16_t kFlagKeepsMessages = 64;
+// In the flags of an AuthPayload and of a presence's header: its sender is a leaf.
+inline constexpr std::uint16_t kFlagLeaf = 16;
+// In both: it reads the extras from `heads` to `congestion`, so it can be a hub.
+inline constexpr std::uint16_t kFlagTracksStreams = 32;
+// In a presence's header: it routes by sites (gossip::Sites).
+inline constexpr std::uint16_t kFlagHasSite = 128;
 
 class PlaintextWriter {
 public:

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "crypto/network.h"
@@ -21,6 +22,20 @@ class RecordPool;  // daemon/gossip/statements/records.h
 using LinkMask = std::uint64_t;
 inline constexpr std::size_t kLinksMax = 64;
 constexpr LinkMask mask_of(std::size_t slot) { return LinkMask{1} << slot; }
+
+// How messages cross between sites, as Sites has worked it out. Empty without flood.site_tag.
+struct SiteRoutes {
+    LinkMask outside = 0;  // links to full hosts of other sites
+    LinkMask trunks = 0;   // those of them that carry this site's messages
+    std::map<crypto::NodeId, bool> is_local;  // of all hosts that have a site
+
+    // The links on which this publisher's messages are not pushed.
+    LinkMask closed_to(const crypto::NodeId& publisher) const {
+        const auto found = is_local.find(publisher);
+        if (found == is_local.end()) return 0;
+        return found->second ? outside & ~trunks : outside;
+    }
+};
 
 // What every part of the engine shares: who we are, with what we sign and encode, where outputs
 // go. Parts hold a reference; the engine owns it and outlives them.
@@ -63,6 +78,8 @@ struct Core {
     RecordPool* record_pool = nullptr;
     std::uint64_t own_bytes_sent = 0;   // on the cable, for this node's messages; see PublishGate
     bool has_quiet_publishers = false;  // links keep queues shorter then: DelayWindow
+    std::uint64_t message_bytes = 0;    // of all publishers, stored here so far; see Congestion
+    SiteRoutes sites{};
 
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {
         if (!last || !sighting.is_worse_than(*last)) last = sighting;

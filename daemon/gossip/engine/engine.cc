@@ -3,6 +3,7 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "daemon/gossip/engine/parts.h"
+#include "daemon/gossip/engine/saved_progress.h"
 #include "daemon/gossip/overlay/ways.h"
 #include "wire/signed_bytes.h"
 
@@ -26,6 +27,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagReadsLetters) != 0;
     result.keeps_messages =
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
+    result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.epoch = member.epoch;
     result.version = member.version;
     result.age = now - member.since;
@@ -52,6 +54,7 @@ std::optional<TurnedAway> turned_away(const std::optional<Core::Sighting>& sight
 Engine::Engine(EngineSetup setup, Now now) {
     const Bytes saved = std::move(setup.saved);
     const Bytes deliveries = std::move(setup.saved_deliveries);
+    const Bytes progress = std::move(setup.saved_progress);
     const bool is_first_start = setup.is_first_start;
     INSIST(setup.signer != nullptr && setup.sealer != nullptr && setup.codecs != nullptr);
     INSIST(!setup.network.secrets.empty() && !setup.codecs->all().empty());
@@ -68,6 +71,8 @@ Engine::Engine(EngineSetup setup, Now now) {
     if (has_lost_kept) parts_->deliverer.expect_kept_repeats(now.wall);
     if (last_epoch > 0) parts_->saved_epoch = last_epoch;
     parts_->restore(saved, deliveries, is_first_start, now);
+    restore_progress(parts_->streams.progress(), progress, saved, now);
+    parts_->streams.reopen(now.monotonic);
 }
 
 Engine::~Engine() = default;
@@ -289,6 +294,9 @@ Snapshot Engine::snapshot(Now now) const {
     result.candidates = parts.overlay.snapshot(now.monotonic);
     result.kept = parts.kept.use(now);
     result.waiting = parts.gate.snapshot(now.monotonic);
+    result.delivery.losses = parts.gaps.losses(now.monotonic);
+    result.delivery.slow_hosts = parts.throttle.slow_hosts(now.monotonic);
+    result.delivery.congested_for = parts.congestion.congested_for(now.monotonic);
     result.scan = parts.scan.snapshot(now.monotonic);
 
     Ways ways(parts.membership);
@@ -302,6 +310,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.software = parts.membership.own().says().software;
     self.reads_letters = true;
     self.keeps_messages = true;
+    self.is_leaf = parts.core.config.flood.leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
     self.age = now.monotonic - parts.membership.own().started();
@@ -313,6 +322,8 @@ Snapshot Engine::snapshot(Now now) const {
         return std::tie(a.name, a.id) < std::tie(b.name, b.id);
     });
     parts.links.for_each([&](const Link& link) {
+        if (parts.core.config.flood.leaf && link.can_be_hub())
+            result.delivery.hubs.push_back(link.id());
         LinkSnapshot snapshot = link.snapshot(now.monotonic);
         if (const Member* member = parts.membership.find(link.id()))
             snapshot.name = member->presence().name;
@@ -460,7 +471,6 @@ Bytes Engine::save_members(Now) const {
 }
 
 Bytes Engine::save(Now) const {
-    constexpr std::size_t kRangesPerStream = 4096;
     SavedState state;
     state.members = parts_->membership.remembered();
     state.has_streams = true;
@@ -470,12 +480,14 @@ Bytes Engine::save(Now) const {
         StreamWindow settled = stream.settled;
         if (const auto found = awaited.find(key); found != awaited.end())
             for (const std::uint64_t seq : found->second) settled.settle(seq);
-        state.streams.push_back({key, settled.floor(), settled.settled_ranges(kRangesPerStream)});
+        state.streams.push_back({key, settled.complete_to(), settled.settled_ranges(SIZE_MAX)});
     }
     return encode_state(state);
 }
 
-Bytes Engine::save_progress(ByteView, Now) const { return {}; }
+Bytes Engine::save_progress(ByteView saved, Now now) const {
+    return encode_progress(parts_->streams.progress(), saved, now);
+}
 
 Bytes Engine::save_deliveries(ByteView saved, Now now) const {
     PastDeliveries past = parts_->deliverer.history().save(now);

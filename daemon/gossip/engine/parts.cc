@@ -47,16 +47,16 @@ constexpr Duration kEarlyForgetTime = 1min;
 constexpr std::size_t kEarlyForgetsMax = 1024;
 
 // All of the range but what is awaited, which is ascending.
-void settle_others(StreamWindow& window, wire::NumberRange range,
+void settle_others(Streams& streams, Stream& stream, wire::NumberRange range,
                    std::span<const std::uint64_t> awaited) {
     for (const std::uint64_t seq : awaited) {
         if (seq < range.first) continue;
         if (seq > range.last) break;
-        if (seq > range.first) window.settle({range.first, seq - 1});
+        if (seq > range.first) streams.settle(stream, {range.first, seq - 1});
         if (seq == range.last) return;
         range.first = seq + 1;
     }
-    window.settle(range);
+    streams.settle(stream, range);
 }
 
 // Whether there was anybody who may still have what was delivered.
@@ -86,7 +86,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       backpressure(core, links, tree),
       fetch(core, store, links),
       deliverer(core, store, streams, membership, keeping, kept),
-      spread(links, store, tree, fetch, deliverer.history()),
+      spread(core, links, store, tree, fetch, filters, deliverer.history()),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
       handshakes(core, desk),
@@ -122,6 +122,7 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
     const Member* member = membership.find(hint->node);
     const bool is_alive = member != nullptr && member->state == MemberState::alive;
     if (is_alive && !overlay.is_small()) return;  // chosen from the directory, or not
+    if (is_alive && member->has_flag(wire::kFlagLeaf) && links.size() > 0) return;
     // All who hear a newcomer need not dial it at once: four of them are enough.
     const std::size_t known = membership.alive_count();
     if (known > 4 && core.random.below(known) >= 4) return;
@@ -188,6 +189,9 @@ void Engine::Parts::handle_timeout(Now now) {
     board.handle_timeout(now);
     kept.handle_timeout(now);
     deliverer.deliver_kept(now);
+    filters.handle_timeout(now.monotonic);
+    inventory.handle_timeout(now.monotonic);
+    gaps.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
     handshakes.handle_timeout(now.monotonic);
@@ -200,6 +204,7 @@ void Engine::Parts::handle_timeout(Now now) {
     rekey(now);
     settle(now);
     backpressure.update(now.monotonic);
+    congestion.update(now.monotonic);
     links.flush(now);
     gate.handle_links_flushed(now.monotonic);
 }
@@ -222,6 +227,7 @@ void Engine::Parts::run_commands(Now now) {
         });
     }
     run_publishes(now);
+    if (leave_asked) inventory.hurry();  // what is still queued may never arrive
     if (leave_asked && !close_at) {
         membership.own().leave();
         pings.give_up();
@@ -293,6 +299,8 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, kept.next_deadline());
     for (const auto& [id, until] : trials) next = earliest(next, until);
     next = earliest(next, repair.next_deadline());
+    next = earliest(next, filters.next_deadline());
+    next = earliest(next, gaps.next_deadline());
     next = earliest(next, fetch.next_deadline());
     next = earliest(next, handshakes.next_deadline());
     next = earliest(next, desk.next_deadline());
@@ -366,6 +374,38 @@ void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame
         tree.handle_graft(link, graft->publisher);
 }
 
+// False: it is malformed.
+bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteView bytes,
+                                          Instant now) {
+    using wire::Extra;
+    const auto pass = [](const auto& frame, const auto& handle) {
+        if (frame) handle(*frame);
+        return frame.has_value();
+    };
+    if (!link.tracks_streams()) return false;
+    if (extra == Extra::filter)  // also before it is admitted: it is told only once
+        return pass(decode_filter(bytes), [&](auto& it) { filters.handle_filter(link, it); });
+    if (link.service() != Link::Service::all) return true;
+    if (extra == Extra::heads)
+        return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(link, it, now); });
+    if (extra == Extra::inquiry)
+        return pass(decode_inquiry(bytes),
+                    [&](auto& it) { inventory.handle_inquiry(link, it, now); });
+    if (extra == Extra::listing)
+        return pass(decode_listing(bytes), [&](auto& it) { gaps.handle_listing(link, it, now); });
+    if (extra == Extra::congestion)
+        return pass(decode_notice(bytes),
+                    [&](auto& it) { congestion.handle_notice(link, it, now); });
+    if (extra == Extra::receive_rate && bytes.size() == sizeof(std::uint32_t)) {
+        congestion.handle_receive_rate(link, ByteReader(bytes).u32());
+        return true;
+    }
+    if (extra != Extra::backlog || bytes.size() != 1) return false;
+    congestion.handle_backlog(link, bytes[0] != 0, now);
+    repair.tell(link, now);  // so that it drops what has come by other links
+    return true;
+}
+
 void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now) {
     link.handle_ack(channel, ack, now);
     backpressure.handle_credits(link, ack.credits, now);
@@ -412,11 +452,14 @@ void Engine::Parts::handle_close(Link& link, const wire::Close& close, Now now) 
 void Engine::Parts::handle_closed(Instant now) {
     for (ClosedLink& closed : links.take_closed()) {
         keeping.handle_link_down(closed.slot);
+        filters.handle_link_down(closed.slot);
         if (trials.erase(closed.id) != 0) continue;  // nobody has heard of it
         repair.handle_link_down(closed.slot);
         tree.handle_link_down(closed.slot);
         backpressure.handle_link_down(closed.slot);
         fetch.handle_link_down(closed.slot);
+        congestion.handle_link_down(closed.slot);
+        gaps.handle_link_down(closed.slot);
         kept.handle_link_down(closed.slot, now);
         membership.handle_link_down(closed.id, closed.slot, closed.is_silent, now);
         if (!closed.is_silent) sweep.handle_close(now);
@@ -459,6 +502,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     tree.handle_link_up(link, now.monotonic);
     repair.handle_link_up(link, now.monotonic);
     spread.handle_link_up(link);
+    inventory.handle_link_up(link);
     sweep.handle_link_up(now.monotonic);
     for (const auto& [gone, member] : membership.all())
         if (member.is_forgotten) tell_forgotten(link, member);
@@ -515,6 +559,11 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     if (extra == wire::Extra::secret_wanted || extra == wire::Extra::secret)
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
+    if (extra >= wire::Extra::heads && extra <= wire::Extra::congestion) {
+        if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
+            core.count(Counter::refused_malformed_frames);
+        return;
+    }
     if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
@@ -672,9 +721,9 @@ void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
         const auto found = awaited.find(settled.key);
         const std::span<const std::uint64_t> wanted =
             found == awaited.end() ? std::span<const std::uint64_t>() : found->second;
-        if (settled.floor > 0) settle_others(stream.settled, {1, settled.floor}, wanted);
+        if (settled.floor > 0) settle_others(streams, stream, {1, settled.floor}, wanted);
         for (const wire::NumberRange& range : settled.ranges)
-            settle_others(stream.settled, range, wanted);
+            settle_others(streams, stream, range, wanted);
         stream.passed = settled.ranges.empty() ? settled.floor : settled.ranges.back().last;
     }
 }

@@ -3,6 +3,9 @@
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
+#include "daemon/gossip/messages/congestion.h"
+#include "daemon/gossip/messages/gaps.h"
+#include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/repair.h"
 #include "daemon/gossip/neighbour/pings.h"
@@ -24,7 +27,7 @@ struct Engine::Parts {
     Parts(EngineSetup setup, Now now);
     MessageParts message_parts() {
         return {links,   store, streams,      records, membership, desk,
-                keeping, tree,  backpressure, fetch,   pace};
+                keeping, tree,  backpressure, fetch,   pace,       filters};
     }
 
     void begin(Now now);
@@ -36,6 +39,7 @@ struct Engine::Parts {
                           ByteView plaintext, Now now);
     void handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now);
     void handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now);
+    bool handle_delivery_extra(Link& link, wire::Extra extra, ByteView bytes, Instant now);
     void handle_forget(Link& from, ByteView bytes, Instant now);
     bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
     void follow_early_forgets(Instant now);
@@ -83,10 +87,15 @@ struct Engine::Parts {
     Backpressure backpressure;
     Fetch fetch;
     PublishPace pace;
+    Throttle throttle{core};
+    Congestion congestion{core, links, store, tree, throttle};
+    LeafFilters filters{core, links, streams, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;
     Repair repair;
+    Inventory inventory{core, message_parts(), repair};
+    Gaps gaps{core, message_parts(), repair, deliverer.history()};
     Handshakes handshakes;
     Overlay overlay;
     Beacons beacons;
@@ -96,7 +105,7 @@ struct Engine::Parts {
     wire::FrameArena arena;
 
     // Commands: they act at the next timeout.
-    PublishGate gate{core, pace, backpressure, fetch};
+    PublishGate gate{core, pace, backpressure, fetch, throttle};
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;

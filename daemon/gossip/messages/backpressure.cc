@@ -22,6 +22,15 @@ void Backpressure::note_received(const Link& from, const crypto::NodeId& publish
     entry_of(sides_[from.slot()].brings, publisher).at = now;
 }
 
+LinkMask Backpressure::bringers(const crypto::NodeId& publisher, Instant now) const {
+    LinkMask mask = 0;
+    links_.for_each([&](const Link& link) {
+        for (const Told& told : sides_[link.slot()].brings)
+            if (told.publisher == publisher && now - told.at < kRecently) mask |= link.mask();
+    });
+    return mask;
+}
+
 void Backpressure::handle_credits(const Link& from, std::span<const wire::Credit> credits,
                                   Instant now) {
     for (const wire::Credit& credit : credits) {
@@ -41,11 +50,12 @@ void Backpressure::handle_credits(const Link& from, std::span<const wire::Credit
 
 Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask but,
                                       std::size_t jammed_at, Instant now) {
-    const LinkMask skipped = tree_.lazy(publisher, now) | but;
+    const LinkMask skipped = tree_.lazy(publisher, now) | but | links_.leaves();
     const Lane lane{flow_of(publisher), jammed_at};
     Room room;
     links_.for_each([&](const Link& link) {
         if ((skipped & link.mask()) != 0 || link.is_slow()) return;
+        if (link.drain().is_narrow(now) && publisher == core_.self_id) return;
         const std::uint32_t before = std::min(room.queued, room.told);
         const std::size_t left = kQueueMax - std::min(queued_for(link, lane, now), kQueueMax);
         room.queued = std::min(room.queued, static_cast<std::uint32_t>(left) * kChunkBytes);

@@ -17,10 +17,11 @@ namespace hearsay::gossip {
 // A neighbour that lies may tell of a jam for ever, or make one by acknowledging just enough not to
 // be slow. What is told slows a publisher down to one batch each kToldPause, and never stops it;
 // its own queues do. And no jam counts that has lasted for kJamMax without a pause, until it has
-// ended once: at that pace any queue of a network that works has emptied long before.
+// ended once. This is for queues that come and go within milliseconds; those before a narrow link
+// last, and Congestion deals with them.
 //
 // Nothing else waits for credit: relays always pass on, so two nodes cannot wait for each other.
-// Slow links (Link::is_slow) do not count: one paused host slows nobody.
+// Slow links (Link::is_slow) do not count: one paused host slows nobody. Nor do leaves.
 //
 // Credit rides on acks and is told while there is less than half, and once more when there is more
 // again. It is believed for kBelievedFor, so a lost update ends a wait late, not never.
@@ -49,6 +50,8 @@ public:
 
     // `from` has brought something new of this publisher.
     void note_received(const Link& from, const crypto::NodeId& publisher, Instant now);
+    // The links that have done so within kRecently.
+    LinkMask bringers(const crypto::NodeId& publisher, Instant now) const;
     void handle_credits(const Link& from, std::span<const wire::Credit> credits, Instant now);
     void handle_link_down(std::size_t slot) { sides_[slot] = {}; }
 

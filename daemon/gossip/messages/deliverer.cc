@@ -98,8 +98,7 @@ bool Deliverer::open_body(const StoredBatch& batch, Bytes& memory) {
     const ByteView body = ByteView(memory).subspan(topic_.size());
     letter_.reset();
     if (body.size() != batch.header.body_size || !split_body(body, payloads_)) return false;
-    if (batch.header.kind != wire::Kind::letter && batch.header.kind != wire::Kind::answer)
-        return true;
+    if (!wire::is_addressed(batch.header.kind)) return true;
     letter_ = decode_letter(payloads_.back());
     payloads_.pop_back();
     return letter_ && !payloads_.empty();
@@ -107,12 +106,8 @@ bool Deliverer::open_body(const StoredBatch& batch, Bytes& memory) {
 
 // Precondition: a letter is open.
 bool Deliverer::is_for_us() const {
-    if (letter_->kind == Letter::Kind::answer) return letter_->asker == core_.self_id;
-    if (letter_->kind == Letter::Kind::reminder)
-        return std::ranges::find(letter_->silent, first_bytes_of(core_.self_id)) !=
-               letter_->silent.end();
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
-    return is_meant({core_.self_id, membership_.own().says().tags, roles}, letter_->to);
+    return is_for({core_.self_id, membership_.own().says().tags, roles}, *letter_);
 }
 
 // Its first message, without the payload.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/byte_io.h"
 #include "base/insist.h"
 #include "wire/limits.h"
 
@@ -66,6 +67,19 @@ void Deliveries::add(const StoredBatch& batch, std::size_t message_count, Stream
 void Deliveries::add_kept(const crypto::Uid& uid, Instant now) {
     arrived_.add(entry_of_kept(uid, now), now);
     ordered_.add(entry_of_kept(uid, now), now);
+}
+
+void Deliveries::add_loss(std::uint64_t messages, Instant now) {
+    Bytes name(8);
+    ByteWriter(name).u64((id_ << 24) + arrived_.end());
+    DeliveryLog::Entry entry;
+    entry.uid = crypto::Uid::from(name);
+    entry.slot = DeliveryLog::kNoSlot;
+    entry.message_count =
+        1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, 1 << 30));
+    entry.deadline = now + std::chrono::milliseconds(wire::kLifetimeMsMax);
+    arrived_.add(entry, now);
+    ordered_.add(entry, now);
 }
 
 ReplayPlace Deliveries::begin(const ReplayStart& start, Instant now) const {
@@ -145,7 +159,9 @@ const DeliveryLog::Entry* Deliveries::next(ReplayPlace& place, const ReplayFilte
         const StoredBatch* const batch = log.batch_of(*entry);
         const bool has_unread = place.index < entry->message_count;
         if (has_unread && is_waited_for(*entry)) break;
-        if (has_unread && batch == nullptr && !entry->is_kept && entry->deadline > place.began)
+        if (entry->is_loss())
+            note_missed(place, ReplayGap::never_came, entry->message_count - 1);
+        else if (has_unread && batch == nullptr && !entry->is_kept && entry->deadline > place.began)
             note_missed(
                 place,
                 entry->slot == DeliveryLog::kNoSlot ? ReplayGap::restarted : ReplayGap::dropped,
@@ -328,10 +344,8 @@ bool DeliveryLog::forget(const Entry& entry, Instant now) {
     if (entry.is_kept) return !is_held_(entry.uid);
     if (batch_of(entry) != nullptr) return false;
     if (entry.is_awaited && entry.deadline > now) return false;
-    if (entry.deadline > now) {
-        lost_to_ = std::max(lost_to_, entry.number);
-        lost_deadline_ = std::max(lost_deadline_, entry.deadline);
-    }
+    lost_to_ = std::max(lost_to_, entry.number);
+    lost_deadline_ = std::max(lost_deadline_, entry.deadline);
     return true;
 }
 
@@ -374,8 +388,11 @@ void PublisherOrder::add(Stream& stream, std::uint64_t seq, const DeliveryLog::E
 }
 
 // Whether a number between what was passed on and `seq` may still come.
-bool PublisherOrder::has_gap(const Stream& stream, std::uint64_t seq) {
+bool PublisherOrder::has_gap(const Stream& stream, std::uint64_t seq) const {
     if (seq == stream.passed + 1) return false;
+    const Progress::Entry* const progress = streams_.progress().find(stream.key);
+    if (progress != nullptr && !progress->accounted.first_absent({stream.passed + 1, seq - 1}))
+        return false;
     const auto missing = stream.settled.next_missing(stream.passed);
     return missing && missing->first < seq;
 }

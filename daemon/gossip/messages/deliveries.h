@@ -42,6 +42,10 @@ public:
         bool is_displaced = false;
         bool is_awaited = false;  // from the neighbours: restore()
         bool is_kept = false;     // a kept message, which is not in the store
+
+        // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
+        // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.
+        bool is_loss() const { return is_all_zero(uid.view().first(8)) && slot == kNoSlot; }
     };
 
     using IsHeld = std::function<bool(const crypto::Uid& kept)>;
@@ -86,7 +90,7 @@ private:
     std::uint64_t end_ = 1;
     std::size_t awaited_count_ = 0;
     std::size_t kept_count_ = 0;  // that were held at the last look
-    // Of those that left the store for lack of room and were then forgotten.
+    // Of those that left the store and were then forgotten.
     std::uint64_t lost_to_ = 0;
     Instant lost_deadline_ = Instant::min();
 };
@@ -130,7 +134,7 @@ private:
     using Queue = std::map<std::uint64_t, Held>;  // never empty
     using Queues = std::map<StreamKey, Queue>;
 
-    static bool has_gap(const Stream& stream, std::uint64_t seq);
+    bool has_gap(const Stream& stream, std::uint64_t seq) const;
     void hold(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch, Instant now);
     void release_to(const StreamKey& key, std::uint64_t seq, Instant now);
     void release_ready(const StreamKey& key, Instant now);
@@ -176,6 +180,8 @@ public:
     void add(const StoredBatch& batch, std::size_t message_count, Stream& stream, bool is_displaced,
              Instant now);
     void add_kept(const crypto::Uid& uid, Instant now);
+    // Readers get ReplayGap::never_came at this place.
+    void add_loss(std::uint64_t messages, Instant now);
     void note_skipped() { order_.note_skipped(); }
 
     // First, at every start: the kept messages that were delivered and are not in `past`.

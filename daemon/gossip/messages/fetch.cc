@@ -114,10 +114,12 @@ void Fetch::note_published(const StoredBatch& batch, Instant now) {
 
 // A neighbour that never asks, or asks and takes nothing, costs kSpreadTime.
 bool Fetch::may_publish(Instant now) const {
-    if (now - own_since_ >= kSpreadTime || links_.size() == 0) return true;
-    bool has_room = !own_;
+    if (now - own_since_ >= kSpreadTime) return true;
+    bool has_room = true;
     links_.for_each([&](const Link& link) {
-        has_room = has_room && (link.is_slow() || link.bulk_queued() <= kWindow);
+        if (link.is_leaf()) return;
+        const bool is_waited_for = !link.is_slow() && !link.drain().is_narrow(now);  // Congestion
+        has_room = has_room && !own_ && (!is_waited_for || link.bulk_queued() <= kWindow);
     });
     return has_room;
 }
@@ -148,8 +150,11 @@ Instant Fetch::due_at(const Source& source) const {
         link == nullptr ? Duration::zero() : link->round_trip().value_or(Duration::zero());
     const int doubled = 1 << std::min(source.failures, 5U);
     const Duration patience = std::clamp<Duration>(3 * round_trip, kPatience, kPatienceMax);
-    return std::min(source.heard_at + std::min<Duration>(patience * doubled, kPatienceMax),
-                    source.piece_since + kPieceTime * doubled);
+    const Instant due =
+        std::min(source.heard_at + std::min<Duration>(patience * doubled, kPatienceMax),
+                 source.piece_since + kPieceTime * doubled);
+    if (link == nullptr) return due;
+    return std::max(due, std::min(link->backlog_until, source.piece_since + kBacklogPatience));
 }
 
 void Fetch::handle_timeout(Instant now) {

@@ -35,6 +35,8 @@ public:
     static constexpr Duration kPatience = std::chrono::milliseconds(50);
     static constexpr Duration kPatienceMax = std::chrono::seconds(1);
     static constexpr Duration kPieceTime = std::chrono::seconds(2);
+    // For a source that says that it has a queue for us: another would only add to the congestion.
+    static constexpr Duration kBacklogPatience = std::chrono::seconds(30);
     static constexpr std::size_t kFetchesMax = 64;
     static constexpr std::size_t kPerPublisherMax = 8;
     static constexpr Duration kStalledAfter = std::chrono::seconds(1);

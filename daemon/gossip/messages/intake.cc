@@ -262,7 +262,7 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
     StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
                                           pending.tree.root(), end_of(pending.header, now));
     batch.tree = std::move(pending.tree);
-    parts_.streams.note_stored(stream, seq, batch.slot);
+    note_stored(stream, batch, now.monotonic);
     batch.first_from = mask_of(pending.first_slot);
     // Nobody needs to tell a publisher what it has said.
     const Link* const home = parts_.links.find(pending.header.publisher);
@@ -273,6 +273,14 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
     parts_.pace.note_heard(pending.header.publisher, pending.header.created_ms,
                            pending.header.body_size, now);
     if (batch.is_large() && !batch.is_whole()) fetch_rest(batch, pending, now.monotonic);
+}
+
+void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
+    const wire::BatchHeader& header = batch.header;
+    batch.stored_at = now;
+    parts_.streams.note_stored(stream, header.seq, batch.slot);
+    const Instant created = batch.deadline - std::chrono::milliseconds(header.lifetime_ms);
+    parts_.streams.progress().note_verified(stream.key, header.seq, created, now);
 }
 
 // Copies that came while the signature was being checked.
@@ -295,6 +303,7 @@ void Intake::store_chunks(StoredBatch& batch, PendingBatch& pending, Now now) {
         chunk.first_message = parked.first_message;
         chunk.lead = parked.lead;
         batch.hops = hops_after(parked.hops);
+        if (batch.is_message()) core_.message_bytes += parked.bytes.size();
         parts_.store.add_chunk(batch, chunk, std::move(parked.bytes));
         batch.chunks[parked.index].held_by |= parked.from;
         spread_.relay(batch, parked.index, now.monotonic);
@@ -333,10 +342,11 @@ void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chun
     }
     parts_.store.add_chunk(batch, chunk);
     stored.held_by |= from.mask();
-    if (batch.is_large())
-        parts_.fetch.note_chunk(batch, chunk.index, from, now.monotonic);
-    else if (batch.is_message())
+    if (batch.is_large()) parts_.fetch.note_chunk(batch, chunk.index, from, now.monotonic);
+    if (batch.is_message()) {
+        core_.message_bytes += chunk.bytes.size();
         parts_.backpressure.note_received(from, batch.header.publisher, now.monotonic);
+    }
     spread_.relay(batch, chunk.index, now.monotonic);
     if (batch.is_whole()) settle(batch, now);
     make_room(batch);
@@ -349,11 +359,10 @@ void Intake::settle(StoredBatch& batch, Now now) {
     if (!batch.is_message()) return;
     dedup_.insert(batch.uid, batch.deadline, now.monotonic);
     Stream& stream = parts_.streams.get(stream_of(header), now.monotonic);
-    const std::uint64_t given_up = stream.settled.given_up();
-    stream.settled.settle(header.seq);
-    core_.count(Counter::streams_given_up, stream.settled.given_up() - given_up);
+    parts_.streams.settle(stream, {header.seq, header.seq});
+    parts_.streams.progress().account(stream.key, {header.seq, header.seq});
     parts_.streams.note_whole(stream, header.seq);
-    if (batch.is_large()) spread_.tell_of_large(batch, now.monotonic);
+    spread_.note_whole(batch, now.monotonic);
     deliverer_.follow_clock(now);
     // It may have been banned while its message was arriving in pieces.
     if (batch.chunks.size() > 1 && check_right(header) == Gate::refused) return;
@@ -501,7 +510,8 @@ MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payl
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
     batch.is_urgent = is_urgent;
-    parts_.streams.note_stored(stream, header.seq, batch.slot);
+    note_stored(stream, batch, now.monotonic);
+    core_.message_bytes += header.body_size;
     settle(batch, now);
     for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);
     if (batch.is_large()) parts_.fetch.note_published(batch, now.monotonic);
@@ -540,9 +550,12 @@ void Intake::publish_record(const Publication& publication, Now now) {
     header.created_ms = now.wall.ms;
     header.lifetime_ms = publication.lifetime_ms;
     header.kind = publication.kind;
+    const config::Flood& flood = core_.config.flood;
     if (publication.kind == wire::Kind::presence)
         header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters |
-                       wire::kFlagKeepsMessages;
+                       wire::kFlagKeepsMessages | wire::kFlagTracksStreams |
+                       (flood.leaf ? wire::kFlagLeaf : 0) |
+                       (flood.site_tag.empty() ? 0 : wire::kFlagHasSite);
     header.flags |= static_cast<std::uint16_t>(publication.secrets_mark << wire::kSecretsMarkShift);
     if (!publication.is_news) header.flags |= wire::kFlagQuiet;
     header.body_size = static_cast<std::uint32_t>(built.body.size());
@@ -594,7 +607,10 @@ void Intake::note_removed(const std::vector<RemovedBatch>& removed) {
     for (const RemovedBatch& batch : removed) {
         if (!batch.is_expired) core_.count(Counter::store_evicted);
         if (!wire::is_message(batch.kind)) continue;
-        parts_.streams.note_removed({batch.publisher, batch.epoch}, batch.seq);
+        const StreamKey key{batch.publisher, batch.epoch};
+        parts_.streams.note_removed(key, batch.seq);
+        if (Stream* const stream = batch.is_expired ? nullptr : parts_.streams.find(key))
+            stream->evicted_until = std::max(stream->evicted_until, batch.deadline);
         // One that was not whole may come again, though it has expired: a clock that is ahead makes
         // that early.
         if (!batch.was_whole) core_.count(Counter::partial_evicted);

@@ -61,6 +61,7 @@ struct MessageParts {
     Backpressure& backpressure;
     Fetch& fetch;
     PublishPace& pace;
+    LeafFilters& filters;
 };
 
 // Of a chunk that said `hops` when it came: it has crossed one link more.
@@ -150,6 +151,7 @@ private:
     void note_arrivals(const PendingBatch& pending, Instant now);
     Gate check_room_for_large(const wire::BatchHeader& header, Instant now);
     void fetch_rest(const StoredBatch& batch, const PendingBatch& pending, Instant now);
+    void note_stored(Stream& stream, StoredBatch& batch, Instant now);
     void settle(StoredBatch& batch, Now now);
     void make_room(const StoredBatch& batch);
     void note_removed(const std::vector<RemovedBatch>& removed);

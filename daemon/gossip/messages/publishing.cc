@@ -272,8 +272,9 @@ void PublishPace::note_published(std::size_t bytes, Instant now, bool is_large) 
 
 // ---- the gate -----------------------------------------------------------------------------------
 
-PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch)
-    : core_(core), pace_(pace), backpressure_(backpressure), fetch_(fetch) {
+PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
+                         Throttle& throttle)
+    : core_(core), pace_(pace), backpressure_(backpressure), fetch_(fetch), throttle_(throttle) {
     configure();
 }
 
@@ -301,7 +302,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
                        const PublishOptions& options, PublishTicket ticket, Now now) {
     if (!queue_.has_room(payload.size())) return false;
     if (debt() > kDebtMax &&
-        (payload.size() > PublishQueue::kShortMax || topic == last_topic_ || passes_ == kPassesMax))
+        (payload.size() > PublishQueue::kShortMax || topic == busy_topic_ || passes_ == kPassesMax))
         return false;
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program);
@@ -312,6 +313,7 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     using enum WaitingSnapshot::Reason;
     if (owed_ > 0) return Hold{rate, now + debt()};
     if (pace_.next_at() > now) return Hold{others, pace_.next_at()};
+    if (const auto host = throttle_.waits_for(now)) return Hold{link, now + kLookPause, host};
     if (queue_.is_next_large() && !fetch_.may_publish(now)) return Hold{large, now + kLookPause};
     if (!backpressure_.may_publish(now, queue_.is_flooded())) return Hold{link, now + kLookPause};
     return std::nullopt;
@@ -325,9 +327,11 @@ std::optional<PublishQueue::Batch> PublishGate::take(Instant now) {
     if (queue_.is_empty()) return std::nullopt;
     hold_ = find_hold(now);
     if (hold_) held_at_ = now;
+    if (hold_ && hold_->slow_host && passes_ == kPassesMax && passed_at_ <= now - kPassInterval)
+        --passes_;
     const bool is_crowded = held_at_ && now - *held_at_ < kCrowdedFor;
     if (is_crowded && passes_ < kPassesMax)
-        if (auto batch = queue_.take_short(last_topic_, now)) {
+        if (auto batch = queue_.take_short(busy_topic_, now)) {
             ++passes_;
             passed_at_ = now;
             if (hold_) hold_->look_at = now;  // there may be another
@@ -338,13 +342,26 @@ std::optional<PublishQueue::Batch> PublishGate::take(Instant now) {
     auto batch = queue_.take(core_.config.flood.batch_delay, now);
     if (!batch) return batch;
     pace_.note_published(batch->bytes.size(), now, is_large);
-    last_topic_ = batch->topic;
-    passes_ = 0;
+    throttle_.note_published(batch->bytes.size(), now);
+    note_turn(*batch);
     return batch;
 }
 
+// A majority vote by bytes (Boyer, Moore): one alarm between logs does not become the busy topic.
+void PublishGate::note_turn(const PublishQueue::Batch& batch) {
+    constexpr std::size_t kLeadMax = 4 * PublishQueue::kShortMax;
+    const std::size_t bytes = batch.bytes.size();
+    passes_ = 0;
+    if (batch.topic != busy_topic_ && bytes < busy_lead_) {
+        busy_lead_ -= bytes;
+        return;
+    }
+    busy_topic_ = batch.topic;
+    busy_lead_ = std::min(busy_lead_ + bytes, kLeadMax);
+}
+
 void PublishGate::handle_links_flushed(Instant now) {
-    if (hold_ && hold_->reason == WaitingSnapshot::Reason::link &&
+    if (hold_ && hold_->reason == WaitingSnapshot::Reason::link && !hold_->slow_host &&
         backpressure_.has_room(now, queue_.is_flooded()))
         hold_->look_at = now;
 }
@@ -361,7 +378,8 @@ WaitingSnapshot PublishGate::snapshot(Instant now) const {
     if (!hold_) return result;
     result.reason = hold_->reason;
     result.topics = queue_.topics(now);
-    if (hold_->reason == WaitingSnapshot::Reason::link) result.member = backpressure_.narrowest();
+    if (hold_->reason == WaitingSnapshot::Reason::link)
+        result.member = hold_->slow_host.value_or(backpressure_.narrowest());
     return result;
 }
 

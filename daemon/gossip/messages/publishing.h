@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "daemon/gossip/messages/backpressure.h"
 #include "daemon/gossip/messages/fetch.h"
+#include "daemon/gossip/messages/throttle.h"
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "wire/limits.h"
@@ -195,7 +196,7 @@ private:
 };
 
 // Whether what waits in the PublishQueue may be signed now, and if not, why: flood.rate, the pace
-// beside quiet publishers, the large message before it, or room at the neighbours.
+// beside quiet publishers, the large message before it, a slow host, or room at the neighbours.
 //
 // flood.rate is paid afterwards, by the bytes that links have really sent of this node's messages:
 // every copy, header and repair. Links never wait for it, so nothing that was accepted, here or
@@ -206,6 +207,8 @@ private:
 class PublishGate {
 public:
     static constexpr std::size_t kPassesMax = 64;
+    // A slow host can hold a turn for many seconds: one more may pass in each such time.
+    static constexpr Duration kPassInterval = std::chrono::milliseconds(100);
     // So long after a hold the links may still be full of what came before it.
     static constexpr Duration kCrowdedFor = std::chrono::milliseconds(100);
     // Who has said little so long ago may do so again: alarms are rare.
@@ -216,7 +219,8 @@ public:
     static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
 
-    PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch);
+    PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
+                Throttle& throttle);
     // flood.rate may have changed.
     void configure();
 
@@ -234,8 +238,10 @@ private:
     struct Hold {
         WaitingSnapshot::Reason reason;
         Instant look_at;
+        std::optional<crypto::NodeId> slow_host{};
     };
 
+    void note_turn(const PublishQueue::Batch& batch);
     void pay(Instant now);
     Duration debt() const;
     std::optional<Hold> find_hold(Instant now);
@@ -245,11 +251,13 @@ private:
     PublishPace& pace_;
     Backpressure& backpressure_;
     Fetch& fetch_;
+    Throttle& throttle_;
     std::optional<Hold> hold_;
     std::optional<Instant> held_at_;
     std::optional<Instant> passed_at_;
-    std::string last_topic_;  // that left in its turn
-    std::size_t passes_ = 0;  // since then
+    std::string busy_topic_;  // that has lately had most bytes leave in their turn
+    std::size_t busy_lead_ = 0;
+    std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};
 };

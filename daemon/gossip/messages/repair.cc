@@ -40,13 +40,13 @@ void Repair::handle_link_down(std::size_t slot) {
 
 // Late rounds first, so that one change is told in different datagrams at different times.
 void Repair::tell_streams(Link& link, Instant now) {
-    if (link.service() != Link::Service::all) return;
     for (std::size_t round = Link::kTellRounds; round-- > 0;)
         for (int frame = 0; frame < 4 && tell_round(link, round, now); ++frame) continue;
 }
 
 bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
     constexpr std::size_t kLast = Link::kTellRounds - 1;
+    if (!is_behind(link)) return false;
     if (round == kLast && link.echoed_at() <= link.told_but_last_at) return false;
     const std::uint64_t until = round == 0 ? parts_.streams.newest_change() : link.told[round - 1];
     std::array<wire::NumberRange, wire::kRangesPerFrameMax> ranges;
@@ -62,6 +62,7 @@ bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
         const bool is_known =
             (stream->key.epoch & wire::kLetterEpoch) == 0 || link.reads(wire::Extra::letters);
         if (stream->whole.is_empty() || !is_known) continue;
+        if (parts_.links.acts_as_leaf() && stream->key.publisher != core_.self_id) continue;
         const std::size_t count = stream->whole.copy_highest(std::span(ranges).subspan(used));
         const auto listed = std::span(ranges).subspan(used, count);
         streams.push_back({stream->key.publisher, stream->key.epoch, stream->whole.lowest() - 1,
@@ -76,26 +77,84 @@ bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
 }
 
 void Repair::handle_have(Link& from, const wire::Have& have, Now now) {
-    Peer& peer = peers_[from.slot()];
-    for (const wire::StreamRanges& stream : have.streams)
-        note_announced(peer, stream, now.monotonic);
+    for (const wire::StreamRanges& stream : have.streams) {
+        const StreamKey key{stream.publisher, stream.epoch};
+        if (from.drain().is_narrow(now.monotonic)) from.drop_chunks_in(stream, parts_.store);
+        if (stream.ranges.empty() || !is_source(from, key)) continue;
+        parts_.streams.progress().note_claim(key, stream.ranges.back().last, now.monotonic,
+                                             now.monotonic);
+        withdraw_offer(from, key, {1, stream.floor});
+        for (const wire::NumberRange& range : stream.ranges)
+            note_offer(from, key, range, false, now.monotonic);
+    }
     records_.handle_have(from, have, now.monotonic);
 }
 
-void Repair::note_announced(Peer& peer, const wire::StreamRanges& stream, Instant now) {
-    const StreamKey key{stream.publisher, stream.epoch};
-    const Stream* known = parts_.streams.find(key);
-    for (wire::NumberRange range : stream.ranges) {
-        if (range.last - range.first >= kRangeSizeMax) range.first = range.last - kRangeSizeMax + 1;
-        const auto first = next_missing(known, range.first);
-        if (!first || *first > range.last) continue;
-        range.first = *first;
-        if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
-        const Duration delay = delay_of(peer, key);
-        peer.announced.push_back({key, range, now + delay, 0, 0});
-        peer.ask_at = earliest(peer.ask_at, now + delay);
-        peers_due_ = std::min(peers_due_, now + delay);
-    }
+bool Repair::is_source(const Link& link, const StreamKey& key) const {
+    if (parts_.links.acts_as_leaf()) return link.can_be_hub();
+    return !link.is_leaf() || link.id() == key.publisher || core_.config.flood.leaf;
+}
+
+void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRange range,
+                        bool is_overdue, Instant now) {
+    if (range.last - range.first >= kRangeSizeMax) range.first = range.last - kRangeSizeMax + 1;
+    const auto first = next_missing(parts_.streams.find(key), range.first);
+    if (!first || *first > range.last) return;
+    range.first = *first;
+    Peer& peer = peers_[from.slot()];
+    const auto covers = [&](const Announced& known) {
+        return known.range.first <= range.first && range.last <= known.range.last &&
+               known.tries <= 1 && known.key == key;
+    };
+    if (!is_overdue && std::ranges::any_of(peer.announced, covers)) return;
+    if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
+    Instant ready_at = now + delay_of(peer, key);
+    if ((core_.sites.outside & from.mask()) != 0) ready_at += kWantOutsideDelay;
+    peer.announced.push_back({key, range, ready_at, 0, 0, is_overdue});
+    peer.ask_at = earliest(peer.ask_at, ready_at);
+    peers_due_ = std::min(peers_due_, ready_at);
+}
+
+// Offers are asked for from their low end, so only that end needs cutting.
+void Repair::withdraw_offer(const Link& from, const StreamKey& key, wire::NumberRange range) {
+    auto& offers = peers_[from.slot()].announced;
+    const auto begins_within = [&](const Announced& offer) {
+        return range.first <= offer.range.first && offer.range.first <= range.last &&
+               offer.key == key;
+    };
+    for (Announced& offer : offers)
+        if (begins_within(offer) && offer.range.last > range.last)
+            offer.range.first = range.last + 1;
+    std::erase_if(offers, begins_within);
+}
+
+RangeSet Repair::offers(const StreamKey& key, LinkMask from) {
+    RangeSet result;
+    parts_.links.for_each([&](const Link& link) {
+        if ((from & link.mask()) == 0) return;
+        for (const Announced& offer : peers_[link.slot()].announced)
+            if (offer.key == key) result.add(offer.range);
+    });
+    return result;
+}
+
+bool Repair::is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const {
+    LinkMask queued = 0;
+    parts_.links.for_each([&](const Link& each) {
+        if (each.backlog_until > now) queued |= each.mask();
+    });
+    const LinkMask detours = core_.sites.outside & ~core_.sites.trunks;
+    const bool is_detour = (detours & link.mask()) != 0;
+    if (queued == 0 && !is_detour) return false;
+    const LinkMask bringers = parts_.backpressure.bringers(key.publisher, now);
+    if (is_detour && (bringers & ~detours) != 0) return true;
+    queued &= bringers;
+    // Rather one that has queued it already.
+    const LinkMask pushing = parts_.links.acts_as_leaf()
+                                 ? parts_.filters.primary_hub()
+                                 : ~(parts_.tree.pruned(key.publisher) | detours);
+    if ((queued & pushing) != 0) queued &= pushing;
+    return queued != 0 && static_cast<std::size_t>(std::countr_zero(queued)) != link.slot();
 }
 
 // The first seq at or after `from` that is not settled; nullopt when there is none.
@@ -192,6 +251,10 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
     }
     if (!seq || *seq > last) return false;
     announced.range.first = *seq;
+    if (!announced.is_overdue && is_coming_otherwise(link, announced.key, now)) {
+        announced.ready_at = now + kWantRetry;
+        return true;
+    }
     const std::uint64_t end = announced.tries <= 1 ? last : announced.asked_to;
     // More large messages of one publisher than this node fetches at a time would be dropped again.
     const bool is_held_up = parts_.fetch.is_full(intake_.charged_for(announced.key.publisher));
@@ -235,8 +298,9 @@ bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Ins
         return false;
     }
     // The round trip is as the neighbour wants us to see it.
-    const Duration patience = std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
-                                                   kWantRetry, kWantRetryMax);
+    const Duration patience =
+        std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
+                             link.backlog_until > now ? kWantRetryMax : kWantRetry, kWantRetryMax);
     asked_[seq] = {link.slot(), now + patience};
     peer.outstanding.emplace_back(now + patience, seq);
     core_.count(Counter::chunks_wanted);
@@ -301,6 +365,10 @@ void Repair::answer_stream(Link& to, const wire::StreamRanges& wanted, Instant n
         auto slot = stream->slots.lower_bound(range.first);
         for (; slot != stream->slots.end() && slot->first <= range.last; ++slot) {
             StoredBatch& batch = parts_.store.at(slot->second);
+            if (!to.has_time_for(batch, now)) {
+                if (!answers_.take(to, now)) return;
+                continue;
+            }
             // Who lacks the header cannot know yet what else there is to ask for.
             const std::size_t count = batch.is_large() ? 1 : batch.chunks.size();
             for (std::size_t i = 0; i < count; ++i)
@@ -316,6 +384,7 @@ bool Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Insta
         if (batch.is_large()) chunk.wanted_by |= to.mask();
         return true;
     }
+    if (to.has_just_sent(batch, static_cast<std::uint16_t>(index), now)) return true;
     chunk.held_by &= ~to.mask();  // it would not ask for what it has
     to.queue_chunk(batch, static_cast<std::uint16_t>(index));
     core_.count(Counter::chunks_repaired);
@@ -362,9 +431,9 @@ void Repair::handle_timeout(Instant now) {
     records_.handle_timeout(now);
 }
 
-// It has not been told everything yet.
+// It has not been told everything yet. Leaves get listings instead.
 bool Repair::is_behind(const Link& link) const {
-    return link.service() == Link::Service::all &&
+    return link.service() == Link::Service::all && !link.is_leaf() &&
            link.told.back() < parts_.streams.newest_change();
 }
 

@@ -25,6 +25,11 @@ namespace hearsay::gossip {
 // sixteenth off it. A neighbour that announces what nobody has yet so delays the wants that go to
 // itself, and no others.
 //
+// Behind a narrow link, what is missing mostly waits in a queue, and to ask others for it would
+// send it through the bottleneck again. So while a neighbour with a backlog brings a publisher's
+// messages only that one is asked, and while they come from within the site nobody outside is.
+// Whatever slips through here, Gaps finds and offers again.
+//
 // Bounds, each against a neighbour that lies: kAnnouncedMax announcements remembered per link
 // (its own older ones make room, never another's); ranges clamped to the stream window; a want
 // unanswered kTriesMax times is dropped; AnswerBudget for what a neighbour asks for. Nor do the
@@ -35,6 +40,7 @@ public:
     static constexpr Duration kTellInterval = std::chrono::milliseconds(250);
     static constexpr Duration kWantDelay = std::chrono::milliseconds(20);
     static constexpr Duration kWantDelayMax = std::chrono::seconds(1);
+    static constexpr Duration kWantOutsideDelay = std::chrono::milliseconds(500);  // of the site
     static constexpr Duration kTellLazily = std::chrono::milliseconds(5);
     static constexpr Duration kTellLazilyPause = std::chrono::milliseconds(100);
     static constexpr Duration kWantRetry = std::chrono::milliseconds(200);
@@ -57,6 +63,17 @@ public:
     void handle_known_of_us(Link& from, std::uint64_t epoch, std::uint64_t version, Instant now) {
         records_.handle_known_of_us(from, epoch, version, now);
     }
+    // Tells it now what has changed here.
+    void tell(Link& link, Instant now) { tell_round(link, 0, now); }
+
+    // Whether this neighbour is asked for that stream at all: leaves relay nothing.
+    bool is_source(const Link& link, const StreamKey& key) const;
+    // As if it had come in a Have. `is_overdue`: it is asked for whatever else is on its way.
+    void note_offer(const Link& from, const StreamKey& key, wire::NumberRange range,
+                    bool is_overdue, Instant now);
+    void withdraw_offer(const Link& from, const StreamKey& key, wire::NumberRange range);
+    // What these neighbours have offered and is still being asked for.
+    RangeSet offers(const StreamKey& key, LinkMask from);
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -70,6 +87,7 @@ private:
         Instant ready_at;
         unsigned tries = 0;          // of its lowest number still missing
         std::uint64_t asked_to = 0;  // the highest asked for
+        bool is_overdue = false;
     };
     struct Asked {
         std::size_t slot = 0;
@@ -99,7 +117,7 @@ private:
     void judge_want(Peer& peer, const Seq& seq, std::size_t slot);
     static Duration delay_of(const Peer& peer, const StreamKey& key);
     static void set_delay(Peer& peer, const StreamKey& key, Duration delay);
-    void note_announced(Peer& peer, const wire::StreamRanges& stream, Instant now);
+    bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
     void ask(Link& link, Peer& peer, Instant now);
     // What to do with the announcement afterwards.
     bool ask_range(Link& link, Peer& peer, Announced& announced, Asking& asking, Instant now);

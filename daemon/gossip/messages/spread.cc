@@ -9,26 +9,46 @@ namespace {
 bool can_take(const Link& link, const StoredBatch& batch) {
     const wire::Kind kind = batch.header.kind;
     if (link.reads_extras() || kind == wire::Kind::message) return true;
-    return batch.chunks.size() == 1 && kind != wire::Kind::letter && kind != wire::Kind::answer;
+    return batch.chunks.size() == 1 && !wire::is_addressed(kind);
 }
 
 }  // namespace
 
+bool Spread::is_relayed(const StoredBatch& batch) const {
+    if (deliveries_.is_awaited(batch.uid)) return false;  // the others have it
+    if (!batch.is_message() && (batch.header.flags & wire::kFlagQuiet) != 0) return false;
+    return !links_.acts_as_leaf() || batch.first_from == 0;
+}
+
 void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     if (batch.is_large() && index > 0) return fetch_.pass_on(batch, index);
-    const bool is_quiet = !batch.is_message() && (batch.header.flags & wire::kFlagQuiet) != 0;
-    if (is_quiet || deliveries_.is_awaited(batch.uid)) return;  // the others have it
+    if (!is_relayed(batch)) return;
+    const wire::BatchHeader& header = batch.header;
     // Records are rare and urgent: everybody sends them to everybody.
-    const LinkMask lazy =
-        batch.is_message() ? tree_.lazy(batch.header.publisher, now) : LinkMask{0};
-    const LinkMask held_by = batch.chunks[index].held_by;
+    const LinkMask lazy = batch.is_message() ? tree_.lazy(header.publisher, now) : 0;
+    LinkMask skipped = batch.chunks[index].held_by;
+    if (batch.is_message()) skipped |= core_.sites.closed_to(header.publisher);
+    if (header.kind == wire::Kind::letter) skipped |= links_.leaves();  // until note_whole()
+    const bool is_filtered =
+        batch.is_message() || (header.kind == wire::Kind::answer && batch.is_whole());
     links_.for_each([&](Link& link) {
-        if ((held_by & link.mask()) != 0 || !can_take(link, batch)) return;
-        if ((lazy & link.mask()) != 0 || (batch.is_message() && link.is_slow()))
+        if ((skipped & link.mask()) != 0 || !can_take(link, batch)) return;
+        if (link.is_leaf() && is_filtered && !filters_.is_pushed(link, batch)) return;
+        if ((lazy & link.mask()) != 0)
             untold_ |= link.mask();
         else
-            link.queue_chunk(batch, index);
+            push(link, batch, index, now);
     });
+}
+
+// A batch's first chunk decides for all of it: a part would be of no use.
+void Spread::push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now) {
+    if (batch.is_message() && index == 0 && !link.has_time_for(batch, now))
+        batch.deferred_for |= link.mask();
+    if (batch.is_message() && link.is_slow())
+        untold_ |= link.mask();
+    else if ((batch.deferred_for & link.mask()) == 0)
+        link.queue_chunk(batch, index);
 }
 
 // What already waits for it would come late as well, and is dropped. A publisher that begins takes
@@ -38,11 +58,22 @@ void Spread::handle_prune(Link& from, const crypto::NodeId& publisher, Instant n
     if (from.drop_chunks_of(publisher, store_)) untold_ |= from.mask();
 }
 
-// Those that are not sent a publisher's messages could not have used it before it was whole.
-void Spread::tell_of_large(const StoredBatch& batch, Instant now) {
-    const LinkMask lazy = tree_.lazy(batch.header.publisher, now);
-    links_.for_each([&](const Link& link) {
-        if ((lazy & link.mask()) != 0 || link.is_slow()) untold_ |= link.mask();
+void Spread::note_whole(StoredBatch& message, Instant now) {
+    // Those that are not sent a publisher's messages could not have used it before it was whole.
+    if (message.is_large()) {
+        const LinkMask lazy = tree_.lazy(message.header.publisher, now);
+        links_.for_each([&](const Link& link) {
+            if ((lazy & link.mask()) != 0 || link.is_slow()) untold_ |= link.mask();
+        });
+    }
+    if (links_.leaves() == 0 || !is_relayed(message)) return;
+    filters_.note_whole(message, now);
+    if (message.header.kind != wire::Kind::letter) return;
+    // Whom a letter is for stands at its end.
+    const std::uint16_t count = message.is_large() ? 1 : message.header.chunk_count;
+    links_.for_each([&](Link& link) {
+        if (!link.is_leaf() || !filters_.is_pushed(link, message)) return;
+        for (std::uint16_t index = 0; index < count; ++index) push(link, message, index, now);
     });
 }
 

@@ -4,6 +4,7 @@
 
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/messages/fetch.h"
+#include "daemon/gossip/messages/leaf_filters.h"
 #include "daemon/gossip/messages/tree.h"
 
 namespace hearsay::gossip {
@@ -11,6 +12,7 @@ namespace hearsay::gossip {
 // Who gets it? A chunk that is in the store goes to every neighbour not known to hold it: at once
 // along its publisher's tree, while the others are only told, by Repair. Records go to everybody,
 // the rest of a large message to who asks, and an answer back the way that its question came.
+// A leaf gets what passes its filter, and passes on no message of others.
 class Spread {
 public:
     // After a mass failure the network is in pieces just when most is accused. Whoever links again
@@ -20,16 +22,22 @@ public:
     static constexpr Duration kAccusationRelayTime = std::chrono::seconds(10);
     static constexpr std::size_t kAccusationsMax = 8192;
 
-    Spread(Links& links, ChunkStore& store, Tree& tree, Fetch& fetch, const Deliveries& deliveries)
-        : links_(links), store_(store), tree_(tree), fetch_(fetch), deliveries_(deliveries) {}
+    Spread(const Core& core, Links& links, ChunkStore& store, Tree& tree, Fetch& fetch,
+           LeafFilters& filters, const Deliveries& deliveries)
+        : core_(core),
+          links_(links),
+          store_(store),
+          tree_(tree),
+          fetch_(fetch),
+          filters_(filters),
+          deliveries_(deliveries) {}
 
     void relay(StoredBatch& batch, std::uint16_t index, Instant now);
     void relay_answer(StoredBatch& answer, const MessageId& question, Instant now);
     // The link that brought the question; null: it has gone, or the question, or it takes no
     // answers.
     Link* way_back(const MessageId& question);
-    // It is whole now.
-    void tell_of_large(const StoredBatch& batch, Instant now);
+    void note_whole(StoredBatch& message, Instant now);
     // Also for links that come up while it is in the store.
     void note_accusation(const StoredBatch& batch);
 
@@ -42,10 +50,15 @@ public:
     bool has_untold() const { return untold_ != 0; }
 
 private:
+    void push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now);
+    bool is_relayed(const StoredBatch& batch) const;
+
+    const Core& core_;
     Links& links_;
     ChunkStore& store_;
     Tree& tree_;
     Fetch& fetch_;
+    LeafFilters& filters_;
     const Deliveries& deliveries_;
     std::deque<ChunkRef> accusations_;  // oldest first; some may have left the store
     LinkMask untold_ = 0;

@@ -23,13 +23,18 @@ LinkMask Tree::lazy(const crypto::NodeId& publisher, Instant now) {
         branch.lazy &= ~mask_of(lapse.first);
         return true;
     });
-    return branch.lazy;
+    return branch.lazy & ~core_.sites.trunks;  // it may have been pruned before it became one
+}
+
+LinkMask Tree::pruned(const crypto::NodeId& publisher) const {
+    const auto found = branches_.find(publisher);
+    return found == branches_.end() ? 0 : found->second.pruned;
 }
 
 void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier,
                       Instant now) {
     const crypto::NodeId& publisher = header.publisher;
-    if (redundancy() == 0 || links_.size() < kLinksMin) return;
+    if (is_off()) return;
     Branch& branch = branch_of(publisher);
     branch.heard_at = now;
     std::uint8_t& late = branch.late[from.slot()];
@@ -49,6 +54,7 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
 
 void Tree::prune(Link& link, Branch& branch, const crypto::NodeId& publisher) {
     branch.late[link.slot()] = 0;
+    if ((core_.sites.trunks & link.mask()) != 0) return;
     branch.parents &= ~link.mask();
     branch.pruned |= link.mask();
     core_.count(Counter::prunes_sent);
@@ -74,7 +80,7 @@ void Tree::note_repaired(Link& from, Branch& branch, const crypto::NodeId& publi
 }
 
 void Tree::handle_link_up(Link& link, Instant now) {
-    if (redundancy() == 0 || links_.size() < kLinksMin) return;
+    if (is_off()) return;
     std::size_t left = kPrunedAtOnceMax;
     for (auto& [publisher, branch] : branches_) {
         if (now - branch.heard_at >= kSpeaksFor || count(branch.parents) < redundancy()) continue;

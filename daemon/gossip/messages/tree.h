@@ -23,6 +23,7 @@ namespace hearsay::gossip {
 //   4. Graft: kGraftAfter batches within a second came first from a link that we had pruned (so
 //      by repair: the eager ones fail); or a parent's link went and fewer than `redundancy` are
 //      left.
+//   5. A leaf prunes nobody (LeafFilters), and nobody prunes a trunk between sites (Sites).
 //
 // Prune and Graft are not acknowledged. A lost Prune is repeated after as many late batches, a
 // lost Graft after as many repairs, and whatever both sides think, repair delivers.
@@ -46,6 +47,8 @@ public:
 
     // Links that asked for less of this publisher.
     LinkMask lazy(const crypto::NodeId& publisher, Instant now);
+    // Links that we have asked for less of it.
+    LinkMask pruned(const crypto::NodeId& publisher) const;
     // The first chunk of a batch came over a link; `earlier` had brought it before.
     void note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier, Instant now);
 
@@ -70,6 +73,9 @@ private:
     };
 
     std::size_t redundancy() const { return core_.config.flood.redundancy; }
+    bool is_off() const {
+        return redundancy() == 0 || links_.size() < kLinksMin || links_.acts_as_leaf();
+    }
     Branch& branch_of(const crypto::NodeId& publisher);
     void prune(Link& link, Branch& branch, const crypto::NodeId& publisher);
     void graft(Link& link, Branch& branch, const crypto::NodeId& publisher);

@@ -63,6 +63,8 @@ struct Established {
     std::vector<wire::CodecId> readable;  // codecs we said we read
     std::size_t datagram_size = wire::kDatagramSizeDefault;  // the smaller of both sides'
     bool reads_extras = false;          // wire::kFlagReadsExtras
+    bool tracks_streams = false;        // wire::kFlagTracksStreams
+    bool is_leaf = false;               // wire::kFlagLeaf
     std::size_t secret_place = 0;       // which network secret it was made under
     crypto::Secret network_secret;      // a copy, to see when that one is removed
     Bytes auth_i;                       // initiator: to send until the peer is heard

@@ -32,7 +32,10 @@ void ExtraQueue::handle_ack(wire::SessionId session, const wire::Ack& ack) {
 
 void ExtraQueue::handle_timeout(const RoundTrip& round_trip, Instant now) {
     while (!sent_.empty() && *next_deadline(round_trip) <= now) {
-        if (sent_.front().tries < kTriesMax) waiting_.push_back(std::move(sent_.front()));
+        if (sent_.front().tries < kTriesMax)
+            waiting_.push_back(std::move(sent_.front()));
+        else
+            ++given_up_;
         sent_.pop_front();
     }
 }

@@ -26,6 +26,8 @@ public:
     // False: no room.
     bool push(wire::Extra extra, Bytes bytes);
     bool has_waiting() const { return !waiting_.empty(); }
+    // So many were never acknowledged.
+    std::uint64_t given_up() const { return given_up_; }
     // As many as fit into the packet that is going to have this number. False: none.
     bool fill(wire::PlaintextWriter& writer, wire::SessionId session, std::uint64_t number,
               Instant now);
@@ -46,6 +48,7 @@ private:
 
     std::deque<Held> waiting_;
     std::deque<Held> sent_;  // oldest first
+    std::uint64_t given_up_ = 0;
 };
 
 }  // namespace hearsay::gossip

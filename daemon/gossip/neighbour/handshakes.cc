@@ -73,7 +73,8 @@ Bytes Handshakes::seal_auth(crypto::Role role, const crypto::Secret& key,
     payload.signature = core_.signer->sign(
         crypto::handshake_signed_bytes(role, core_.network.id, initiator, responder, transcript));
     payload.epoch = core_.epoch;
-    payload.flags = wire::kFlagReadsExtras;
+    payload.flags = wire::kFlagReadsExtras | wire::kFlagTracksStreams;
+    if (core_.config.flood.leaf) payload.flags |= wire::kFlagLeaf;
     if (core_.aes_sealer != nullptr) payload.flags |= wire::kFlagAesGcm;
     payload.datagram_size = static_cast<std::uint16_t>(core_.config.wire.datagram_size);
     for (const auto& codec : core_.codecs->all()) payload.codecs.push_back(codec->id());
@@ -199,6 +200,9 @@ Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
         std::min<std::size_t>(peer.payload.datagram_size, core_.config.wire.datagram_size),
         wire::kDatagramSizeDefault, wire::kDatagramSizeMax);
     facts.reads_extras = (peer.payload.flags & wire::kFlagReadsExtras) != 0;
+    facts.tracks_streams =
+        facts.reads_extras && (peer.payload.flags & wire::kFlagTracksStreams) != 0;
+    facts.is_leaf = facts.tracks_streams && (peer.payload.flags & wire::kFlagLeaf) != 0;
     facts.secret_place = secret_place;
     facts.network_secret = core_.secret(secret_place).clone();
     return facts;

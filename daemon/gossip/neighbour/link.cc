@@ -22,6 +22,8 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       id_(established.peer),
       peer_epoch_(established.peer_epoch),
       is_chosen_(established.is_initiator),
+      tracks_streams_(established.tracks_streams),
+      is_leaf_(established.is_leaf),
       path_(established.datagram_size),
       last_received_(now),
       reading_since_(now) {
@@ -118,14 +120,17 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     extras_.handle_ack(channel.facts().our_session, ack);
     path_.handle_ack(channel.facts().our_session, ack);
     channel.recovery().keep_queues_short(core_.has_quiet_publishers);
+    channel.recovery().set_narrow(drain_.is_narrow(now));
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
     handle_fates(channel.recovery(), now);
+    if (channel.recovery().progress_at() == now) drain_.note_progress(chunks_.size(), now);
     is_slow_ = is_slow_ && channel.recovery().progress_at() != now;
     core_.count(Counter::packets_lost, lost_.empty() ? 0 : 1);
     chunks_.put_back(lost_);
 }
 
 void Link::handle_fates(const LossRecovery& recovery, Instant now) {
+    drain_.note_lost(lost_.size());
     const LossRecovery::Fates& fates = recovery.fates();
     if (path_.handle_fates(fates.smallest_lost, fates.largest_acked, now))
         core_.count(Counter::paths_narrowed);
@@ -158,37 +163,76 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
     clock_offset_ms_ = theirs - static_cast<std::int64_t>(now.wall.ms);
 }
 
+ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
+    ChunkRef ref = batch.ref(index);
+    ref.is_catch_up = batch.stored_at < opened_at;
+    return ref;
+}
+
 void Link::queue_chunk(StoredBatch& batch, std::uint16_t index) {
     if (service_ != Service::all && (batch.is_message() || service_ == Service::nothing)) return;
     StoredChunk& chunk = batch.chunks[index];
     if ((chunk.queued_for & mask()) != 0) return;
-    const ChunkRef ref = batch.ref(index);
-    if (ref.is_bulk ? bulk_queued() >= kBulkQueuedMax : !has_room_for_chunks()) {
+    const ChunkRef ref = queued_ref(batch, index);
+    SendQueue::Lane& lane = chunks_.lane_of(ref);
+    // Short lanes are few, and the flood that has filled the queue must not shut them out.
+    if (ref.is_bulk ? bulk_queued() >= kBulkQueuedMax
+                    : lane.size() >= SendQueue::kShortLane && !has_room_for_chunks()) {
         core_.count(Counter::queue_dropped);
         return;
     }
     touch();
     chunk.queued_for |= mask();
-    chunks_.lane_of(ref).push_back(ref);
+    lane.push_back(ref);
+}
+
+bool Link::has_time_for(const StoredBatch& batch, Instant now) {
+    if (!drain_.is_narrow(now)) return true;
+    const std::size_t ahead = chunks_.lane_of(queued_ref(batch, 0)).size();
+    if (ahead <= SendQueue::kShortLane) return true;
+    const std::size_t own = batch.is_large() ? 1 : batch.chunks.size();
+    return drain_.time_for(ahead) < kLaneTimeMax &&
+           now + drain_.time_for(ahead + own) < batch.deadline;
+}
+
+bool Link::has_just_sent(const StoredBatch& batch, std::uint16_t index, Instant now) const {
+    return drain_.is_narrow(now) && preferred().recovery().has_just_sent(queued_ref(batch, index));
+}
+
+// Also those whose batch has left the store.
+template <typename Fits>
+std::size_t Link::drop_chunks_if(ChunkStore& store, const Fits& fits) {
+    touch();
+    return chunks_.remove_if([&](const ChunkRef& ref) {
+        StoredBatch* const batch = store.find(ref);
+        if (batch == nullptr) return true;
+        if (!fits(*batch, ref)) return false;
+        batch->chunks[ref.index].queued_for &= ~mask();
+        return true;
+    });
 }
 
 void Link::drop_chunks(ChunkStore& store) {
-    chunks_.for_each([&](const ChunkRef& ref) {
-        if (StoredBatch* batch = store.find(ref)) batch->chunks[ref.index].queued_for &= ~mask();
-    });
-    core_.count(Counter::queue_dropped, chunks_.size());
-    chunks_.clear();
+    core_.count(Counter::queue_dropped,
+                drop_chunks_if(store, [](const StoredBatch&, const ChunkRef&) { return true; }));
 }
 
 bool Link::drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store) {
-    touch();
-    return std::erase_if(chunks_.lane_of({.flow = flow_of(publisher)}), [&](const ChunkRef& ref) {
-               StoredBatch* batch = store.find(ref);
-               if (batch == nullptr || !batch->is_message() || batch->header.publisher != publisher)
-                   return false;
-               batch->chunks[ref.index].queued_for &= ~mask();
-               return true;
+    const std::uint8_t flow = flow_of(publisher);
+    return drop_chunks_if(store, [&](const StoredBatch& batch, const ChunkRef& ref) {
+               return !ref.is_bulk && ref.flow == flow && batch.header.publisher == publisher;
            }) > 0;
+}
+
+void Link::drop_chunks_in(const wire::StreamRanges& held, ChunkStore& store) {
+    drop_chunks_if(store, [&](const StoredBatch& batch, const ChunkRef&) {
+        const wire::BatchHeader& header = batch.header;
+        return batch.is_message() && header.epoch == held.epoch &&
+               header.publisher == held.publisher &&
+               std::ranges::any_of(held.ranges, [&](const wire::NumberRange& range) {
+                   return range.first <= header.seq && header.seq <= range.last;
+               });
+    });
 }
 
 void Link::watch_progress(ChunkStore& store, Instant now) {
@@ -458,6 +502,7 @@ bool Link::fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, Chunk
             const ByteView encoded = encodings.get(codec, *batch, ref.index, has_short_path);
             if (writer.add_encoded(encoded)) {
                 sending_.push_back(ref);
+                drain_.note_sent(batch->chunks[ref.index].bytes.size());
                 core_.count(Counter::chunks_sent);
                 if (batch->is_message() && batch->first_from == 0) ++sending_own_;
             } else if (!writer.is_empty()) {

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "daemon/gossip/neighbour/channel.h"
+#include "daemon/gossip/neighbour/drain_meter.h"
 #include "daemon/gossip/neighbour/extra_queue.h"
 #include "daemon/gossip/neighbour/pacer.h"
 #include "daemon/gossip/neighbour/path_size.h"
@@ -32,6 +33,9 @@ public:
     // A neighbour asks for 512 of one message at a time.
     static constexpr std::size_t kBulkQueuedMax = 4'096;
     static constexpr std::size_t kControlsQueuedMax = 256;
+    // On a narrow link a topic's lane takes no batch beyond this wait. In a longer one everything
+    // would expire on the way, and nothing become whole.
+    static constexpr Duration kLaneTimeMax = std::chrono::seconds(4);
     static constexpr Duration kAskInterval = std::chrono::milliseconds(100);
     static constexpr Duration kSlowAfter = std::chrono::seconds(1);
     static constexpr Duration kRetireAfter = std::chrono::seconds(5);
@@ -50,6 +54,10 @@ public:
     bool reads_extras() const { return current().facts().reads_extras; }
     bool reads(wire::Extra extra) const { return (extras_read_ & wire::bit_of(extra)) != 0; }
     void set_extras_read(std::uint64_t bits);
+    bool tracks_streams() const { return tracks_streams_; }
+    bool is_leaf() const { return is_leaf_; }
+    bool can_be_hub() const { return tracks_streams_ && !is_leaf_; }
+    std::uint64_t extras_lost() const { return extras_.given_up(); }
     // A piece of a large message came without the one that it leans on. Until the next session the
     // neighbour sends each with all of its path, also what it is asked for in the same datagram.
     // False: it was told kHeardAfter ago, and has no excuse.
@@ -84,6 +92,12 @@ public:
     void handle_refused_size(std::size_t size, Instant now);
 
     void queue_chunk(StoredBatch& batch, std::uint16_t index);
+    // False: the link is too congested to take this batch now, or to deliver it while it lives.
+    bool has_time_for(const StoredBatch& batch, Instant now);
+    // On a narrow link, where a want often crosses the chunk that it asks for.
+    bool has_just_sent(const StoredBatch& batch, std::uint16_t index, Instant now) const;
+    // The neighbour says that it holds these.
+    void drop_chunks_in(const wire::StreamRanges& held, ChunkStore& store);
     void drop_chunks(ChunkStore& store);
     // Small messages of one publisher alone. False: none waited.
     bool drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store);
@@ -113,6 +127,8 @@ public:
     std::size_t chunks_queued() const { return chunks_.quick_size(); }
     std::size_t chunks_queued(std::uint8_t flow) const { return chunks_.size_of(flow); }
     std::size_t bulk_queued() const { return chunks_.bulk_size(); }
+    std::vector<SendQueue::Backlog> backlogs() const { return chunks_.backlogs(); }
+    const DrainMeter& drain() const { return drain_; }
 
     // Sends what is due and fits the outbox. True when it was cut short by the outbox's bound.
     bool flush(ChunkStore& store, ChunkEncodings& encodings, Now now);
@@ -150,11 +166,16 @@ public:
     Instant told_but_last_at{};
     // When the newest of our heartbeats that has arrived there was sent, by its echo.
     Instant echoed_at() const { return echoed_at_; }
+    // Until then the neighbour is taken to have a queue for us, as it has said: see Congestion.
+    Instant backlog_until{};
 
 private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
+    ChunkRef queued_ref(const StoredBatch& batch, std::uint16_t index) const;
+    template <typename Fits>
+    std::size_t drop_chunks_if(ChunkStore& store, const Fits& fits);
     const Channel& preferred() const;
     Channel& preferred() { return const_cast<Channel&>(std::as_const(*this).preferred()); }
     void handle_fates(const LossRecovery& recovery, Instant now);
@@ -184,11 +205,14 @@ private:
     crypto::NodeId id_;
     std::uint64_t peer_epoch_;
     bool is_chosen_;
+    bool tracks_streams_;
+    bool is_leaf_;
     std::vector<std::unique_ptr<Channel>> channels_;  // the one we send in first
     Instant rekey_at_;
     RoundTrip round_trip_;
     PathSize path_;
     Pacer pacer_;
+    DrainMeter drain_;
 
     SendQueue chunks_;
     std::deque<Bytes> controls_;  // encoded

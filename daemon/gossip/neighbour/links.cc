@@ -57,6 +57,8 @@ Link* Links::establish(Established established, Instant now, bool& is_new) {
     const auto slot = static_cast<std::size_t>(free - slots_.begin());
     *free = std::make_unique<Link>(core_, slot, std::move(established), now);
     used_ |= mask_of(slot);
+    if ((*free)->is_leaf()) leaves_ |= mask_of(slot);
+    if ((*free)->can_be_hub()) hubs_ |= mask_of(slot);
     by_id_.emplace((*free)->id(), slot);
     by_session_.emplace(session, slot);
     core_.count(Counter::links_opened);
@@ -116,7 +118,8 @@ void Links::forget(Link& link, std::string why, bool is_silent) {
     closed_.push_back({link.slot(), link.id(), link.at(), std::move(why), is_silent});
     for (const wire::SessionId session : link.sessions()) by_session_.erase(session);
     by_id_.erase(link.id());
-    used_ &= ~link.mask();
+    for (LinkMask* mask : {&used_, &leaves_, &hubs_, &core_.sites.outside, &core_.sites.trunks})
+        *mask &= ~link.mask();
     store_.forget_link(link.slot());
 }
 

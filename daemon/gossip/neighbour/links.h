@@ -40,6 +40,9 @@ public:
     bool is_linked_at(const Endpoint& at) const;
     std::size_t size() const { return by_id_.size(); }
     std::size_t chosen_count() const;
+    LinkMask leaves() const { return leaves_; }
+    // This host is a leaf and has a hub. Without one it does a full host's work.
+    bool acts_as_leaf() const { return core_.config.flood.leaf && hubs_ != 0; }
     bool is_full() const { return size() >= core_.config.limits.links; }
 
     template <typename Visit>
@@ -90,6 +93,8 @@ private:
     ChunkStore& store_;
     std::array<std::unique_ptr<Link>, kLinksMax> slots_;
     LinkMask used_ = 0;  // slots with a link: most of the 64 are empty
+    LinkMask leaves_ = 0;
+    LinkMask hubs_ = 0;  // Link::can_be_hub()
     std::map<crypto::NodeId, std::size_t> by_id_;
     std::unordered_map<wire::SessionId, std::size_t> by_session_;  // numbers of our own choosing
     std::vector<ClosedLink> closed_;

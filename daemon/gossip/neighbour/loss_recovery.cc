@@ -45,7 +45,8 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
     if (cut_at_ && newest_sent_at <= *cut_at_) return;
     cut_at_ = now;
     const bool is_delayed = round_trip.smoothed() > kDelayedFactor * round_trip.least();
-    size_ = std::max(size_ / 2, is_delayed ? kFloorDelayed : kFloor);
+    const bool is_queued = is_narrow_ && round_trip.smoothed() > round_trip.least() + kQueuedDelay;
+    size_ = std::max(size_ / 2, is_queued ? kFloorNarrow : is_delayed ? kFloorDelayed : kFloor);
     threshold_ = size_;
     acked_ = 0;
 }
@@ -59,14 +60,16 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
     round_since_ = now;
     const Duration quickest = std::exchange(round_least_, Duration::max());
     const std::size_t most = std::exchange(round_most_, 0);
-    if (most < kFloor) return;  // whatever was late, we have not made it so
+    if (most < floor_) return;  // whatever was late, we have not made it so
     const Duration uneven = round_trip.variation();
     const Duration allowed =
-        2 * least_ + (is_strict_ ? kQueueTimeStrict + uneven : kQueueTime + 4 * uneven);
+        2 * least_ + (floor_ < kFloor ? kQueueTime  // there the queue itself makes it uneven
+                      : is_strict_    ? kQueueTimeStrict + uneven
+                                      : kQueueTime + 4 * uneven);
     if (quickest > allowed) {
         const auto percent = static_cast<std::size_t>(100 * allowed / quickest);
         // Half of the way there: the next round still meets this queue.
-        size_ = std::max(kFloor, std::min(size_, most) * (100 + percent) / 200);
+        size_ = std::max(floor_, std::min(size_, most) * (100 + percent) / 200);
     } else if (most >= size_) {
         size_ = std::min(size_ + size_ / 4, CongestionWindow::kMax);
     }

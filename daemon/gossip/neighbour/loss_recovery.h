@@ -44,17 +44,21 @@ private:
 // Unlike there the window does not fall below kFloor: with one datagram in ten lost at random, as
 // on a bad radio link, NewReno alone would carry some hundred packets a second. That a loss comes
 // from too much traffic shows in the round trip: above kDelayedFactor times its least value the
-// floor is kFloorDelayed.
+// floor is kFloorDelayed. On a narrow link (DrainMeter) with a queue it is kFloorNarrow: many links
+// may share that bottleneck, and eight packets of each would overflow it.
 class CongestionWindow {
 public:
     static constexpr std::size_t kInitial = 32;
     static constexpr std::size_t kFloor = 32;
     static constexpr std::size_t kFloorDelayed = 8;
     static constexpr int kDelayedFactor = 4;
+    static constexpr std::size_t kFloorNarrow = 2;
+    static constexpr Duration kQueuedDelay = std::chrono::milliseconds(15);
     // 1,024 x 1.2 KB over a 1 ms LAN is 1.2 GB/s.
     static constexpr std::size_t kMax = 1024;
 
     std::size_t size() const { return size_; }
+    void set_narrow(bool is_narrow) { is_narrow_ = is_narrow; }
     // `was_full`: the sender would have sent more; only then has the window proved anything.
     void handle_acked(std::size_t packets, bool was_full);
     void handle_lost(Instant newest_sent_at, const RoundTrip& round_trip, Instant now);
@@ -64,6 +68,7 @@ private:
     std::size_t threshold_ = kMax;  // where slow start ends
     std::size_t acked_ = 0;         // towards the next packet more
     std::optional<Instant> cut_at_;
+    bool is_narrow_ = false;
 };
 
 // How many packets the way holds without a queue. The CongestionWindow grows until something is
@@ -80,9 +85,15 @@ public:
     static constexpr Duration kQueueTimeStrict = std::chrono::microseconds(200);
     // Twice what makes a neighbour acknowledge at once, so that the way is never empty.
     static constexpr std::size_t kFloor = 16;
+    // Sixteen packets of eight links take 0.6 s at 2 Mbit/s.
+    static constexpr std::size_t kFloorNarrow = 4;
 
     std::size_t size() const { return size_; }
     void set_strict(bool is_strict) { is_strict_ = is_strict; }
+    void set_narrow(bool is_narrow) {
+        floor_ = is_narrow ? kFloorNarrow : kFloor;
+        size_ = std::max(size_, floor_);
+    }
     // `took`: without the time that the ack was held back. `in_flight`: before it came.
     void handle_acked(Instant sent_at, Duration took, std::size_t in_flight,
                       const RoundTrip& round_trip, Instant now);
@@ -90,6 +101,7 @@ public:
 private:
     std::size_t size_ = CongestionWindow::kMax;
     bool is_strict_ = false;
+    std::size_t floor_ = kFloor;
     Duration least_ = Duration::max();
     Duration round_least_ = Duration::max();
     std::size_t round_most_ = 0;  // in flight
@@ -128,6 +140,14 @@ public:
 
     bool has_room() const { return weight_ < window_.size(); }
     void keep_queues_short(bool is_on) { delay_window_.set_strict(is_on); }
+    void set_narrow(bool is_narrow) {
+        window_.set_narrow(is_narrow);
+        delay_window_.set_narrow(is_narrow);
+    }
+    // In flight, or settled behind a packet that is. Takes time in the number of those.
+    bool has_just_sent(const ChunkRef& chunk) const {
+        return std::ranges::find(chunks_, chunk) != chunks_.end();
+    }
     bool is_way_full() const { return weight_ >= delay_window_.size(); }
     std::size_t window() const { return window_.size(); }
     // When an ack last settled something, or the first packet in flight was sent.

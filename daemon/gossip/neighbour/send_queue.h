@@ -16,6 +16,9 @@ namespace hearsay::gossip {
 // apart by a byte of their key: two that share it share a lane (Stochastic Fairness Queueing,
 // McKenney 1990). Records share one: after a mass join there are those of everybody.
 //
+// Within a publisher's turn its topics take turns, so an alarm does not wait behind the same host's
+// logs. With kTopicLanesMax lanes in use, further topics of a publisher share one lane.
+//
 // Bulk has every other turn, and leaves a quarter of the congestion window free. So a short message
 // waits for one piece of a large one, not for a thousand, and a flood of short ones cannot stop a
 // large one either.
@@ -26,21 +29,29 @@ class SendQueue {
 public:
     using Lane = std::deque<ChunkRef>;
     static constexpr std::size_t kShortLane = 3;  // chunks: 2 KB of messages
+    static constexpr std::size_t kTopicLanesMax = 64;
+
+    // What waits of one publisher, or of large messages, without what the neighbour catches up on.
+    struct Backlog {
+        std::size_t chunks = 0;
+        ChunkRef newest;
+    };
 
     Lane& lane_of(const ChunkRef& chunk) {
-        return chunk.is_bulk ? bulk_ : lane_of_publisher(chunk.flow);
+        return chunk.is_bulk ? bulk_ : quick_lane_of(chunk);
     }
     std::size_t quick_size() const {
         std::size_t size = 0;
-        for (const Flow& flow : quick_) size += flow.lane.size();
+        for (const Flow& flow : quick_) size += flow.size();
         return size;
     }
     std::size_t size_of(std::uint8_t flow) const {
         const auto found = std::ranges::find(quick_, flow, &Flow::of);
-        return found == quick_.end() ? 0 : found->lane.size();
+        return found == quick_.end() ? 0 : found->size();
     }
     std::size_t bulk_size() const { return bulk_.size(); }
     std::size_t size() const { return quick_size() + bulk_size(); }
+    std::vector<Backlog> backlogs() const;
 
     // Lost ones go first again, in their order.
     void put_back(std::span<const ChunkRef> chunks) {
@@ -64,10 +75,13 @@ public:
         return quick != nullptr || bulk_.empty() || recovery.is_way_full() ? quick : &bulk_;
     }
 
-    template <typename Visit>
-    void for_each(const Visit& visit) const {
-        for (const Flow& flow : quick_) std::for_each(flow.lane.begin(), flow.lane.end(), visit);
-        std::for_each(bulk_.begin(), bulk_.end(), visit);
+    // Returns how many were removed.
+    template <typename Fits>
+    std::size_t remove_if(const Fits& fits) {
+        std::size_t count = std::erase_if(bulk_, fits);
+        for (Flow& flow : quick_)
+            for (Topic& topic : flow.topics) count += std::erase_if(topic.lane, fits);
+        return count;
     }
     void clear() {
         quick_.clear();
@@ -75,42 +89,40 @@ public:
     }
 
 private:
+    struct Topic {
+        std::uint16_t hash = 0;
+        bool is_catch_up = false;
+        Lane lane;
+    };
     struct Flow {
         std::uint8_t of = 0;  // ChunkRef::flow
-        Lane lane;
+        std::vector<Topic> topics;
+        std::size_t turn = 0;
+
+        std::size_t size() const {
+            std::size_t size = 0;
+            for (const Topic& topic : topics) size += topic.lane.size();
+            return size;
+        }
     };
 
     static bool may_go(const Lane& lane, const LossRecovery& recovery) {
         return !lane.empty() && (lane.size() <= kShortLane || !recovery.is_way_full());
     }
     bool may_send_quick(const LossRecovery& recovery) const {
-        return std::ranges::any_of(quick_,
-                                   [&](const Flow& flow) { return may_go(flow.lane, recovery); });
+        for (const Flow& flow : quick_)
+            for (const Topic& topic : flow.topics)
+                if (may_go(topic.lane, recovery)) return true;
+        return false;
     }
     bool may_send_bulk(const LossRecovery& recovery) const {
         return !bulk_.empty() && !recovery.is_way_full() &&
                recovery.weight() < recovery.window() - recovery.window() / 4;
     }
 
-    // An empty lane is anybody's: there are as many as have been in use at once.
-    Lane& lane_of_publisher(std::uint8_t flow) {
-        Flow* free = nullptr;
-        for (Flow& each : quick_) {
-            if (each.of == flow) return each.lane;
-            if (each.lane.empty()) free = &each;
-        }
-        if (free == nullptr) free = &quick_.emplace_back();
-        free->of = flow;
-        return free->lane;
-    }
-
-    Lane* next_quick(const LossRecovery& recovery) {
-        for (std::size_t i = 0; i < quick_.size(); ++i) {
-            turn_ = (turn_ + 1) % quick_.size();
-            if (may_go(quick_[turn_].lane, recovery)) return &quick_[turn_].lane;
-        }
-        return nullptr;
-    }
+    Flow& flow_of(std::uint8_t publisher);
+    Lane& quick_lane_of(const ChunkRef& chunk);
+    Lane* next_quick(const LossRecovery& recovery);
 
     std::vector<Flow> quick_;
     Lane bulk_;

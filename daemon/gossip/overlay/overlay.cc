@@ -34,29 +34,43 @@ Overlay::Overlay(Core& core, Links& links, Membership& membership, Handshakes& h
       explore_at_(now + core_.random.between(0s, kExploreInterval)) {}
 
 bool Overlay::is_small() const {
-    return membership_.alive_count() <= kEveryoneMax &&
+    return !links_.acts_as_leaf() && membership_.alive_count() <= kEveryoneMax &&
            candidates_.size() - hint_count_ <= 4 * kEveryoneMax;
+}
+
+bool Overlay::is_counted(const Link& link) const {
+    return !dependents_.contains(link.id()) && !sites_.partners().contains(link.id());
+}
+
+Overlay::LinkCounts Overlay::counts() const {
+    LinkCounts result;
+    links_.for_each([&](const Link& link) {
+        if (is_counted(link)) ++(link.is_chosen() ? result.chosen : result.accepted);
+    });
+    return result;
 }
 
 // Whom nobody else has chosen would have too few when one of them goes.
 std::size_t Overlay::chosen_wanted() const {
-    return links_.size() == links_.chosen_count() ? kChosen + 1 : kChosen;
+    return counts().accepted == 0 ? kChosen + 1 : kChosen;
 }
 
 bool Overlay::wants_links(Instant now) const {
-    return links_.chosen_count() + handshakes_.hopeful_dials(now) < chosen_wanted();
+    if (links_.acts_as_leaf()) return false;  // tend_hubs()
+    return counts().chosen + handshakes_.hopeful_dials(now) < chosen_wanted();
 }
 
 // The fifth stays until two others have come, so that one that comes and goes moves nothing.
 bool Overlay::has_chosen_too_many() const {
-    const std::size_t chosen = links_.chosen_count();
-    return chosen > kChosen + 1 || (chosen > kChosen && links_.size() - chosen > 1);
+    const auto [chosen, accepted] = counts();
+    return chosen > kChosen + 1 || (chosen > kChosen && accepted > 1);
 }
 
 bool Overlay::needs_tending() const {
     if (is_small()) return false;
-    const std::size_t chosen = links_.chosen_count();
-    return chosen < chosen_wanted() || has_chosen_too_many() || links_.size() - chosen > kAccepted;
+    if (links_.acts_as_leaf()) return links_.size() != kHubs;
+    const auto [chosen, accepted] = counts();
+    return chosen < chosen_wanted() || has_chosen_too_many() || accepted > kAccepted;
 }
 
 void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::NodeId> id,
@@ -124,6 +138,7 @@ void Overlay::schedule(const Endpoint& at, Candidate& candidate, Instant next_tr
 }
 
 void Overlay::handle_link_up(const crypto::NodeId& id, const Endpoint& at) {
+    sites_.mark_links();
     const auto found = candidates_.find(at);
     if (found == candidates_.end()) return;
     found->second.id = id;
@@ -133,6 +148,9 @@ void Overlay::handle_link_up(const crypto::NodeId& id, const Endpoint& at) {
 void Overlay::handle_link_down(const crypto::NodeId& id, const Endpoint& at, bool has_left,
                                Instant now) {
     tend_at_ = std::min(tend_at_, now);
+    // Hubs that it had no use for are needed now.
+    if (core_.config.flood.leaf && links_.size() < kHubs)
+        std::erase_if(full_, [&](const auto& entry) { return entry.first != id; });
     if (is_small()) add(at, LearntFrom::presence, id, now);
     for (auto& [place, candidate] : candidates_)
         if (candidate.id == id) {
@@ -189,7 +207,14 @@ bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Insta
     if (!candidate.id) return false;
     return *candidate.id == core_.self_id || links_.find(*candidate.id) != nullptr ||
            is_avoided(*candidate.id, now) ||
-           (has_no_room(*candidate.id, now) && links_.size() > 0);
+           (links_.size() > 0 &&
+            (has_no_room(*candidate.id, now) || is_living_leaf(*candidate.id)));
+}
+
+bool Overlay::is_living_leaf(const crypto::NodeId& id) const {
+    const Member* const member = membership_.find(id);
+    return member != nullptr && member->state == MemberState::alive &&
+           member->has_flag(wire::kFlagLeaf);
 }
 
 bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
@@ -198,6 +223,7 @@ bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
 }
 
 bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {
+    if (links_.acts_as_leaf() && links_.size() >= kHubs && is_owner_alive(candidate)) return false;
     if (candidate.source == LearntFrom::operator_ || is_small()) return true;
     // A beacon of somebody who is not with us: a newcomer, or the other half of a split.
     if (is_hint(candidate)) return true;
@@ -205,8 +231,9 @@ bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {
     // known to whoever had no room, and most have none either.
     const bool is_handed = candidate.source == LearntFrom::close;
     if (wants_links(now)) return !is_handed || membership_.alive_count() <= kEveryoneMax;
-    // So may be a seed that is none of the living.
-    return candidate.source == LearntFrom::seed && !is_owner_alive(candidate);
+    // So may be a seed that is none of the living. A leaf may reach no hub but its seeds.
+    return candidate.source == LearntFrom::seed &&
+           (!is_owner_alive(candidate) || links_.acts_as_leaf());
 }
 
 // A hint whose owner has turned out to be a member, who is chosen from the directory, or not.
@@ -228,6 +255,7 @@ bool Overlay::may_follow_hint(const Endpoint& at, Instant now) {
 
 void Overlay::handle_timeout(Now now) {
     dial_due(now.monotonic);
+    if (sites_.is_on() && plan_at_ <= now.monotonic) follow_sites(now.monotonic);
     if (tend_at_ <= now.monotonic) tend(now);
     if (dial_failed_at_ <= now.monotonic) dial_failed(now.monotonic);
     if (explore_at_ <= now.monotonic) explore(now.monotonic);
@@ -269,7 +297,8 @@ std::vector<const Member*> Overlay::draw_to_dial(MemberState state, std::size_t 
                                                  Instant now) const {
     return membership_.draw(count, [&](const Member& member) {
         return member.state == state && !member.is_linked && !is_avoided(member.id, now) &&
-               (state != MemberState::alive || !has_no_room(member.id, now));
+               (state != MemberState::alive ||
+                !(has_no_room(member.id, now) || member.has_flag(wire::kFlagLeaf)));
     });
 }
 
@@ -284,7 +313,12 @@ void Overlay::tend(Now now) {
     tend_at_ = now.monotonic + core_.random.between(kTendInterval * 8 / 10,
                                                     kTendInterval * 12 / 10);
     std::erase_if(full_, [&](const auto& entry) { return entry.second <= now.monotonic; });
+    std::erase_if(turned_away_, [&](const auto& entry) {
+        return now.monotonic - entry.second.last > 2 * kFullTime;
+    });
+    if (links_.acts_as_leaf()) return tend_hubs(now);
     if (is_small()) return;
+    find_dependents();
     choose(now.monotonic);
     choose_kin(now.monotonic);
     trim(now);
@@ -316,6 +350,7 @@ void Overlay::dial_failed(Instant now) {
 // to us or that a presence names are members anyway, and the same few old ones for many of us.
 void Overlay::explore(Instant now) {
     explore_at_ = now + core_.random.between(kExploreInterval * 9 / 10, kExploreInterval * 11 / 10);
+    if (links_.acts_as_leaf()) return;
     if (is_small() || core_.random.below(membership_.alive_count()) >= kExploreTogether) return;
     const auto is_member = [&](const Candidate& candidate) {
         return candidate.source == LearntFrom::close || candidate.source == LearntFrom::presence ||
@@ -335,6 +370,7 @@ void Overlay::explore(Instant now) {
 std::optional<Instant> Overlay::next_deadline() const {
     std::optional<Instant> next;
     if (needs_tending()) next = tend_at_;
+    if (sites_.is_on()) next = earliest(next, plan_at_);
     if (!is_small()) next = earliest(next, explore_at_);
     if (membership_.failed_count() > 0) next = earliest(next, dial_failed_at_);
     if (!due_.empty() && handshakes_.has_room()) next = earliest(next, due_.begin()->first);
@@ -368,6 +404,7 @@ Link* Overlay::spare_accepted(Instant now) {
     Link* newest = nullptr;
     links_.for_each([&](Link& link) {
         if (link.is_chosen() || now - link.opened_at < kSurplusTime || is_needed_kin(link)) return;
+        if (!is_counted(link)) return;
         if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
     });
     return newest;
@@ -388,7 +425,7 @@ Link* Overlay::oldest_guest(Instant now) {
 std::size_t Overlay::count_settled_accepted(Instant now) const {
     std::size_t count = 0;
     links_.for_each([&](const Link& link) {
-        if (!link.is_chosen() && now - link.opened_at >= kSurplusTime) ++count;
+        if (!link.is_chosen() && now - link.opened_at >= kSurplusTime && is_counted(link)) ++count;
     });
     return count;
 }
@@ -415,7 +452,7 @@ void Overlay::close_newest_chosen(Now now) {
     Link* newest = nullptr;
     links_.for_each([&](Link& link) {
         if (!link.is_chosen() || now.monotonic - link.opened_at < kSurplusTime) return;
-        if (is_asked_for(link.at()) || is_needed_kin(link)) return;
+        if (is_asked_for(link.at()) || is_needed_kin(link) || !is_counted(link)) return;
         if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
     });
     if (newest != nullptr) close_full(*newest, now);
@@ -431,7 +468,7 @@ void Overlay::close_full(Link& link, Now now) {
     Ways ways(membership_);
     for (const Member* member : membership_.draw(kHandedMax, [&](const Member& each) {
              return each.id != link.id() && each.state == MemberState::alive &&
-                    !each.presence().addresses.empty();
+                    !each.presence().addresses.empty() && !each.has_flag(wire::kFlagLeaf);
          })) {
         // One that it names itself: where it was reached may mean nothing to another.
         const std::vector<Endpoint> best = ways.to(*member);
@@ -439,6 +476,9 @@ void Overlay::close_full(Link& link, Now now) {
         if (named != best.end()) handed.push_back(*named);
     }
     note_full(link.id(), now.monotonic);
+    if (!link.is_chosen() && turned_away_.size() < kAvoidedMax)
+        turned_away_.try_emplace(link.id(), Turned{now.monotonic, {}}).first->second.last =
+            now.monotonic;
     links_.close(link, {wire::CloseReason::full, handed}, "room was made for others", now);
 }
 
@@ -446,24 +486,95 @@ void Overlay::note_full(const crypto::NodeId& id, Instant now) {
     if (full_.size() < kAvoidedMax) full_[id] = now + kFullTime;
 }
 
+// ---- leaves, sites and hosts that cannot be dialled ---------------------------------------------
+
+// Rule 6. Hubs of the own site stay before others, and old links before new ones.
+void Overlay::tend_hubs(Now now) {
+    std::vector<Link*> hubs;
+    std::vector<Link*> surplus;
+    links_.for_each([&](Link& link) {
+        const bool is_hub = link.can_be_hub() && link.service() == Link::Service::all;
+        (is_hub ? hubs : surplus).push_back(&link);
+    });
+    std::ranges::stable_sort(hubs, {}, [&](const Link* link) {
+        return std::pair(!sites_.partners().contains(link->id()), link->opened_at);
+    });
+    for (; hubs.size() > kHubs; hubs.pop_back()) surplus.push_back(hubs.back());
+    for (Link* const link : surplus) {
+        if (hubs.empty() || now.monotonic - link->opened_at < kSurplusTime) continue;
+        if (link->tracks_streams()) {
+            close_full(*link, now);
+        } else {  // it floods us, and only this reason keeps a released version away for long
+            avoid(link->id(), false, now.monotonic);
+            links_.close(*link, wire::CloseReason::asked, "a leaf keeps hubs only", now);
+        }
+    }
+    if (hubs.size() == kHubs) return;
+    // Several at once: most may be out of reach, and the surplus is closed again.
+    for (const Member* member : draw_kin(wire::kFlagTracksStreams, kHubs, now.monotonic))
+        if (core_.outbox.has_room()) dial_member(*member, now.monotonic);
+}
+
+bool Overlay::is_dependent(const Link& link) const {
+    if (link.is_leaf()) return true;
+    if (link.is_chosen()) return false;
+    const auto turned = turned_away_.find(link.id());
+    if (turned != turned_away_.end() && turned->second.last - turned->second.first >= kFullTime / 2)
+        return true;
+    // NAT: it comes from an address that it does not know as its own.
+    const Member* const member = membership_.find(link.id());
+    if (member == nullptr || link.at().is_link_local() || link.at().is_loopback()) return false;
+    const std::vector<Endpoint>& own = member->presence().addresses;
+    return !own.empty() && own.size() < kAddressesMax &&
+           std::ranges::find(own, link.at().address, &Endpoint::address) == own.end();
+}
+
+// Rule 7. One stays a dependent for as long as its link lasts.
+void Overlay::find_dependents() {
+    std::erase_if(dependents_, [&](const auto& id) { return links_.find(id) == nullptr; });
+    const std::size_t most = kDependentsMax * core_.config.limits.links / kLinksMax;
+    links_.for_each([&](const Link& link) {
+        if (dependents_.size() < most && is_dependent(link)) dependents_.insert(link.id());
+    });
+}
+
+void Overlay::follow_sites(Instant now) {
+    plan_at_ = now + kPlanInterval;
+    sites_.plan();
+    if (partners_at_ > now || links_.is_full()) return;
+    partners_at_ = now + kPartnerInterval;
+    for (const crypto::NodeId& id : sites_.partners())
+        if (links_.find(id) == nullptr && !is_avoided(id, now) &&
+            !(core_.config.flood.leaf && has_no_room(id, now)))
+            dial_member(*membership_.find(id), now);
+}
+
 // ---- kin ----------------------------------------------------------------------------------------
 // Rule 5.
 
 namespace {
 
-// Who has the first has the second too.
-constexpr std::array kKinships{wire::kFlagKeepsMessages, wire::kFlagReadsExtras};
-
-bool has_flag(const Member* member, std::uint16_t flag) {
-    return member != nullptr && member->spoken != nullptr &&
-           (member->spoken->header.flags & flag) != 0;
-}
+// Who has one has the following too.
+constexpr std::array kKinships{wire::kFlagTracksStreams, wire::kFlagKeepsMessages,
+                               wire::kFlagReadsExtras};
 
 }  // namespace
 
 bool Overlay::is_kin(const Link& link, std::uint16_t flag) const {
+    if (link.is_leaf()) return false;
+    if (flag == wire::kFlagTracksStreams) return link.tracks_streams();
     if (flag == wire::kFlagReadsExtras) return link.reads_extras();
-    return link.reads(wire::Extra::kept_digest) || has_flag(membership_.find(link.id()), flag);
+    const Member* const member = membership_.find(link.id());
+    return link.reads(wire::Extra::kept_digest) || (member != nullptr && member->has_flag(flag));
+}
+
+std::vector<const Member*> Overlay::draw_kin(std::uint16_t flag, std::size_t count,
+                                             Instant now) const {
+    return membership_.draw(count, [&](const Member& member) {
+        return member.state == MemberState::alive && !member.is_linked &&
+               !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
+               member.has_flag(flag) && !member.has_flag(wire::kFlagLeaf);
+    });
 }
 
 std::size_t Overlay::kin_count(std::uint16_t flag) const {
@@ -484,11 +595,7 @@ void Overlay::choose_kin(Instant now) {
     for (const std::uint16_t flag : kKinships) {
         if (kin_count(flag) >= kKin) return;
         kin_at_ = now + kKinInterval;
-        const auto drawn = membership_.draw(kKin - kin_count(flag), [&](const Member& member) {
-            return member.state == MemberState::alive && !member.is_linked &&
-                   !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
-                   has_flag(&member, flag);
-        });
+        const auto drawn = draw_kin(flag, kKin - kin_count(flag), now);
         for (const Member* member : drawn)
             if (core_.outbox.has_room()) dial_member(*member, now);
         if (!drawn.empty()) return;

@@ -5,6 +5,7 @@
 
 #include "daemon/gossip/neighbour/handshakes.h"
 #include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/overlay/sites.h"
 #include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
@@ -27,7 +28,12 @@ namespace hearsay::gossip {
 //      ever; and every kExploreInterval up to kExploreTogether nodes of the network dial a place
 //      that rules 1 and 2 do not ask for.
 //   5. Who reads extras (wire/plaintext.h) keeps links with kKin others that do, where there are
-//      any: what is for them alone has a way then. Likewise who keeps messages.
+//      any: what is for them alone has a way then. Likewise who keeps messages, and who can
+//      be a hub.
+//   6. A leaf keeps kHubs hubs and, once it has one, no other link. Nobody chooses a leaf.
+//   7. Some links do not count for rule 2: those that Sites asks for, and up to kDependentsMax of
+//      hosts that have few others to go to. These are leaves, hosts behind NAT, and hosts that keep
+//      coming back after they were closed for want of room, as from behind a firewall.
 //
 // A candidate is a place that was named to us, with whoever named it: a seed for ever, a member's
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
@@ -57,6 +63,10 @@ public:
     static constexpr std::size_t kExploreTogether = 30;  // of all nodes in that time
     static constexpr Duration kTendInterval = std::chrono::milliseconds(500);
     static constexpr Duration kSurplusTime = std::chrono::seconds(1);
+    static constexpr std::size_t kHubs = 2;
+    static constexpr std::size_t kDependentsMax = 48;
+    static constexpr Duration kPlanInterval = std::chrono::seconds(1);  // of Sites
+    static constexpr Duration kPartnerInterval = std::chrono::seconds(2);
     static constexpr std::size_t kKin = 2;
     // Where there are none all members are looked at for them: a millisecond for 50,000, a guess.
     static constexpr Duration kKinInterval = std::chrono::seconds(5);
@@ -109,6 +119,17 @@ private:
         return is_hint(candidate) || candidate.source == LearntFrom::scan;
     }
     unsigned hellos_for(const Candidate& candidate) const;
+    struct LinkCounts {
+        std::size_t chosen = 0;
+        std::size_t accepted = 0;
+    };
+    LinkCounts counts() const;
+    bool is_counted(const Link& link) const;
+    bool is_dependent(const Link& link) const;
+    void find_dependents();
+    bool is_living_leaf(const crypto::NodeId& id) const;
+    void follow_sites(Instant now);
+    void tend_hubs(Now now);
     std::size_t chosen_wanted() const;
     bool wants_links(Instant now) const;
     bool has_chosen_too_many() const;
@@ -128,6 +149,7 @@ private:
     void choose_kin(Instant now);
     // `flag`, of a presence, says in what.
     bool is_kin(const Link& link, std::uint16_t flag) const;
+    std::vector<const Member*> draw_kin(std::uint16_t flag, std::size_t count, Instant now) const;
     std::size_t kin_count(std::uint16_t flag) const;
     bool is_needed_kin(const Link& link) const;
     void dial_failed(Instant now);
@@ -158,6 +180,15 @@ private:
     std::map<crypto::NodeId, Avoided> avoided_;
     std::map<Endpoint, Instant> hinted_;  // addresses that had a HELLO for a hint, until when
     std::map<crypto::NodeId, Instant> full_;
+    struct Turned {
+        Instant first;
+        Instant last;
+    };
+    std::map<crypto::NodeId, Turned> turned_away_;  // callers, for want of room
+    std::set<crypto::NodeId> dependents_;
+    Sites sites_{core_, links_, membership_};
+    Instant plan_at_;
+    Instant partners_at_;
     Instant tend_at_;
     Instant kin_at_;
     Instant dial_failed_at_;

@@ -44,6 +44,10 @@ struct Member {
 
     const Presence& presence() const;
     std::uint8_t secrets_mark() const;  // see Secrets; 0: it tells none
+    // In the header of its presence.
+    bool has_flag(std::uint16_t flag) const {
+        return spoken != nullptr && (spoken->header.flags & flag) != 0;
+    }
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     void become(MemberState next, Instant now) {

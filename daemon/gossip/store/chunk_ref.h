@@ -12,6 +12,8 @@ struct ChunkRef {
     std::uint16_t index = 0;
     bool is_bulk = false;   // of a large message, and not its first: see Fetch
     std::uint8_t flow = 0;  // the same for all messages of one publisher: see SendQueue
+    std::uint16_t topic = 0;   // a hash of it
+    bool is_catch_up = false;  // in a queue: its batch is older than the link
     bool operator==(const ChunkRef&) const = default;
 };
 

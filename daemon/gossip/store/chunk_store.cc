@@ -1,6 +1,7 @@
 #include "daemon/gossip/store/chunk_store.h"
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 
 #include "base/insist.h"
@@ -37,6 +38,7 @@ wire::Chunk StoredBatch::frame(std::uint16_t index, bool has_short_path, PathSpa
 
 ChunkStore::ChunkStore(std::uint64_t bytes_max, const crypto::ShortHashKey& hash_key)
     : bytes_max_(bytes_max),
+      hash_key_(hash_key),
       by_uid_(16, {&slots_, {hash_key}}, {&slots_}),
       shares_(bytes_max, hash_key) {}
 
@@ -80,6 +82,11 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.hops = 0;
     batch.first_from = 0;
     batch.is_urgent = false;
+    batch.deferred_for = 0;
+    batch.topic_hash =
+        static_cast<std::uint16_t>(crypto::short_hash(hash_key_, bytes_of(batch.topic)));
+    batch.letter_size = 0;
+    batch.stored_at = Instant::max();
     batch.deadline = deadline;
     batch.byte_count = kBatchOverhead + kChunkOverhead * header.chunk_count +
                        batch.tree.byte_count();
@@ -136,8 +143,8 @@ void ChunkStore::forget_gone() {
 
 RemovedBatch ChunkStore::removal_of(const StoredBatch& batch, bool is_expired) {
     const wire::BatchHeader& header = batch.header;
-    return {header.publisher, header.epoch,     header.seq,
-            header.kind,      batch.is_whole(), is_expired};
+    return {header.publisher, header.epoch, header.seq,    header.kind,
+            batch.is_whole(), is_expired,   batch.deadline};
 }
 
 void ChunkStore::give_up(StoredBatch& batch, std::vector<RemovedBatch>& removed) {
@@ -206,25 +213,33 @@ void StoreShares::add(StoredBatch& batch) {
         share.number = next_number_--;
         order_.emplace(std::pair(share.step, share.number), &share);
     }
-    batch.place = {&share, share.newest, nullptr};
-    (share.newest != nullptr ? share.newest->place.newer : share.oldest) = &batch;
-    share.newest = &batch;
+    GroupKey key{static_cast<std::uint8_t>(std::bit_width(batch.header.lifetime_ms)),
+                 batch.topic_hash};
+    if (share.groups.size() >= kGroupsMax && !share.groups.contains(key)) key.topic = 0;
+    Group& group = share.groups.try_emplace(key, Group{key}).first->second;
+    batch.place = {&share, &group, group.newest, nullptr};
+    (group.newest != nullptr ? group.newest->place.newer : group.oldest) = &batch;
+    group.newest = &batch;
     grow(batch, batch.byte_count);
 }
 
 void StoreShares::grow(const StoredBatch& batch, std::size_t bytes) {
     batch.place.share->bytes += bytes;
+    batch.place.group->bytes += bytes;
     reorder(*batch.place.share);
 }
 
 void StoreShares::remove(StoredBatch& batch) {
     const Place place = std::exchange(batch.place, {});
     Share& share = *place.share;
-    (place.older != nullptr ? place.older->place.newer : share.oldest) = place.newer;
-    (place.newer != nullptr ? place.newer->place.older : share.newest) = place.older;
+    Group& group = *place.group;
+    (place.older != nullptr ? place.older->place.newer : group.oldest) = place.newer;
+    (place.newer != nullptr ? place.newer->place.older : group.newest) = place.older;
+    group.bytes -= batch.byte_count;
+    if (group.oldest == nullptr) share.groups.erase(GroupKey(group.key));
     share.bytes -= batch.byte_count;
     reorder(share);
-    if (share.oldest != nullptr) return;
+    if (!share.groups.empty()) return;
     order_.erase({share.step, share.number});
     shares_.erase(crypto::NodeId(share.publisher));
 }
@@ -238,12 +253,24 @@ void StoreShares::reorder(Share& share) {
 }
 
 StoredBatch* StoreShares::next_out(const StoredBatch& keep) const {
-    for (auto most = order_.rbegin(); most != order_.rend(); ++most) {
-        StoredBatch* oldest = most->second->oldest;
-        if (oldest == &keep) oldest = oldest->place.newer;
-        if (oldest != nullptr) return oldest;
-    }
+    for (auto most = order_.rbegin(); most != order_.rend(); ++most)
+        if (StoredBatch* const out = next_out_of(*most->second, keep)) return out;
     return nullptr;
+}
+
+StoredBatch* StoreShares::next_out_of(const Share& share, const StoredBatch& keep) {
+    std::array<std::uint64_t, 33> class_bytes{};  // by the width of 32 bits
+    for (const auto& [key, group] : share.groups) class_bytes[key.lifetime_class] += group.bytes;
+    StoredBatch* out = nullptr;
+    std::pair<std::uint64_t, std::uint64_t> most;
+    for (const auto& [key, group] : share.groups) {
+        StoredBatch* const oldest = group.oldest == &keep ? keep.place.newer : group.oldest;
+        const std::pair size{class_bytes[key.lifetime_class], group.bytes};
+        if (oldest == nullptr || size <= most) continue;
+        most = size;
+        out = oldest;
+    }
+    return out;
 }
 
 std::uint64_t StoreShares::check_invariants() const {
@@ -251,17 +278,21 @@ std::uint64_t StoreShares::check_invariants() const {
     std::uint64_t all = 0;
     for (const auto& [publisher, share] : shares_) {
         INSIST(order_.at({share.step, share.number}) == &share && share.publisher == publisher);
-        INSIST(share.step == share.bytes / step_size_ && share.oldest != nullptr);
+        INSIST(share.step == share.bytes / step_size_ && !share.groups.empty());
         std::uint64_t bytes = 0;
-        const StoredBatch* last = nullptr;
-        for (const StoredBatch* batch = share.oldest; batch != nullptr;
-             batch = batch->place.newer) {
-            INSIST(batch->place.share == &share && batch->place.older == last);
-            INSIST(batch->header.publisher == publisher);
-            bytes += batch->byte_count;
-            last = batch;
+        for (const auto& [key, group] : share.groups) {
+            const std::uint64_t before = bytes;
+            const StoredBatch* last = nullptr;
+            for (const StoredBatch* batch = group.oldest; batch != nullptr;
+                 batch = batch->place.newer) {
+                INSIST(batch->place.share == &share && batch->place.group == &group);
+                INSIST(batch->place.older == last && batch->header.publisher == publisher);
+                bytes += batch->byte_count;
+                last = batch;
+            }
+            INSIST(last != nullptr && group.newest == last && group.bytes == bytes - before);
         }
-        INSIST(share.newest == last && share.bytes == bytes);
+        INSIST(share.bytes == bytes);
         all += bytes;
     }
     return all;

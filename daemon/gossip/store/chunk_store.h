@@ -22,28 +22,43 @@ inline std::uint8_t flow_of(const crypto::NodeId& publisher) {
     return std::max<std::uint8_t>(publisher.bytes[0], 1);
 }
 
-// Which batch leaves a full store: the oldest of the publisher whose batches take most (max-min
-// fairness). So a member that floods, or that begins messages of 4,096 chunks and never ends them,
-// pushes out its own and nobody else's, and what a quiet publisher has said stays until it expires.
+// Which batch leaves a full store: of the publisher whose batches take most (max-min fairness), of
+// its lifetimes the class that takes most, of that the largest topic, and of that the oldest. So a
+// member that floods, or that begins messages of 4,096 chunks and never ends them, pushes out its
+// own and nobody else's, and logs push out logs, not the same host's one order.
 //
 // Shares are compared in steps of 1/64 of the store, so that few batches move their publisher in
 // the order. Of publishers in the same step the first to come loses first.
 //
-// Batches of one publisher are a list through the batches themselves, so a place here costs its
-// publisher some hundred bytes and a batch three pointers.
+// The batches of one group are a list through the batches themselves, so a place here costs its
+// publisher some hundred bytes and a batch four pointers. Beyond kGroupsMax groups of a publisher,
+// further topics share one group for each class.
 class StoreShares {
 public:
+    static constexpr std::size_t kGroupsMax = 64;
+
+    struct GroupKey {
+        std::uint8_t lifetime_class = 0;  // each covers a factor of two
+        std::uint16_t topic = 0;
+        auto operator<=>(const GroupKey&) const = default;
+    };
+    struct Group {
+        GroupKey key;
+        std::uint64_t bytes = 0;
+        StoredBatch* oldest = nullptr;
+        StoredBatch* newest = nullptr;
+    };
     struct Share {
         crypto::NodeId publisher;
         std::uint64_t bytes = 0;
         std::uint64_t step = 0;    // what it is ordered by
         std::uint64_t number = 0;  // falls with each new publisher
-        StoredBatch* oldest = nullptr;
-        StoredBatch* newest = nullptr;
+        std::map<GroupKey, Group> groups;
     };
     // In each batch.
     struct Place {
         Share* share = nullptr;
+        Group* group = nullptr;
         StoredBatch* older = nullptr;
         StoredBatch* newer = nullptr;
     };
@@ -51,7 +66,7 @@ public:
     StoreShares(std::uint64_t bytes_max, const crypto::ShortHashKey& hash_key)
         : step_size_(bytes_max / 64 + 1), shares_(16, KeyedHash{hash_key}) {}
 
-    // As the newest of its publisher, with the bytes it takes now.
+    // As the newest of its group, with the bytes it takes now.
     void add(StoredBatch& batch);
     // It has grown by so much.
     void grow(const StoredBatch& batch, std::size_t bytes);
@@ -65,6 +80,7 @@ public:
 
 private:
     void reorder(Share& share);
+    static StoredBatch* next_out_of(const Share& share, const StoredBatch& keep);
 
     std::uint64_t step_size_;
     std::uint64_t next_number_ = UINT64_MAX;
@@ -93,8 +109,12 @@ struct StoredBatch {
     std::vector<StoredChunk> chunks;  // chunk_count of them
     std::size_t held_count = 0;
     LinkMask first_from = 0;          // the link that brought it first; none: published here
+    LinkMask deferred_for = 0;        // links too congested for it: left to repair
     std::uint8_t hops = 0;            // links it crossed to get here
     bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
+    std::uint16_t topic_hash = 0;
+    std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
+    Instant stored_at;              // of messages
     Instant deadline;
     std::size_t byte_count = 0;
     std::uint32_t slot = 0;
@@ -107,7 +127,7 @@ struct StoredBatch {
     bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
     ChunkRef ref(std::uint16_t index) const {
         const std::uint8_t flow = is_message() && !is_urgent ? flow_of(header.publisher) : 0;
-        return {slot, generation, index, is_large() && index > 0, flow};
+        return {slot, generation, index, is_large() && index > 0, flow, topic_hash};
     }
     // The chunk as a frame to relay; views into this batch and `path`. Who asked for a piece of a
     // large message has its header, so the piece goes without; and with a short path, if it reads
@@ -124,6 +144,7 @@ struct RemovedBatch {
     wire::Kind kind = wire::Kind::message;
     bool was_whole = false;
     bool is_expired = false;  // else evicted for room
+    Instant deadline{};
 };
 
 // Keeps verified chunks until their batch's deadline, to deliver them, relay them and answer
@@ -204,6 +225,7 @@ private:
     void forget_gone();
 
     std::uint64_t bytes_max_;
+    crypto::ShortHashKey hash_key_;
     std::uint64_t bytes_ = 0;
     std::vector<Slot> slots_;
     std::vector<std::uint32_t> free_;

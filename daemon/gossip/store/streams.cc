@@ -19,7 +19,8 @@ std::uint64_t add_saturating(std::uint64_t a, std::uint64_t b) {
 
 }  // namespace
 
-Streams::Streams(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
+Streams::Streams(Core& core, std::size_t count_max)
+    : core_(core), count_max_(count_max), progress_(core, count_max) {}
 
 Stream* Streams::find(const StreamKey& key) {
     const auto found = streams_.find(key);
@@ -47,6 +48,30 @@ void Streams::touch(Stream& stream, Instant now) {
     stream.forget_at = now + std::chrono::milliseconds(wire::kLifetimeMsMax) +
                        2 * core_.config.flood.clock_skew_max;
     by_age_.emplace(stream.forget_at, stream.key);
+}
+
+void Streams::settle(Stream& stream, const wire::NumberRange& range) {
+    StreamWindow& window = stream.settled;
+    const std::uint64_t given_up = window.given_up();
+    hole_count_ -= std::min(hole_count_, window.hole_count());
+    window.settle(range);
+    // One is always allowed, so that other streams cannot take all room from this one.
+    window.limit_holes(kHolesInAllMax - std::min(hole_count_, kHolesInAllMax - 1));
+    hole_count_ += window.hole_count();
+    core_.count(Counter::streams_given_up, window.given_up() - given_up);
+}
+
+void Streams::reopen(Instant now) {
+    progress_.reopen(now);
+    for (const auto& [key, stream] : streams_) {
+        const Progress::Entry* const entry = progress_.find(key);
+        if (entry == nullptr) continue;
+        const StreamWindow& window = stream.settled;
+        progress_.account(key, {1, window.complete_to()});
+        for (auto run = window.next_settled(entry->excused_to); run;
+             run = window.next_settled(run->last))
+            progress_.account(key, *run);
+    }
 }
 
 void Streams::note_stored(Stream& stream, std::uint64_t seq, std::uint32_t slot) {
@@ -85,12 +110,14 @@ std::optional<Instant> Streams::next_deadline() const {
 }
 
 void Streams::erase(std::map<StreamKey, Stream>::iterator at) {
+    hole_count_ -= std::min(hole_count_, at->second.settled.hole_count());
     by_change_.erase(at->second.changed);
     by_age_.erase({at->second.forget_at, at->first});
     streams_.erase(at);
 }
 
 void Streams::check_invariants() const {
+    progress_.check_invariants();
     INSIST(streams_.size() <= count_max_);
     INSIST(by_age_.size() == streams_.size());
     for (const auto& [change, key] : by_change_) {
@@ -104,64 +131,27 @@ void Streams::check_invariants() const {
     }
 }
 
-// ---- ranges of numbers --------------------------------------------------------------------------
-
-bool RangeSet::contains(std::uint64_t number) const {
-    const auto after = ranges_.upper_bound(number);
-    return after != ranges_.begin() && number <= std::prev(after)->second;
-}
-
-void RangeSet::add(std::uint64_t number) {
-    if (contains(number)) return;
-    auto after = ranges_.upper_bound(number);
-    const bool joins_after = after != ranges_.end() && after->first == number + 1;
-    if (after != ranges_.begin() && std::prev(after)->second + 1 == number) {
-        const auto before = std::prev(after);
-        before->second = joins_after ? after->second : number;
-        if (joins_after) ranges_.erase(after);
-        return;
-    }
-    const std::uint64_t last = joins_after ? after->second : number;
-    if (joins_after) ranges_.erase(after);
-    ranges_.emplace(number, last);
-}
-
-void RangeSet::remove(std::uint64_t number) {
-    auto after = ranges_.upper_bound(number);
-    if (after == ranges_.begin()) return;
-    const auto range = std::prev(after);
-    const auto [first, last] = *range;
-    if (number > last) return;
-    if (number == first)
-        ranges_.erase(range);
-    else
-        range->second = number - 1;
-    if (number != last) ranges_.emplace(number + 1, last);
-}
-
-std::size_t RangeSet::copy_highest(std::span<wire::NumberRange> out) const {
-    const std::size_t count = std::min(out.size(), ranges_.size());
-    auto range = std::prev(ranges_.end(), static_cast<std::ptrdiff_t>(count));
-    for (std::size_t i = 0; i < count; ++i, ++range) out[i] = {range->first, range->second};
-    return count;
-}
-
 // ---- what is settled ----------------------------------------------------------------------------
 
-StreamWindow::StreamWindow(std::uint64_t width_max) : width_max_(width_max) {
+StreamWindow::StreamWindow(std::uint64_t width_max, std::size_t holes_max)
+    : width_max_(width_max), holes_max_(holes_max) {
     INSIST(width_max > 0);
     INSIST(width_max <= std::uint64_t{1} << 32);
 }
 
 bool StreamWindow::is_settled(std::uint64_t seq) const {
-    if (seq <= floor_) return true;
+    if (seq <= floor_) return !holes_.contains(seq);
     if (seq - floor_ > ring_bits()) return false;
     return (bits_[(seq / 64) & (bits_.size() - 1)] >> (seq % 64) & 1) != 0;
 }
 
 bool StreamWindow::settle(std::uint64_t seq) {
     if (is_settled(seq)) return false;
-    if (seq - floor_ > width_max_) give_up_through(seq - width_max_);
+    if (seq <= floor_) {
+        settle({seq, seq});
+        return true;
+    }
+    if (seq - floor_ > width_max_) slide_to(seq - width_max_);
     top_ = std::max(top_, seq);
     if (seq == floor_ + 1) {
         floor_ = seq;
@@ -175,11 +165,15 @@ bool StreamWindow::settle(std::uint64_t seq) {
 }
 
 void StreamWindow::settle(const wire::NumberRange& range) {
-    if (range.first > range.last || range.last <= floor_) return;
+    if (range.first > range.last) return;
+    holes_.remove(range);
+    limit_holes(holes_max_);
+    if (range.last <= floor_) return;
     if (range.last - floor_ > width_max_ && range.first > floor_ + 1)
-        give_up_through(std::min(range.first - 1, range.last - width_max_));
+        slide_to(std::min(range.first - 1, range.last - width_max_));
     if (range.first <= floor_ + 1) {
-        settle_to(range.last);
+        raise_floor(range.last);
+        absorb();
         return;
     }
     for (std::uint64_t seq = range.first; seq < range.last; ++seq) settle(seq);
@@ -187,23 +181,27 @@ void StreamWindow::settle(const wire::NumberRange& range) {
 }
 
 std::uint64_t StreamWindow::settle_to(std::uint64_t seq) {
-    if (seq <= floor_) return 0;
-    const std::uint64_t missed = raise_floor(seq);
+    const std::uint64_t in_holes = holes_.remove({0, seq});
+    if (seq <= floor_) return in_holes;
+    const std::uint64_t missed = in_holes + raise_floor(seq);
     absorb();
     return missed;
 }
 
 std::optional<wire::NumberRange> StreamWindow::next_missing(std::uint64_t after) const {
-    return next_run(after, false);
+    const auto hole = after < floor_ ? holes_.first_present({after + 1, floor_}) : std::nullopt;
+    return hole ? hole : next_run(after, false);
 }
 
 std::optional<wire::NumberRange> StreamWindow::next_settled(std::uint64_t after) const {
-    return next_run(after, true);
+    after = std::max(after, complete_to());
+    const auto run = after < floor_ ? holes_.first_absent({after + 1, floor_}) : std::nullopt;
+    return run ? run : next_run(after, true);
 }
 
 std::vector<wire::NumberRange> StreamWindow::settled_ranges(std::size_t count_max) const {
     std::vector<wire::NumberRange> ranges;
-    auto run = next_settled(floor_);
+    auto run = next_settled(0);
     while (run && ranges.size() < count_max) {
         ranges.push_back(*run);
         run = next_settled(run->last);
@@ -251,9 +249,24 @@ std::uint64_t StreamWindow::raise_floor(std::uint64_t seq) {
     return missed;
 }
 
-void StreamWindow::give_up_through(std::uint64_t seq) {
-    given_up_ = add_saturating(given_up_, raise_floor(seq));
+// Precondition: seq > floor_. What is missing up to it becomes holes.
+void StreamWindow::slide_to(std::uint64_t seq) {
+    holes_.add({floor_ + 1, seq});
+    const std::uint64_t last = std::min({seq, top_, ring_end()});
+    for (std::uint64_t at = floor_; at < last;) {
+        const Piece piece = piece_after(at, last);
+        for (std::uint64_t set = bits_[piece.word] & piece.mask; set != 0; set &= set - 1)
+            holes_.remove(piece.base + static_cast<std::uint64_t>(std::countr_zero(set)));
+        at += piece.count;
+    }
+    raise_floor(seq);
     absorb();
+    limit_holes(holes_max_);
+}
+
+void StreamWindow::limit_holes(std::size_t count) {
+    while (holes_.range_count() > count)
+        given_up_ = add_saturating(given_up_, holes_.remove(*holes_.first_present({0, kLast})));
 }
 
 // Raises the floor over what is settled right above it; frees a ring that holds nothing.
@@ -311,6 +324,7 @@ std::optional<wire::NumberRange> StreamWindow::next_run(std::uint64_t after,
 
 void StreamWindow::check_invariants() const {
     INSIST(floor_ <= top_);
+    INSIST(hole_count() <= holes_max_ && (holes_.is_empty() || holes_.highest() <= floor_));
     INSIST(top_ - floor_ <= width_max_);
     INSIST(floor_ == kLast || !is_settled(floor_ + 1));
     INSIST(bits_.empty() || std::has_single_bit(bits_.size()));

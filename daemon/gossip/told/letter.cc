@@ -69,6 +69,13 @@ std::optional<Letter> decode_letter(ByteView bytes) {
     return letter;
 }
 
+bool is_for(const Addressee& host, const Letter& letter) {
+    if (letter.kind == Letter::Kind::answer) return letter.asker == host.id;
+    if (letter.kind == Letter::Kind::reminder)
+        return std::ranges::find(letter.silent, first_bytes_of(host.id)) != letter.silent.end();
+    return is_meant(host, letter.to);
+}
+
 bool is_meant(const Addressee& host, std::span<const std::string> to) {
     if (to.empty()) return true;
     const std::string key = crypto::to_text(host.id);

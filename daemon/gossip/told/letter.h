@@ -61,5 +61,7 @@ struct Addressee {
     std::span<const std::string> roles;
 };
 bool is_meant(const Addressee& host, std::span<const std::string> to);
+// The same for every kind of letter.
+bool is_for(const Addressee& host, const Letter& letter);
 
 }  // namespace hearsay::gossip

@@ -11,7 +11,7 @@ struct Stage {
     explicit Stage(const config::Gossip& config = {}, unsigned number = 1);
     MessageParts parts() {
         return {links,   store, streams,      records, membership, desk,
-                keeping, tree,  backpressure, fetch,   pace};
+                keeping, tree,  backpressure, fetch,   pace,       filters};
     }
 
     // Node `number` at place(number) becomes a neighbour; told of to repair and membership.
@@ -50,6 +50,7 @@ struct Stage {
     Backpressure backpressure;
     Fetch fetch;
     PublishPace pace;
+    LeafFilters filters{core, links, streams, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;

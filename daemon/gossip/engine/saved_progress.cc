@@ -1,0 +1,54 @@
+#include "daemon/gossip/engine/saved_progress.h"
+
+#include "base/byte_io.h"
+#include "crypto/hash.h"
+
+namespace hearsay::gossip {
+namespace {
+
+constexpr std::string_view kProgressMagic = "hearsay-progress-1\n";
+constexpr std::size_t kSavedStreamSize = 64;
+
+}  // namespace
+
+Bytes encode_progress(const Progress& progress, ByteView state, Now now) {
+    Bytes out;
+    ByteWriter writer(out);
+    writer.bytes(bytes_of(kProgressMagic));
+    writer.bytes(crypto::blake2b({state}).view());
+    for (const auto* each = progress.changed_after(0); each != nullptr;
+         each = progress.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        const auto age = (now.monotonic - entry.grown_at) / std::chrono::milliseconds(1);
+        writer.bytes(key.publisher.view());
+        writer.u64(key.epoch);
+        writer.u64(entry.head);
+        writer.u64(entry.reported_to());
+        writer.u64(now.wall.ms - std::min(now.wall.ms, static_cast<std::uint64_t>(age)));
+    }
+    const crypto::Hash checksum = crypto::blake2b({out});
+    writer.bytes(checksum.view());
+    return out;
+}
+
+void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now now) {
+    if (bytes.size() < crypto::Hash::kSize) return;
+    const ByteView content = bytes.first(bytes.size() - crypto::Hash::kSize);
+    ByteReader reader(content);
+    if (crypto::Hash::from(bytes.last(crypto::Hash::kSize)) != crypto::blake2b({content}) ||
+        text_of(reader.bytes(kProgressMagic.size())) != kProgressMagic ||
+        reader.fixed<crypto::Hash>() != crypto::blake2b({state}) ||
+        reader.rest().size() % kSavedStreamSize != 0)
+        return;
+    progress.note_clean_restart();
+    while (!reader.at_end()) {
+        const StreamKey key{reader.fixed<crypto::NodeId>(), reader.u64()};
+        const std::uint64_t head = reader.u64();
+        const std::uint64_t reported_to = reader.u64();
+        const std::uint64_t age_ms = now.wall.ms - std::min(now.wall.ms, reader.u64());
+        const std::chrono::milliseconds age(std::min<std::uint64_t>(age_ms, UINT32_MAX));
+        progress.restore(key, head, reported_to, now.monotonic - age, now.monotonic);
+    }
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,150 @@
+#include "daemon/gossip/messages/delivery_frames.h"
+
+#include "base/byte_io.h"
+
+namespace hearsay::gossip {
+namespace {
+
+void write_stream_key(ByteWriter& writer, const StreamKey& key) {
+    writer.bytes(key.publisher.view());
+    writer.u64(key.epoch);
+}
+
+StreamKey read_stream_key(ByteReader& reader) {
+    return {reader.fixed<crypto::NodeId>(), reader.u64()};
+}
+
+bool is_tracked(const wire::NumberRange& range) {
+    return range.first > 0 && range.first <= range.last && range.last <= Progress::kNumberMax;
+}
+
+}  // namespace
+
+Bytes encode_heads(std::span<const Head> heads) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.u8(static_cast<std::uint8_t>(heads.size()));
+    for (const Head& head : heads) {
+        write_stream_key(writer, head.stream);
+        writer.u64(head.number);
+        writer.u32(head.age_ms);
+    }
+    return bytes;
+}
+
+std::optional<std::vector<Head>> decode_heads(ByteView bytes) {
+    ByteReader reader(bytes);
+    const std::size_t count = reader.u8();
+    if (count > Head::kPerFrameMax) return std::nullopt;
+    std::vector<Head> heads(count);
+    for (Head& head : heads) head = {read_stream_key(reader), reader.u64(), reader.u32()};
+    if (!reader.at_end()) return std::nullopt;
+    return heads;
+}
+
+Bytes encode_inquiry(const Inquiry& inquiry) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_stream_key(writer, inquiry.stream);
+    writer.u32(inquiry.id);
+    writer.u64(inquiry.range.first);
+    writer.u64(inquiry.range.last);
+    return bytes;
+}
+
+std::optional<Inquiry> decode_inquiry(ByteView bytes) {
+    ByteReader reader(bytes);
+    const Inquiry inquiry{read_stream_key(reader), reader.u32(), {reader.u64(), reader.u64()}};
+    if (!reader.at_end() || inquiry.id == 0 || !is_tracked(inquiry.range)) return std::nullopt;
+    return inquiry;
+}
+
+bool Listing::append(State state, wire::NumberRange range) {
+    if (!runs.empty() && runs.back().state == state) {
+        runs.back().range.last = range.last;
+        return true;
+    }
+    if (runs.size() == kRunsMax) return false;
+    runs.push_back({state, range});
+    return true;
+}
+
+Bytes encode_listing(const Listing& listing) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    write_stream_key(writer, listing.stream);
+    writer.u32(listing.inquiry);
+    writer.u32(listing.filter_version);
+    writer.u8(listing.has_evicted ? 1 : 0);
+    writer.u64(listing.runs.front().range.first);
+    for (const Listing::Run& run : listing.runs) {
+        writer.u8(static_cast<std::uint8_t>(run.state));
+        writer.u64(run.range.last);
+    }
+    return bytes;
+}
+
+std::optional<Listing> decode_listing(ByteView bytes) {
+    ByteReader reader(bytes);
+    Listing listing{read_stream_key(reader), reader.u32(), reader.u32(), reader.u8() != 0};
+    std::uint64_t first = reader.u64();
+    do {
+        const Listing::Run run{Listing::State{reader.u8()}, {first, reader.u64()}};
+        if (!reader.ok() || run.state > Listing::State::filtered || !is_tracked(run.range) ||
+            !listing.append(run.state, run.range))
+            return std::nullopt;
+        first = run.range.last + 1;
+    } while (!reader.at_end());
+    return listing;
+}
+
+Bytes encode_filter(const Filter& filter) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.u32(filter.version);
+    writer.u8(filter.is_primary ? 1 : 0);
+    for (const std::string& pattern : filter.topics) {
+        writer.u8(static_cast<std::uint8_t>(pattern.size()));
+        writer.bytes(bytes_of(pattern));
+    }
+    return bytes;
+}
+
+std::optional<Filter> decode_filter(ByteView bytes) {
+    ByteReader reader(bytes);
+    Filter filter{reader.u32(), reader.u8() != 0, {}};
+    while (!reader.rest().empty() && filter.topics.size() < config::kLeafTopicsMax) {
+        const std::size_t size = reader.u8();
+        filter.topics.emplace_back(text_of(reader.bytes(size)));
+    }
+    if (!reader.at_end() || filter.version == 0) return std::nullopt;
+    return filter;
+}
+
+Bytes encode_notice(const CongestionNotice& notice) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.bytes(notice.publisher.view());
+    writer.bytes(notice.batch.view());
+    writer.bytes(notice.host.view());
+    writer.u32(notice.wait_ms);
+    writer.u32(notice.share);
+    writer.u32(notice.host_rate);
+    writer.u8(notice.hops);
+    return bytes;
+}
+
+std::optional<CongestionNotice> decode_notice(ByteView bytes) {
+    ByteReader reader(bytes);
+    const CongestionNotice notice{.publisher = reader.fixed<crypto::NodeId>(),
+                                  .batch = reader.fixed<crypto::Uid>(),
+                                  .host = reader.fixed<crypto::NodeId>(),
+                                  .wait_ms = reader.u32(),
+                                  .share = reader.u32(),
+                                  .host_rate = reader.u32(),
+                                  .hops = reader.u8()};
+    if (!reader.at_end()) return std::nullopt;
+    return notice;
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,80 @@
+#pragma once
+
+#include "daemon/gossip/store/progress.h"
+
+namespace hearsay::gossip {
+
+// The extras of neighbours that set wire::kFlagTracksStreams; their bytes are in docs/PROTOCOL.md.
+// Each decoder returns nullopt for bytes that are cut short, too long or out of bounds.
+
+// The highest number that a stream is known to have.
+struct Head {
+    static constexpr std::size_t kPerFrameMax = 22;  // of 52 bytes each
+
+    StreamKey stream;
+    std::uint64_t number = 0;
+    std::uint32_t age_ms = 0;
+};
+Bytes encode_heads(std::span<const Head> heads);
+std::optional<std::vector<Head>> decode_heads(ByteView bytes);
+
+// "What do you know of these numbers?" A Listing with the same id answers.
+struct Inquiry {
+    StreamKey stream;
+    std::uint32_t id = 0;
+    wire::NumberRange range;
+};
+Bytes encode_inquiry(const Inquiry& inquiry);
+std::optional<Inquiry> decode_inquiry(ByteView bytes);
+
+// What its sender knows of consecutive numbers of a stream.
+struct Listing {
+    static constexpr std::size_t kRunsMax = 120;  // of 9 bytes each
+
+    enum class State : std::uint8_t {
+        absent,
+        held,      // it can be asked for
+        expected,  // it may be there soon
+        filtered,  // it is not for the leaf that is told
+    };
+    struct Run {
+        State state{};
+        wire::NumberRange range;
+    };
+
+    StreamKey stream;
+    std::uint32_t inquiry = 0;  // 0: unasked, and State::absent says nothing
+    std::uint32_t filter_version = 0;
+    bool has_evicted = false;  // a batch of this stream that would still live
+    std::vector<Run> runs{};   // not empty; each begins behind the one before
+
+    // False: it is full.
+    bool append(State state, wire::NumberRange range);
+    std::uint64_t last() const { return runs.back().range.last; }
+};
+Bytes encode_listing(const Listing& listing);
+std::optional<Listing> decode_listing(ByteView bytes);
+
+// What a leaf wants of a neighbour. Extras come in any order, so the highest version counts.
+struct Filter {
+    std::uint32_t version = 0;
+    bool is_primary = false;  // this neighbour also pushes batches of several chunks
+    std::vector<std::string> topics;
+};
+Bytes encode_filter(const Filter& filter);
+std::optional<Filter> decode_filter(ByteView bytes);
+
+// A publisher's messages queue up before `host`. It travels back the way that `batch` came.
+struct CongestionNotice {
+    crypto::NodeId publisher;
+    crypto::Uid batch;
+    crypto::NodeId host;
+    std::uint32_t wait_ms = 0;    // of that publisher's newest chunk
+    std::uint32_t share = 0;      // bytes a second that the link carries for it
+    std::uint32_t host_rate = 0;  // bytes a second that `host` receives in all
+    std::uint8_t hops = 0;
+};
+Bytes encode_notice(const CongestionNotice& notice);
+std::optional<CongestionNotice> decode_notice(ByteView bytes);
+
+}  // namespace hearsay::gossip

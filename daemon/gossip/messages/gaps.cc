@@ -1,0 +1,235 @@
+#include "daemon/gossip/messages/gaps.h"
+
+namespace hearsay::gossip {
+
+void Gaps::Search::update(const Progress::Entry& entry, Instant now) {
+    if (heads.empty() || now - heads.back().first >= std::chrono::seconds(1))
+        heads.emplace_back(now, entry.head);
+    while (heads.size() > 1 && now - heads[1].first >= kReportAfter + kAnswerWait)
+        heads.erase(heads.begin());
+    const std::uint64_t first = entry.first_hole()->first;
+    if (std::exchange(lowest, first) != first) lowest_since = now;
+}
+
+std::uint64_t Gaps::Search::head_at(Instant time) const {
+    std::uint64_t result = 0;
+    for (const auto& [at, head] : heads)
+        if (at <= time) result = head;
+    return result;
+}
+
+std::optional<Instant> Gaps::next_deadline() const {
+    if (progress_.with_holes().empty() || parts_.links.size() == 0) return std::nullopt;
+    return tick_at_;
+}
+
+void Gaps::handle_timeout(Instant now) {
+    if (tick_at_ > now) return;
+    if (progress_.with_holes().empty() || parts_.links.size() == 0) return searches_.clear();
+    tick_at_ = now + kTick;
+    limit_ranges(now);
+    std::erase_if(searches_, [&](const auto& search) {
+        return !progress_.with_holes().contains(search.first);
+    });
+    for (const StreamKey& key : progress_.with_holes())
+        searches_[key].update(*progress_.find(key), now);
+
+    std::size_t running = 0;
+    std::multimap<Instant, StreamKey> due;  // those that have waited longest go first
+    for (auto& [key, search] : searches_) {
+        const auto& round = search.round;
+        if (round && (round->awaited == 0 || now - round->asked_at >= kAnswerWait))
+            conclude(key, search, now);
+        if (round)
+            ++running;
+        else if (search.ask_at <= now)
+            due.emplace(search.ask_at, key);
+    }
+    for (const auto& [since, key] : due)
+        if (running < kInquiriesMax && inquire(key, searches_[key], now)) ++running;
+}
+
+bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
+    const Progress::Entry& entry = *progress_.find(key);
+    // A leaf gets no Have, so what is older than its links it can find in no other way.
+    const std::uint64_t old =
+        core_.config.flood.leaf ? std::max(entry.excused_to, entry.offline_to) : 0;
+    const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
+    const auto hole = entry.first_hole(search.next);
+    if (!hole || hole->first > last) {
+        if (std::exchange(search.next, 1) != 1) search.ask_at = now + kPassPause;
+        return false;
+    }
+    last_id_ = last_id_ % UINT32_MAX + 1;
+    Round& round = search.round.emplace(Round{last_id_, {hole->first, last}, now});
+    parts_.links.for_each([&](Link& link) {
+        if (!link.tracks_streams() || link.service() != Link::Service::all ||
+            !repair_.is_source(link, key))
+            return;
+        if (link.queue_extra(wire::Extra::inquiry, encode_inquiry({key, round.id, round.page})))
+            round.awaited |= link.mask();
+        else
+            round.is_incomplete = true;
+    });
+    return true;
+}
+
+void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now) {
+    using enum Listing::State;
+    const StreamKey& key = listing.stream;
+    if (!repair_.is_source(from, key)) return;
+    Round* round = nullptr;
+    std::uint64_t overdue = 0;
+    if (listing.inquiry == 0) {
+        progress_.note_claim(key, listing.last(), now, now);
+    } else {
+        const auto found = searches_.find(key);
+        if (found == searches_.end() || !found->second.round) return;
+        round = &*found->second.round;
+        if (round->id != listing.inquiry || (round->awaited & from.mask()) == 0 ||
+            listing.runs.front().range.first != round->page.first)
+            return;
+        round->awaited &= ~from.mask();
+        round->page.last = std::min(round->page.last, listing.last());
+        round->has_evicted |= listing.has_evicted;
+        if (now - found->second.lowest_since >= kOverdueAfter) overdue = found->second.lowest;
+    }
+    for (const auto& [state, range] : listing.runs) {
+        if (state == held) {
+            repair_.note_offer(from, key, range, false, now);
+            if (range.first == overdue)
+                repair_.note_offer(from, key, {overdue, overdue}, true, now);
+        } else if (state == filtered && parts_.filters.is_current(listing.filter_version)) {
+            progress_.account(key, range);
+            deliveries_.note_skipped();
+        }
+        if (round == nullptr) continue;
+        if (state == absent)
+            repair_.withdraw_offer(from, key, range);
+        else
+            round->obtainable.add(range);
+    }
+}
+
+void Gaps::handle_link_down(std::size_t slot) {
+    for (auto& [key, search] : searches_) {
+        if (!search.round || (search.round->awaited & mask_of(slot)) == 0) continue;
+        search.round->awaited &= ~mask_of(slot);
+        search.round->is_incomplete = true;
+    }
+}
+
+void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
+    const Round round = *std::exchange(search.round, std::nullopt);
+    search.next = round.page.last + 1;
+    search.ask_at = now;
+    const bool is_stuck = now - search.lowest_since >= kGiveUpAfter;
+    if (!is_stuck && (round.is_incomplete || round.awaited != 0)) return;
+
+    const Progress::Entry& entry = *progress_.find(key);
+    const std::uint64_t last =
+        std::min(round.page.last, search.head_at(round.asked_at - kReportAfter));
+    RangeSet holes;
+    for (auto hole = entry.first_hole(round.page.first); hole && hole->first <= last;
+         hole = entry.first_hole(hole->last + 1))
+        holes.add({hole->first, std::min(hole->last, last)});
+    if (!is_stuck)
+        for (const auto& [from, to] : still_coming(key, round)) holes.remove({from, to});
+    give_up(key, std::move(holes), round.has_evicted || is_stuck, now);
+}
+
+// Of released versions and new links there is no answer, but their Haves count.
+// What is settled would be refused.
+RangeSet Gaps::still_coming(const StreamKey& key, const Round& round) {
+    LinkMask unasked = 0;
+    parts_.links.for_each([&](const Link& link) {
+        if (!link.tracks_streams() || link.opened_at >= round.asked_at) unasked |= link.mask();
+    });
+    RangeSet coming = repair_.offers(key, unasked);
+    for (const auto& [first, last] : round.obtainable) coming.add({first, last});
+    if (const Stream* const stream = parts_.streams.find(key)) {
+        const StreamWindow& window = stream->settled;
+        coming.remove({1, window.complete_to()});
+        for (auto run = window.next_settled(round.page.first - 1);
+             run && run->first <= round.page.last; run = window.next_settled(run->last))
+            coming.remove(*run);
+    }
+    return coming;
+}
+
+void Gaps::limit_ranges(Instant now) {
+    std::size_t count = 0;
+    for (const StreamKey& key : progress_.with_holes())
+        count += progress_.find(key)->accounted.range_count();
+    if (count <= kRangesMax) return;
+    const std::size_t share = 1 + kRangesMax / 2 / progress_.with_holes().size();
+    for (const StreamKey& key : std::set(progress_.with_holes())) {
+        const Progress::Entry& entry = *progress_.find(key);
+        RangeSet holes;
+        for (auto hole = entry.first_hole();
+             hole && holes.range_count() + share < entry.accounted.range_count();
+             hole = entry.first_hole(hole->last + 1))
+            holes.add(*hole);
+        give_up(key, std::move(holes), true, now);
+    }
+}
+
+// A publisher of a released version tells no heads. If it is older than this process, then what
+// lies below its first number here is taken to be older too.
+std::uint64_t Gaps::excused_to(const StreamKey& key) const {
+    const Progress::Entry& entry = *progress_.find(key);
+    if (parts_.keeping.is_out(key.publisher)) return entry.head;
+    const Member* const member = parts_.membership.find(key.publisher);
+    const bool is_untold = member != nullptr && member->spoken != nullptr &&
+                           !member->has_flag(wire::kFlagTracksStreams) && entry.excused_to == 0 &&
+                           wire::run_of(key.epoch) < core_.started_wall.ms;
+    return is_untold ? entry.first_head.value_or(0) : entry.excused_to;
+}
+
+// `may_live`: they may not simply have expired.
+void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now) {
+    if (holes.is_empty()) return;
+    for (const auto& [first, last] : holes) progress_.account(key, {first, last});
+    deliveries_.note_skipped();
+    holes.remove({1, excused_to(key)});
+    if (holes.is_empty()) return;
+    MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
+    missed.batches = holes.remove(missed.within);
+    const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.config.flood.leaf;
+    missed.messages = is_for_all ? missed.batches : 0;
+    missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
+    report(key, missed, now);
+}
+
+void Gaps::report(const StreamKey& key, const MissedBatches& missed, Instant now) {
+    core_.count(Counter::batches_missed, missed.batches);
+    deliveries_.add_loss(missed.messages, now);
+    Event event;
+    event.kind = EventKind::messages_missed;
+    event.member = key.publisher;
+    event.missed = missed;
+    if (const Member* const member = parts_.membership.find(key.publisher))
+        event.name = member->presence().name;
+    core_.outbox.tell(std::move(event));
+    if (missed.was_offline) return;
+
+    std::erase_if(losses_, [&](const auto& loss) {
+        return now - loss.second.at >= DeliverySnapshot::kLossShownFor;
+    });
+    if (losses_.size() >= kLossesMax && !losses_.contains(key.publisher))
+        losses_.erase(std::ranges::min_element(losses_, {}, [](const auto& loss) {
+            return loss.second.at;
+        }));
+    Loss& loss = losses_[key.publisher];
+    loss = {loss.batches + missed.batches, now};
+}
+
+std::vector<DeliverySnapshot::Loss> Gaps::losses(Instant now) const {
+    std::vector<DeliverySnapshot::Loss> result;
+    for (const auto& [publisher, loss] : losses_)
+        if (now - loss.at < DeliverySnapshot::kLossShownFor)
+            result.push_back({publisher, loss.batches, now - loss.at});
+    return result;
+}
+
+}  // namespace hearsay::gossip

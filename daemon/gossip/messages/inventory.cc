@@ -1,0 +1,112 @@
+#include "daemon/gossip/messages/inventory.h"
+
+namespace hearsay::gossip {
+
+void Inventory::handle_link_up(const Link& link) {
+    peers_[link.slot()] = {};
+    budget_.handle_link_up(link.slot());
+}
+
+void Inventory::hurry() {
+    for (Peer& peer : peers_) peer.tell_at = {};
+}
+
+bool Inventory::is_served(const Link& link) {
+    return link.tracks_streams() && link.service() == Link::Service::all &&
+           (!link.is_leaf() || parts_.filters.version_of(link) != 0);
+}
+
+// ---- heads --------------------------------------------------------------------------------------
+
+void Inventory::handle_timeout(Instant now) {
+    parts_.links.for_each([&](Link& link) {
+        Peer& peer = peers_[link.slot()];
+        if (peer.tell_at > now || !is_served(link)) return;
+        if (std::exchange(peer.extras_lost, link.extras_lost()) != link.extras_lost())
+            peer.told.reset();
+        bool has_more = true;
+        for (int frame = 0; frame < kFramesAtOnce && has_more; ++frame)
+            has_more = tell_heads(link, peer, now);
+        peer.tell_at = now + (has_more ? kPause : kInterval);
+    });
+}
+
+bool Inventory::is_worth_telling(const StreamKey& key, Duration age) const {
+    const std::uint64_t run = wire::run_of(key.epoch);
+    if (key.publisher == core_.self_id) return age < kEndedRunTime || run == core_.epoch;
+    if (parts_.links.acts_as_leaf()) return false;
+    const Member* const member = parts_.membership.find(key.publisher);
+    return age < kEndedRunTime || (member != nullptr && member->epoch == run);
+}
+
+// True: there is more. The first frame is sent even if it is empty: see Progress::note_joined().
+bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
+    const Progress& progress = parts_.streams.progress();
+    std::uint64_t told = peer.told.value_or(0);
+    std::vector<Head> heads;
+    while (heads.size() < Head::kPerFrameMax) {
+        const auto* const next = progress.changed_after(told);
+        if (next == nullptr) break;
+        const auto& [key, entry] = *next;
+        told = entry.changed;
+        const Duration age = now - entry.grown_at;
+        const auto ms = std::clamp<std::int64_t>(age / std::chrono::milliseconds(1), 0, UINT32_MAX);
+        if (is_worth_telling(key, age))
+            heads.push_back({key, entry.head, static_cast<std::uint32_t>(ms)});
+    }
+    const bool is_needed = !heads.empty() || !peer.told;
+    if (is_needed && !link.queue_extra(wire::Extra::heads, encode_heads(heads))) return true;
+    peer.told = told;
+    return heads.size() == Head::kPerFrameMax;
+}
+
+void Inventory::handle_heads(const Link& from, std::span<const Head> heads, Instant now) {
+    Progress& progress = parts_.streams.progress();
+    if (!from.is_leaf()) progress.note_joined(now);
+    for (const Head& head : heads)
+        if (repair_.is_source(from, head.stream))
+            progress.note_claim(head.stream, head.number,
+                                now - std::chrono::milliseconds(head.age_ms), now);
+}
+
+// ---- listings -----------------------------------------------------------------------------------
+
+void Inventory::handle_inquiry(Link& from, const Inquiry& inquiry, Instant now) {
+    const Stream* const stream = parts_.streams.find(inquiry.stream);
+    Listing listing{inquiry.stream, inquiry.id, parts_.filters.version_of(from),
+                    stream != nullptr && stream->evicted_until > now};
+    if (is_served(from) && budget_.take(from, now)) {
+        const RangeSet expected = repair_.offers(inquiry.stream, ~from.mask());
+        wire::NumberRange rest = inquiry.range;
+        for (std::size_t looked = 0; looked < kLookedMax && rest.first <= rest.last; ++looked) {
+            const Listing::Run run = first_run(from, stream, expected, rest);
+            if (!listing.append(run.state, run.range) || !budget_.take(from, now)) break;
+            rest.first = run.range.last + 1;
+        }
+    } else {
+        listing.append(Listing::State::expected, inquiry.range);  // unknown is not absent
+    }
+    from.queue_extra(wire::Extra::listing, encode_listing(listing));
+}
+
+Listing::Run Inventory::first_run(const Link& to, const Stream* stream, const RangeSet& expected,
+                                  wire::NumberRange within) {
+    using State = Listing::State;
+    const std::uint64_t first = within.first;
+    if (const auto held = stream == nullptr ? std::nullopt : stream->whole.first_present(within)) {
+        if (held->first > first) {
+            within.last = held->first - 1;
+        } else if (const auto slot = stream->slots.find(first);
+                   to.is_leaf() && slot != stream->slots.end()) {
+            const bool is_wanted = parts_.filters.wants(to, parts_.store.at(slot->second));
+            return {is_wanted ? State::held : State::filtered, {first, first}};
+        } else {
+            return {State::held, *held};
+        }
+    }
+    const auto coming = expected.first_present(within);
+    if (coming && coming->first == first) return {State::expected, *coming};
+    return {State::absent, {first, coming ? coming->first - 1 : within.last}};
+}
+
+}  // namespace hearsay::gossip

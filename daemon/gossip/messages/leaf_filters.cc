@@ -1,0 +1,142 @@
+#include "daemon/gossip/messages/leaf_filters.h"
+
+#include "config/text/glob.h"
+#include "daemon/gossip/messages/batch_body.h"
+
+namespace hearsay::gossip {
+namespace {
+
+// The last `size` bytes of a whole batch's body, or all of it.
+Bytes tail_of(const StoredBatch& batch, std::size_t size) {
+    auto first = batch.chunks.end();
+    for (std::size_t found = 0; found < size && first != batch.chunks.begin();)
+        found += (--first)->bytes.size();
+    Bytes tail;
+    for (; first != batch.chunks.end(); ++first)
+        tail.insert(tail.end(), first->bytes.begin(), first->bytes.end());
+    if (tail.size() > size)
+        tail.erase(tail.begin(), tail.end() - static_cast<std::ptrdiff_t>(size));
+    return tail;
+}
+
+// The body is walked once, however many leaves ask.
+std::optional<Letter> address_of(StoredBatch& batch) {
+    if (batch.letter_size == 0) {
+        const Bytes body = tail_of(batch, batch.header.body_size);
+        std::vector<ByteView> payloads;
+        const std::size_t size = split_body(body, payloads) ? payloads.back().size() : 0;
+        batch.letter_size = static_cast<std::uint32_t>(std::max<std::size_t>(size, 1));
+    }
+    return decode_letter(tail_of(batch, batch.letter_size));
+}
+
+}  // namespace
+
+void LeafFilters::handle_filter(Link& from, Filter filter) {
+    Peer& peer = peers_[from.slot()];
+    if (!from.is_leaf() || filter.version <= peer.filter.version) return;
+    list(from, peer);  // under the version that judged them
+    peer.filter = std::move(filter);
+}
+
+bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
+    if (batch.header.publisher == leaf.id()) return true;
+    if (wire::is_addressed(batch.header.kind)) return is_addressee(leaf, batch);
+    const auto matches = [&](std::string_view pattern) {
+        return config::glob_matches(pattern, batch.topic);
+    };
+    return matches(config::kInternalTopics) ||
+           std::ranges::any_of(peers_[leaf.slot()].filter.topics, matches);
+}
+
+// What cannot be judged here is sent: the leaf judges it anyway.
+bool LeafFilters::is_addressee(const Link& leaf, StoredBatch& batch) const {
+    const Member* const member = membership_.find(leaf.id());
+    const auto letter = address_of(batch);
+    if (!letter || member == nullptr || member->epoch < leaf.peer_epoch()) return true;
+    const auto& roles = keeping_.decisions().roles_of(leaf.id());
+    return is_for({leaf.id(), member->presence().tags, roles}, *letter);
+}
+
+bool LeafFilters::is_pushed(const Link& leaf, StoredBatch& batch) {
+    const Filter& filter = peers_[leaf.slot()].filter;
+    return filter.version != 0 && (filter.is_primary || batch.chunks.size() == 1) &&
+           wants(leaf, batch);
+}
+
+void LeafFilters::note_whole(StoredBatch& message, Instant now) {
+    const wire::BatchHeader& header = message.header;
+    links_.for_each([&](const Link& link) {
+        if (!link.is_leaf() || link.service() != Link::Service::all) return;
+        Peer& peer = peers_[link.slot()];
+        if (peer.filter.version == 0 || peer.unlisted_count >= kUnlistedMax ||
+            header.publisher == link.id() || header.seq > Progress::kNumberMax)
+            return;
+        const bool is_wanted = wants(link, message);
+        Unlisted& unlisted = peer.unlisted[{header.publisher, header.epoch}];
+        peer.unlisted_count -= unlisted.size();
+        (is_wanted ? unlisted.held : unlisted.filtered).add(header.seq);
+        peer.unlisted_count += unlisted.size();
+        peer.list_at = earliest(now + (is_wanted ? kListAfter : kListFilteredAfter), peer.list_at);
+        list_at_ = earliest(list_at_, peer.list_at);
+    });
+}
+
+// A listing that finds no room is not tried again: the leaf asks about what it has not heard of.
+void LeafFilters::list(Link& leaf, Peer& peer) {
+    using enum Listing::State;
+    for (const auto& [stream, unlisted] : std::exchange(peer.unlisted, {})) {
+        std::map<std::uint64_t, Listing::Run> runs;
+        for (const auto& [first, last] : unlisted.filtered) runs[first] = {filtered, {first, last}};
+        for (const auto& [first, last] : unlisted.held) runs[first] = {held, {first, last}};
+        Listing listing{stream, 0, peer.filter.version};
+        for (const auto& [first, run] : runs) {
+            if (listing.runs.size() + 2 > Listing::kRunsMax) {
+                leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
+                listing.runs.clear();
+            }
+            if (!listing.runs.empty() && listing.last() + 1 < first)
+                listing.append(absent, {listing.last() + 1, first - 1});
+            listing.append(run.state, run.range);
+        }
+        leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
+    }
+    peer.unlisted_count = 0;
+    peer.list_at.reset();
+}
+
+void LeafFilters::tell_filter(Instant now) {
+    if (own_.topics != core_.config.flood.topics) {
+        own_.topics = core_.config.flood.topics;
+        topics_version_ = ++own_.version;
+        streams_.reopen(now);
+    }
+    const Link* oldest = nullptr;
+    links_.for_each([&](const Link& link) {
+        if (link.can_be_hub() && (oldest == nullptr || link.opened_at < oldest->opened_at))
+            oldest = &link;
+    });
+    const LinkMask primary = oldest == nullptr ? 0 : oldest->mask();
+    if (std::exchange(primary_, primary) != primary) ++own_.version;
+
+    links_.for_each([&](Link& link) {
+        const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
+        Told& told = peers_[link.slot()].told;
+        if (!link.tracks_streams() || told == current) return;
+        own_.is_primary = oldest == nullptr || oldest == &link;
+        if (link.queue_extra(wire::Extra::filter, encode_filter(own_))) told = current;
+    });
+}
+
+void LeafFilters::handle_timeout(Instant now) {
+    if (core_.config.flood.leaf) tell_filter(now);
+    if (!list_at_ || *list_at_ > now) return;
+    list_at_.reset();
+    links_.for_each([&](Link& link) {
+        Peer& peer = peers_[link.slot()];
+        if (peer.list_at && *peer.list_at <= now) list(link, peer);
+        list_at_ = earliest(list_at_, peer.list_at);
+    });
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,123 @@
+#include "daemon/gossip/store/progress.h"
+
+#include "base/insist.h"
+
+namespace hearsay::gossip {
+namespace {
+
+// Two hosts' ideas of when a head grew differ by the time that it took to travel. A guess.
+constexpr Duration kHeadTimeError = std::chrono::seconds(5);
+
+}  // namespace
+
+const Progress::Entry* Progress::find(const StreamKey& key) const {
+    const auto found = entries_.find(key);
+    return found == entries_.end() ? nullptr : &found->second;
+}
+
+Progress::Entry& Progress::get(const StreamKey& key) {
+    if (const auto found = entries_.find(key); found != entries_.end()) return found->second;
+    if (entries_.size() >= count_max_) {
+        const auto oldest = entries_.find(by_change_.begin()->second);
+        forgotten_to_ = std::max(forgotten_to_, oldest->second.grown_at + kHeadTimeError);
+        if (oldest->second.reported_to() < oldest->second.head)
+            core_.count(Counter::streams_evicted);
+        with_holes_.erase(oldest->first);
+        by_change_.erase(by_change_.begin());
+        entries_.erase(oldest);
+    }
+    return entries_[key];
+}
+
+void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant created,
+                             Instant now) {
+    if (seq == 0 || seq > kNumberMax) return;
+    Entry& entry = get(key);
+    if (key.publisher != core_.self_id) note_earlier(entry, seq - 1, now, now);
+    // Published after a higher number was claimed: that claim must not hide real losses.
+    const bool refutes_head =
+        seq < entry.head && created > entry.grown_at + kHeadTimeError && !entry.first_hole();
+    if (refutes_head) {
+        entry.accounted.remove({seq, kNumberMax});
+        entry.excused_to = std::min(entry.excused_to, seq - 1);
+        entry.offline_to = std::min(entry.offline_to, seq - 1);
+    }
+    if (refutes_head || seq > entry.head) set_head(key, entry, seq, now);
+    update_holes(key, entry, now);
+}
+
+void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now) {
+    const bool is_own = key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch;
+    if (head == 0 || head > kNumberMax || is_own) return;
+    if (grown_at <= forgotten_to_ && !entries_.contains(key)) return;
+    Entry& entry = get(key);
+    note_earlier(entry, head, grown_at, now);
+    if (head > entry.head) set_head(key, entry, head, grown_at);
+    update_holes(key, entry, now);
+}
+
+// The numbers up to `last` existed at `published`. Was this host there to receive them?
+void Progress::note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now) {
+    note_joined(now);
+    const bool is_first = !entry.first_head;
+    if (is_first) entry.first_head = last;
+    if (published >= *joined_at_ && !(is_first && now < *joined_at_ + kJoinTime)) return;
+    std::uint64_t& mark = has_history_ ? entry.offline_to : entry.excused_to;
+    mark = std::max(mark, last);
+}
+
+void Progress::set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at) {
+    entry.head = head;
+    entry.grown_at = grown_at;
+    by_change_.erase(entry.changed);
+    entry.changed = ++change_count_;
+    by_change_.emplace_hint(by_change_.end(), entry.changed, key);
+}
+
+void Progress::update_holes(const StreamKey& key, Entry& entry, Instant now) {
+    const bool may_live = now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
+    if (!may_live) entry.accounted.add({1, entry.excused_to});
+    if (entry.first_hole())
+        with_holes_.insert(key);
+    else
+        with_holes_.erase(key);
+}
+
+void Progress::account(const StreamKey& key, wire::NumberRange range) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end()) return;
+    Entry& entry = found->second;
+    entry.accounted.add({range.first, std::min(range.last, entry.head)});
+    if (!entry.first_hole()) with_holes_.erase(key);
+}
+
+void Progress::reopen(Instant now) {
+    for (auto& [key, entry] : entries_) {
+        entry.excused_to = entry.reported_to();
+        entry.accounted = {};
+        update_holes(key, entry, now);
+    }
+}
+
+void Progress::restore(const StreamKey& key, std::uint64_t head, std::uint64_t reported_to,
+                       Instant grown_at, Instant now) {
+    Entry& entry = get(key);
+    set_head(key, entry, std::min(head, kNumberMax), grown_at);
+    entry.excused_to = std::min(reported_to, entry.head);
+    update_holes(key, entry, now);
+}
+
+const Progress::Entries::value_type* Progress::changed_after(std::uint64_t change) const {
+    const auto next = by_change_.upper_bound(change);
+    return next == by_change_.end() ? nullptr : &*entries_.find(next->second);
+}
+
+void Progress::check_invariants() const {
+    INSIST(entries_.size() <= count_max_ && by_change_.size() == entries_.size());
+    for (const auto& [key, entry] : entries_) {
+        INSIST(entry.excused_to <= entry.head && entry.head <= kNumberMax);
+        INSIST(entry.first_hole().has_value() == with_holes_.contains(key));
+    }
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,93 @@
+#pragma once
+
+#include <set>
+
+#include "daemon/gossip/core/core.h"
+#include "daemon/gossip/store/range_set.h"
+
+namespace hearsay::gossip {
+
+struct StreamKey {
+    crypto::NodeId publisher;
+    std::uint64_t epoch = 0;
+    auto operator<=>(const StreamKey&) const = default;
+};
+
+// For each stream: its head, the highest number known to exist, and which numbers up to it are
+// accounted for. A number is accounted for when its batch is whole here, when a hub says that it
+// is not for this leaf, or when it has been reported as missed. All others are holes, which Gaps
+// looks into.
+//
+// Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
+// is StreamWindow, which only signatures change. A lie can cause a false gap and nothing else.
+//
+// An entry outlives its Stream: a publisher that resumes after hours must not seem to have lost
+// its earlier messages. Bound: `count_max` entries, the one unchanged for longest leaves.
+class Progress {
+public:
+    // Higher numbers are not tracked, so that one more than a number never overflows.
+    static constexpr std::uint64_t kNumberMax = UINT64_MAX - 1;
+    // So long after the first word of a neighbour, a stream's first head is taken to be old.
+    static constexpr Duration kJoinTime = std::chrono::seconds(5);
+
+    struct Entry {
+        std::uint64_t head = 0;
+        Instant grown_at{};  // when the head was published, as near as is known
+        RangeSet accounted;
+        // Holes up to here are fetched if they live, but are no loss: they were published before
+        // this host joined, or have been accounted for once already.
+        std::uint64_t excused_to = 0;
+        std::uint64_t offline_to = 0;               // published while this host was stopped
+        std::optional<std::uint64_t> first_head{};  // that this process heard of
+        std::uint64_t changed = 0;                  // see changed_after()
+
+        std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
+            return accounted.first_absent({from, head});
+        }
+        // Up to here there is nothing left to report.
+        std::uint64_t reported_to() const {
+            const auto hole = first_hole(excused_to + 1);
+            return hole ? hole->first - 1 : head;
+        }
+    };
+    using Entries = std::map<StreamKey, Entry>;
+
+    Progress(Core& core, std::size_t count_max) : core_(core), count_max_(count_max) {}
+
+    // A neighbour has begun to tell this host of messages.
+    void note_joined(Instant now) { joined_at_ = joined_at_.value_or(now); }
+    void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
+    void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
+    void account(const StreamKey& key, wire::NumberRange range);
+    // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
+    void reopen(Instant now);
+
+    // After a clean stop: whatever is not restored was published while this host was offline.
+    void note_clean_restart() { has_history_ = true; }
+    void restore(const StreamKey& key, std::uint64_t head, std::uint64_t reported_to,
+                 Instant grown_at, Instant now);
+
+    const Entry* find(const StreamKey& key) const;
+    const std::set<StreamKey>& with_holes() const { return with_holes_; }
+    // Entries are numbered in the order in which their heads grew. Null: there is no later one.
+    const Entries::value_type* changed_after(std::uint64_t change) const;
+    void check_invariants() const;
+
+private:
+    Entry& get(const StreamKey& key);
+    void note_earlier(Entry& entry, std::uint64_t last, Instant published, Instant now);
+    void set_head(const StreamKey& key, Entry& entry, std::uint64_t head, Instant grown_at);
+    void update_holes(const StreamKey& key, Entry& entry, Instant now);
+
+    Core& core_;
+    std::size_t count_max_;
+    Entries entries_;
+    std::set<StreamKey> with_holes_;
+    std::map<std::uint64_t, StreamKey> by_change_;
+    std::uint64_t change_count_ = 0;
+    std::optional<Instant> joined_at_;
+    bool has_history_ = false;
+    Instant forgotten_to_ = Instant::min();  // streams last grown before may have been evicted
+};
+
+}  // namespace hearsay::gossip
