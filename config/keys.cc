@@ -108,6 +108,18 @@ constexpr Key kKeys[] = {
      [](Config& c) -> Field { return &c.flood.rate; },
      "Bytes a second that this host's own messages may leave with, all copies and headers counted; "
      "at least 8KiB. What is over it waits here. 0: no limit."},
+    {"flood", "leaf", Kind::flag, kNoBound, kFixed,
+     [](Config& c) -> Field { return &c.flood.leaf; },
+     "Whether this host is a leaf, for a slow or metered link. A leaf receives only flood.topics "
+     "and what is addressed to it, relays no messages and slows no publisher."},
+    {"flood", "topics", Kind::names, {0, kLeafTopicsMax}, kReloadable,
+     [](Config& c) -> Field { return &c.flood.topics; },
+     "Topics that a leaf receives, as patterns such as \"alarm/*\", of at most 900 bytes "
+     "together. Values, kept messages, hearsay/* and duty/* always arrive."},
+    {"flood", "site_tag", Kind::text, {0, 32}, kFixed,
+     [](Config& c) -> Field { return &c.flood.site_tag; },
+     "The key in node.tags whose value names the site of a host, such as \"site\". Among hosts "
+     "that set it, two in each site carry the messages between sites. Empty: no sites."},
 
     {"limits", "links", Kind::count, {1, 64}, kFixed,
      [](Config& c) -> Field { return &c.limits.links; },

@@ -176,18 +176,25 @@ private:
             if (!violation.related.empty() &&
                 (faulty.contains(violation.key) || faulty.contains(violation.related)))
                 continue;
-            Problem problem{"", 0, 0, violation.key, violation.what};
-            for (const std::string& path :
-                 {violation.key + violation.element, violation.key, violation.related}) {
-                const auto place = places_.find(path);
-                if (place == places_.end()) continue;
-                problem.file = loaded_.files[place->second.file];
-                problem.line = place->second.line;
-                problem.column = place->second.column;
-                break;
-            }
-            loaded_.problems.push_back(problem);
+            loaded_.problems.push_back(located(violation));
         }
+        if (!loaded_.problems.empty()) return;
+        for (const Violation& doubt : find_doubts(loaded_.config))
+            loaded_.doubts.push_back(located(doubt));
+    }
+
+    Problem located(const Violation& violation) const {
+        Problem problem{"", 0, 0, violation.key, violation.what};
+        for (const std::string& path :
+             {violation.key + violation.element, violation.key, violation.related}) {
+            const auto place = places_.find(path);
+            if (place == places_.end()) continue;
+            problem.file = loaded_.files[place->second.file];
+            problem.line = place->second.line;
+            problem.column = place->second.column;
+            break;
+        }
+        return problem;
     }
 
     const std::string& file() const { return loaded_.files.back(); }

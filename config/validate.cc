@@ -17,6 +17,7 @@ constexpr std::string_view kAnyCase =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
 
 constexpr std::size_t kNodeNameSizeMax = 63;  // a label of DNS
+constexpr std::size_t kPatternSizeMax = 255;  // as of a topic
 constexpr std::size_t kTagKeySizeMax = 32;
 constexpr std::size_t kTagValueSizeMax = 128;
 constexpr std::size_t kNameSizeMax = 32;       // of users and groups (useradd(8)), and of codecs
@@ -86,6 +87,24 @@ std::string check_sender(std::string_view word) {
     return word == "*" || is_name(word.substr(word.starts_with('@') ? 1 : 0), kLower, 52)
                ? ""
                : in_quotes(word) + " is neither a role nor a key; \"ops\" and \"*\" are allowed";
+}
+
+std::string check_pattern(std::string_view pattern) {
+    if (!pattern.empty() && pattern.size() <= kPatternSizeMax && !has_control_character(pattern))
+        return "";
+    return in_quotes(pattern) + " is not a topic pattern; 1 to 255 bytes without control " +
+           "characters, such as \"alarm/*\"";
+}
+
+// Any text is a topic, so these are legal. But a leaf with them would receive nothing.
+std::string pattern_doubt(std::string_view pattern) {
+    if (pattern.find(',') != pattern.npos)
+        return R"( is one pattern with a comma in it; several are written ["a", "b"])";
+    if (pattern.starts_with(' ') || pattern.ends_with(' '))
+        return " begins or ends with a space, which a topic must then have too";
+    if (pattern.ends_with('#') || pattern.ends_with('>') || pattern.find("/+") != pattern.npos)
+        return " is matched literally; the wildcards are * and ?";
+    return "";
 }
 
 // Collects violations, a method for each section that has rules of its own.
@@ -238,6 +257,17 @@ private:
         const std::uint64_t rate = config_.flood.rate;
         if (rate != 0 && rate < 8 << 10)  // one short message a second, to eight neighbours
             add("flood.rate", format_size(rate) + " a second is too slow; 8KiB or more, or 0");
+        names("flood.topics", config_.flood.topics, check_pattern);
+        std::size_t bytes = 0;
+        for (const std::string& pattern : config_.flood.topics) bytes += pattern.size();
+        if (bytes > kLeafTopicBytesMax)
+            add("flood.topics", "the patterns have " + std::to_string(bytes) +
+                                    " bytes together; at most 900, so combine some with *");
+        const std::string& site_tag = config_.flood.site_tag;
+        if (!site_tag.empty() && !is_valid_tag_key(site_tag))
+            add("flood.site_tag",
+                in_quotes(site_tag) +
+                    " is not the key of a tag; 1 to 32 of a-z 0-9 . _ -, such as \"site\"");
     }
 
     void files() {
@@ -278,5 +308,25 @@ std::size_t size_of(const std::vector<Tag>& tags) {
 bool is_valid_tag_key(std::string_view key) { return is_name(key, kLower, kTagKeySizeMax); }
 
 std::vector<Violation> validate(const Config& config) { return Check(config).run(); }
+
+std::vector<Violation> find_doubts(const Config& config) {
+    const Flood& flood = config.flood;
+    std::vector<Violation> doubts;
+    if (!flood.leaf && !flood.topics.empty())
+        doubts.push_back({"flood.topics", "", "",
+                          "has no effect without flood.leaf = true; this host receives all topics"});
+    for (std::size_t i = 0; i < flood.topics.size(); ++i)
+        if (const std::string doubt = pattern_doubt(flood.topics[i]); !doubt.empty())
+            doubts.push_back({"flood.topics", "[" + std::to_string(i) + "]", "",
+                              in_quotes(flood.topics[i]) + doubt});
+    // No error, because `hearsay tags` can set the tag while the daemon runs.
+    if (is_valid_tag_key(flood.site_tag) &&
+        std::ranges::count(config.node.tags, flood.site_tag, &Tag::key) == 0)
+        doubts.push_back({"flood.site_tag", "", "",
+                          "node.tags has no key " + in_quotes(flood.site_tag) +
+                              ", so this host is in no site; site_tag = \"site\" goes with "
+                              "tags = { site = \"berlin\" }"});
+    return doubts;
+}
 
 }  // namespace hearsay::config

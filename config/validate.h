@@ -21,6 +21,8 @@ struct Violation {
 // Everything wrong with a Config however it was made: amounts out of bound, names and addresses
 // that are none, contradictions. Empty for Config{}. Nothing is looked up or opened.
 std::vector<Violation> validate(const Config& config);
+// Settings that are allowed but probably do not do what was meant.
+std::vector<Violation> find_doubts(const Config& config);
 
 // 1 to 63 of A-Z a-z 0-9 . _ -
 bool is_valid_node_name(std::string_view name);

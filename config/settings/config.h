@@ -79,6 +79,7 @@ inline constexpr std::size_t kLeafTopicsMax = 32;
 inline constexpr std::size_t kLeafTopicBytesMax = 900;  // all together; 1 to 255 each
 // Every leaf receives these: hearsay's own services use them.
 inline constexpr std::string_view kInternalTopics = "hearsay/*";
+inline constexpr std::string_view kDutyTopics = "duty/*";
 
 // [flood]: what the protocol core reads, together with [limits].
 struct Flood {

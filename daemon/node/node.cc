@@ -526,7 +526,10 @@ ReloadResult Node::reload() {
     result.is_ok = true;
     if (const auto limit = memory_limit()) fit_into_memory(loaded.config, *limit);
     for (const std::string& path : config::changed_keys(p.config, loaded.config)) {
-        if (!config::is_reloadable(path)) {
+        // A leaf that is to become a full host needs its filter until the restart.
+        const bool is_filter_needed =
+            path == "flood.topics" && p.config.flood.leaf && !loaded.config.flood.leaf;
+        if (!config::is_reloadable(path) || is_filter_needed) {
             result.needs_restart.push_back(path);
             p.log.warning("", path + " has changed and waits for a restart");
             continue;

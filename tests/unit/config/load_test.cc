@@ -264,6 +264,31 @@ TEST_CASE("a seed that can be read in two ways is doubted, not refused", "[confi
                                               Catch::Contains("[2001:db8::7]:4327"));
 }
 
+TEST_CASE("a leaf, its topics and the site tag are read", "[config][load]") {
+    const Loaded loaded = load_text(
+        "node.tags = { dc = 'x' }\n[flood]\nleaf = true\ntopics = ['a/*', 'b']\nsite_tag = 'dc'\n",
+        kName);
+    CHECK(loaded.is_good());
+    CHECK(loaded.doubts.empty());
+    CHECK(loaded.config.flood.leaf);
+    CHECK(loaded.config.flood.topics == std::vector<std::string>{"a/*", "b"});
+    CHECK(loaded.config.flood.site_tag == "dc");
+}
+
+TEST_CASE("leaf and site settings that would do nothing get a warning", "[config][load]") {
+    for (const auto& [text, words] : {std::pair{"topics = ['a']", "without flood.leaf"},
+                                      {"site_tag = 'berlin'", "no key \"berlin\""},
+                                      {"topics = ['a, b']\nleaf = true", "a comma"},
+                                      {"topics = ['a ']\nleaf = true", "a space"},
+                                      {"topics = ['a/#']\nleaf = true", "wildcards"}}) {
+        const Loaded loaded = load_text(std::string("[flood]\n") + text, kName);
+        CHECK(loaded.is_good());
+        REQUIRE(loaded.doubts.size() == 1);
+        CHECK(loaded.doubts[0].line == 2);
+        CHECK_THAT(loaded.doubts[0].what, Catch::Contains(words));
+    }
+}
+
 TEST_CASE("a value out of bound is told with its bound, as it was written", "[config][load]") {
     CHECK(problems_of("[limits]\nlinks = -1\n") ==
           "hearsay.toml:2:9: limits.links: -1 is out of bound; 1 to 64\n");

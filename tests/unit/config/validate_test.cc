@@ -47,6 +47,18 @@ TEST_CASE("a tag has a key of small letters and a short printable value", "[conf
     CHECK(faults(config) == Faults{"node.tags.b", "node.tags.c"});
 }
 
+TEST_CASE("a leaf's filter fits one frame, and a site tag is a key", "[config][validate]") {
+    Config config;
+    for (const char c : {'a', 'b', 'c', 'd'}) config.flood.topics.emplace_back(225, c);
+    CHECK(faults(config).empty());
+    config.flood.topics.emplace_back("e");
+    CHECK(faults(config) == Faults{"flood.topics"});
+    config.flood.topics = {"", std::string(256, 'a'), "a\n", std::string(255, 'a')};
+    config.flood.site_tag = "site=berlin";
+    CHECK(faults(config) ==
+          Faults{"flood.topics[0]", "flood.topics[1]", "flood.topics[2]", "flood.site_tag"});
+}
+
 TEST_CASE("tags that no datagram carries are refused", "[config][validate]") {
     Config config;
     for (const char* key : {"a", "b", "c", "d"})
