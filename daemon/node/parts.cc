@@ -207,6 +207,7 @@ void Node::Parts::start_engine() {
     setup.self = {name, tags, software_name(), sockets.port()};
     setup.saved = std::move(saved.bytes);
     setup.saved_deliveries = std::move(saved.deliveries);
+    setup.saved_progress = std::move(saved.progress);
     setup.is_first_start = saved.is_first_start;
     setup.epoch = state.next_epoch(Loop::wall());
     setup.last_epoch = state.last_epoch();
@@ -242,8 +243,10 @@ void Node::Parts::finish_leaving() {
     if (engine && network) {
         const Now now = Loop::both();
         const Bytes settled = engine->save(now);
-        if (state.save_settled(settled))
+        if (state.save_settled(settled)) {
             state.save_deliveries(engine->save_deliveries(settled, now));
+            state.save_progress(engine->save_progress(settled, now));
+        }
         state.save_members(engine->save_members(now));
         state.save_decisions(engine->save_decisions(), Durability::synced);
         state.save_values(engine->save_values());

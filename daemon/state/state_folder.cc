@@ -71,6 +71,7 @@ constexpr Loss kLosses[] = {
      "come once more, marked as repeats"},
     {"deliveries",
      "who comes back with `--since` is told of a gap, and gets again what neighbours still have"},
+    {"progress", "messages that expired while this host was not running are not reported"},
     {"decisions", "neighbours tell them again"},
     {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
     {"hosts", "`hearsay kept` does not name the hosts that are off now"},
@@ -180,8 +181,8 @@ bool StateFolder::save_network(const crypto::Network& network) {
 }
 
 bool StateFolder::forget_network() {
-    for (const char* name : {"members", "settled", "deliveries", "seeds", "decisions", "pass",
-                             "values", "kept", "hosts"})
+    for (const char* name : {"members", "settled", "deliveries", "progress", "seeds", "decisions",
+                             "pass", "values", "kept", "hosts"})
         unlink(path(name).c_str());
     if (unlink(network_file_.c_str()) == 0 || errno == ENOENT) return true;
     return note(network_file_, std::strerror(errno));
@@ -219,6 +220,8 @@ StateFolder::Saved StateFolder::take_saved() {
     }
     if (auto deliveries = read("deliveries", kSavedMax)) saved.deliveries = std::move(*deliveries);
     unlink(path("deliveries").c_str());  // of no use without that `settled`
+    if (auto progress = read("progress", kSavedMax)) saved.progress = std::move(*progress);
+    unlink(path("progress").c_str());
     if (settled)
         saved.bytes = std::move(*settled);
     else if (members)
@@ -234,6 +237,11 @@ bool StateFolder::save_settled(ByteView saved) {
 bool StateFolder::save_deliveries(ByteView saved) {
     return note(path("deliveries"),
                 write_state(path("deliveries"), "deliveries", saved, Durability::synced));
+}
+
+bool StateFolder::save_progress(ByteView saved) {
+    return note(path("progress"),
+                write_state(path("progress"), "progress", saved, Durability::synced));
 }
 
 bool StateFolder::save_members(ByteView saved) {

@@ -20,6 +20,7 @@ namespace hearsay::host {
 //     settled    Engine::save() of a clean stop; deleted as soon as it has been read, so that a
 //                crash is seen
 //     deliveries Engine::save_deliveries() of the same stop, deleted likewise
+//     progress   Engine::save_progress() of the same stop, deleted likewise
 //     seeds      hosts given with `network join --seed`
 //     readers    the places of programs that read under a name: daemon/api/readers has it
 //     decisions  who belongs to the network, as its keeper has signed it
@@ -56,12 +57,14 @@ public:
     struct Saved {
         Bytes bytes;       // for EngineSetup::saved
         Bytes deliveries;  // for EngineSetup::saved_deliveries
+        Bytes progress;    // for EngineSetup::saved_progress
         bool is_first_start = false;
     };
     // To be called before next_epoch().
     Saved take_saved();
     bool save_settled(ByteView saved);
     bool save_deliveries(ByteView saved);
+    bool save_progress(ByteView saved);
     bool save_members(ByteView saved);
 
     // nullopt: this host does not keep that network.

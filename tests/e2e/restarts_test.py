@@ -135,7 +135,7 @@ class Restarts(Case):
 
         b.stop()
         # 9dfde4d writes no `deliveries`.
-        copy = {file: file.read_bytes() for file in b.state.iterdir() if file.name != "deliveries"}
+        copy = {file: file.read_bytes() for file in b.state.iterdir() if file.name not in ("deliveries", "progress")}
         b.start()
         a.call("publish", b"x", topic="t")
         self.assertFalse(read_one())

@@ -41,6 +41,7 @@ struct UsedFolder {
         REQUIRE(state.save_members(bytes_of("members")));
         REQUIRE(state.save_settled(bytes_of("settled")));
         REQUIRE(state.save_deliveries(bytes_of("deliveries")));
+        REQUIRE(state.save_progress(bytes_of("progress")));
         REQUIRE(state.save_seeds({{"alpha", 4327}}));
     }
 
@@ -137,7 +138,8 @@ const Damage kDamages[] = {
 
 TEST_CASE("a damaged state file takes only what it held, and the log says so", "[host][state]") {
     UsedFolder f;
-    const std::string name = GENERATE("epoch", "members", "settled", "deliveries", "seeds");
+    const std::string name =
+        GENERATE("epoch", "members", "settled", "deliveries", "progress", "seeds");
     const Damage& damage = kDamages[GENERATE(range(std::size_t{0}, std::size(kDamages)))];
     INFO(name << " " << damage.said);
     damage.apply(f.path(name));
@@ -182,7 +184,7 @@ TEST_CASE("a state folder of a newer version is refused and left as it is", "[ho
     UsedFolder f;
     const std::string name =
         GENERATE("identity", "network", "epoch", "members", "settled", "deliveries",
-                 "seeds", "values");
+                 "seeds", "values", "progress");
     const Bytes token = [] {
         Bytes bytes{3, 0, 4};
         const auto hash = crypto::blake2b({crypto::kTokenLabel.view(), bytes});
