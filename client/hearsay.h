@@ -301,9 +301,8 @@ typedef enum hearsay_kind {
     HEARSAY_MESSAGE,
     HEARSAY_EVENT,  /* `line`, `event`, and, of the member it is about, `name` and `label` */
     HEARSAY_LAGGED, /* this reader was too slow: `missed` messages and events are missing here */
-    HEARSAY_GAP,    /* only after hearsay_subscribe_with(), a fork or hearsay_set_reconnect(): the
-                       daemon no longer has all that was asked for; at least `missed` messages, of
-                       whatever topic; `line` says why */
+    HEARSAY_GAP,    /* messages never reached this host, or the daemon no longer has all that was
+                       asked for: at least `missed`, of whatever topic; `line` says why */
     HEARSAY_SIGNAL, /* only when waiting for ever: nothing came, but a signal handler has run */
 
     /* Of hearsay_ask(): what the host `publisher`, `name`, `label` says to the question `id`.

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "client/command/shared/missing.h"
 #include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
 #include "handlers/log.h"
@@ -87,7 +88,7 @@ void Service::run() {
         else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
             runner_.take(*item);
         else if (item->kind == HEARSAY_GAP)
-            tell("messages may be missing here: " + std::string(item->line));
+            tell(client::missing_text(*item));
     }
     tell("this program has been replaced, and is started anew");
 }

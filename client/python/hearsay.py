@@ -446,6 +446,7 @@ class _Missing:
 
     lagged: int = 0
     gaps: int = 0
+    reason: str = ""
 
 
 class _Followed:
@@ -667,6 +668,8 @@ class _Feed(Generic[_Item]):
         if isinstance(item, _Missing):
             self.lagged += item.lagged
             self.gaps += item.gaps
+            if item.reason == "never_came":
+                _log.warning("messages may be missing here: some of unknown topic never reached this host")
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
@@ -904,8 +907,8 @@ class Subscription(_Listener[Message]):
     """The messages of some topics, as they come; subscribe() tells the options.
 
     `lagged` counts the messages that were lost because this program read too slowly, `gaps` the
-    times when the daemon no longer had all that was asked for with `since` or `ordered`, or that
-    came while it was restarted.
+    times when messages never reached this host (the log says so too), or the daemon no longer had
+    all that was asked for with `since` or `ordered`, or that came while it was restarted.
     """
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
@@ -1802,7 +1805,7 @@ def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":
-        return [_Missing(gaps=1)]
+        return [_Missing(gaps=1, reason=line.get("reason", ""))]
     return [line] if "ok" in line else []
 
 

@@ -321,6 +321,13 @@ void Conversation::tell(std::string_view line) {
     if (on_output) on_output();
 }
 
+void Conversation::tell_loss(std::uint64_t messages) {
+    if (place_ || topics_.empty()) return;  // a reader of the store finds the gap there
+    flush_batch();
+    backlog_.add_loss(messages);
+    if (on_output) on_output();
+}
+
 // ---- publishing ---------------------------------------------------------------------------------
 // Publishing over one connection: from the request to its one reply.
 
@@ -539,12 +546,8 @@ void Conversation::follow() {
 
 void Conversation::tell_gap(const gossip::ReplayStep& step) {
     flush_batch();
-    missed_ += step.missed;
-    std::string& line = backlog_.admitted();
-    JsonWriter json(line);
-    json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(step.gap));
-    json.key("messages").number(step.missed).end_object();
-    line += '\n';
+    if (step.gap != gossip::ReplayGap::never_came) missed_ += step.missed;
+    backlog_.add_gap(step.gap, step.missed);
 }
 
 // There was room for it before it was read.

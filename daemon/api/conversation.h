@@ -89,6 +89,8 @@ public:
     // ---- by the hub
     void deliver(const gossip::Delivery& delivery);
     void tell(std::string_view line);
+    // Messages never reached this host. Their topics are unknown, so every subscriber is told.
+    void tell_loss(std::uint64_t messages);
     // The reply to a request whose answer took its time.
     void answer_later(const std::string& line);
     void accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id);

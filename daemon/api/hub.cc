@@ -6,6 +6,7 @@
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/conversation.h"
+#include "daemon/node/delivery_findings.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -247,9 +248,18 @@ void ApiHub::handle_event(const gossip::Event& event) {
     event.at.is_dialable() ? json.text(config::to_text(event.at)) : json.null();
     if (event.kind == gossip::EventKind::withdrawn)
         json.key("message").text(message_id_text(event.id));
-    json.key("text").text(event.text).end_object();
+    const bool is_loss = event.kind == gossip::EventKind::messages_missed;
+    if (is_loss) {
+        json.key("messages").number(event.missed.messages);
+        json.key("batches").number(event.missed.batches);
+        json.key("offline").flag(event.missed.was_offline);
+    }
+    json.key("text").text(is_loss ? loss_text(event.missed) : event.text).end_object();
     line_ += '\n';
-    for (Conversation* const conversation : conversations_) conversation->tell(line_);
+    for (Conversation* const conversation : conversations_) {
+        if (is_loss) conversation->tell_loss(event.missed.messages);
+        conversation->tell(line_);
+    }
 }
 
 // ---- questions and values -----------------------------------------------------------------------

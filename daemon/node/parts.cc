@@ -18,6 +18,7 @@
 #include "daemon/loop/memory_limit.h"
 #include "daemon/net/udp/socket_address.h"
 #include "daemon/node/codec_plugins.h"
+#include "daemon/node/delivery_findings.h"
 #include "daemon/node/facts.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
@@ -554,6 +555,11 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info(cause, "the keeper has decided" + why());
         case EventKind::overruled:  // each one: only a keeper can cause it
             return log.warning("", "keepers have decided apart about " + member() + why());
+        case EventKind::messages_missed: {
+            const std::string text = "from " + member() + ", " + loss_text(event.missed);
+            return event.missed.was_offline ? log.info("missed_offline", text)
+                                            : log.warning(cause, text);
+        }
         case EventKind::slow_link:
             return log.warning(cause, "slow link with " + crypto::short_text(event.member) + why());
     }

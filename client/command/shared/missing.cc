@@ -6,9 +6,8 @@
 #include "client/json_scan.h"
 
 namespace hearsay::client {
-namespace {
 
-std::string sentence(const hearsay_item& item) {
+std::string missing_text(const hearsay_item& item) {
     const std::string count = std::to_string(item.missed);
     if (item.kind == HEARSAY_LAGGED)
         return count + " messages are missing here: this reader is too slow";
@@ -19,14 +18,15 @@ std::string sentence(const hearsay_item& item) {
                "there follows";
     if (reason == "restarted")
         return "messages may be missing here: hearsayd has none from before its last start";
+    if (reason == "never_came")
+        return "messages may be missing here: " + (item.missed == 0 ? "some" : "at least " + count) +
+               " of unknown topic never reached this host";
     if (item.missed == 0) return "messages may be missing here: hearsayd no longer has them";
     return "up to " + count + " messages are missing here: hearsayd no longer has them";
 }
 
-}  // namespace
-
 void print_missing(const hearsay_item& item) {
-    std::fprintf(stderr, "hearsay: %s\n", sentence(item).c_str());
+    std::fprintf(stderr, "hearsay: %s\n", missing_text(item).c_str());
 }
 
 }  // namespace hearsay::client

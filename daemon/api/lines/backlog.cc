@@ -43,6 +43,20 @@ bool ApiBacklog::add_event(std::string_view line) {
     return false;
 }
 
+void ApiBacklog::add_loss(std::uint64_t messages) {
+    unreported_loss_ = unreported_loss_.value_or(0) + messages;
+    if (!has_room(0, 0)) return;
+    add_gap(gossip::ReplayGap::never_came, *unreported_loss_);
+    unreported_loss_.reset();
+}
+
+void ApiBacklog::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
+    JsonWriter json(bytes_);
+    json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(reason));
+    json.key("messages").number(messages).end_object();
+    bytes_ += '\n';
+}
+
 void ApiBacklog::consume(std::size_t count) {
     written_ += count;
     if (empty()) {
@@ -54,6 +68,7 @@ void ApiBacklog::consume(std::size_t count) {
         written_ = 0;
     }
     if (is_lagging() && size() <= limit_ / 2) end_lag();
+    if (unreported_loss_) add_loss(0);
 }
 
 void ApiBacklog::end_lag() {

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/bytes.h"
+#include "daemon/gossip/told/replay.h"
 
 namespace hearsay::host {
 
@@ -14,6 +16,7 @@ namespace hearsay::host {
 // 2. Messages and events enter while the whole queue stays within its limit. The first that does
 //    not makes the reader a lagging one: nothing but replies enters until half of the limit is
 //    free, and then a notice with the counts comes first. So the notice stands where they miss.
+// 3. Gaps are never dropped. Those that find no room are added up and enter as one, as in 2.
 class ApiBacklog {
 public:
     explicit ApiBacklog(std::uint64_t limit) : limit_(limit) {}
@@ -22,6 +25,10 @@ public:
     // Both: false when it was counted instead.
     bool add_message(std::string_view line, ByteView payload);
     bool add_event(std::string_view line);
+    // At least so many messages never reached this host.
+    void add_loss(std::uint64_t messages);
+    // Always enters: for readers of the store, which is read only while there is room.
+    void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
     // For several messages written as one: whether `size` bytes may enter on top of `planned`
     // ones that were promised a place and not added yet. False: counted as a missed message.
     bool admit_message(std::size_t planned, std::size_t size);
@@ -49,6 +56,7 @@ private:
     std::uint64_t missed_messages_ = 0;
     std::uint64_t missed_events_ = 0;
     std::uint64_t missed_total_ = 0;
+    std::optional<std::uint64_t> unreported_loss_;
 };
 
 }  // namespace hearsay::host
