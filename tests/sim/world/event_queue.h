@@ -18,6 +18,14 @@ struct Arrival {
     Bytes datagram;
 };
 
+// A datagram reaches a bottleneck on its way between two nodes.
+struct Transit {
+    Arrival arrival;
+    std::size_t from = 0;
+    std::size_t to = 0;
+    std::size_t passed = 0;  // bottlenecks behind it
+};
+
 // A node's deadline may have come; void when the node has been restarted or has a newer timer.
 struct Timer {
     std::size_t node = 0;
@@ -34,7 +42,7 @@ struct Verdict {
 
 using Action = std::function<void()>;
 
-using Event = std::variant<Arrival, Timer, Verdict, Action>;
+using Event = std::variant<Arrival, Transit, Timer, Verdict, Action>;
 
 // What happens next: a binary heap keyed by (time, sequence), so that events at one instant keep
 // the order they were added in and a run is a function of its seed.

@@ -38,6 +38,23 @@ std::unique_ptr<crypto::Sealer> make_sealer(bool is_real) {
     return std::make_unique<CheapSealer>();
 }
 
+class ObservedSigner final : public crypto::Signer {
+public:
+    // `observer` outlives it, and may be empty.
+    ObservedSigner(std::unique_ptr<crypto::Signer> signer,
+                   const std::function<void(ByteView)>& observer)
+        : signer_(std::move(signer)), observer_(observer) {}
+    crypto::NodeId id() const override { return signer_->id(); }
+    crypto::Signature sign(ByteView message) const override {
+        if (observer_) observer_(message);
+        return signer_->sign(message);
+    }
+
+private:
+    std::unique_ptr<crypto::Signer> signer_;
+    const std::function<void(ByteView)>& observer_;
+};
+
 std::vector<std::size_t> seeds_of(Topology topology, std::size_t index) {
     if (index == 0) return {};
     switch (topology) {
@@ -66,7 +83,6 @@ Network::Network(Options options)
         keeper_ = std::make_unique<CheapSigner>(crypto_secret_, UINT64_MAX);  // no node has it
         network_.id = crypto::kept_network_id(keeper_->id());
     }
-    options_.config.discovery.beacon = options_.topology == Topology::beacons;
     const std::size_t lans = std::max<std::size_t>(1, options_.lans);
     for (std::size_t i = 0; i < options_.nodes; ++i) {
         add_node_at(i % lans, seeds_of(options_.topology, i));
@@ -99,7 +115,7 @@ Result<Published, gossip::Refusal> Network::try_publish(std::size_t index, std::
     INSIST(node.is_running());
     const auto ticket = node.engine->publish(topic, payload, options, now_of(node));
     if (!ticket) return ticket.error();
-    const Duration lifetime = options.lifetime.value_or(options_.config.flood.lifetime);
+    const Duration lifetime = options.lifetime.value_or(node.settings.config.flood.lifetime);
     const auto lifetime_ms = static_cast<std::uint32_t>(lifetime / 1ms);
     const Published message = ledger_.publish(node.id, topic, payload, lifetime_ms, now_);
     if (node.liar != nullptr) ledger_.disown(message);
@@ -113,6 +129,22 @@ Published Network::publish(std::size_t index, std::string_view topic, ByteView p
     const auto message = try_publish(index, topic, payload, options);
     if (!message) breach(*nodes_[index], "publish refused: " + std::string(message.error().code));
     return *message;
+}
+
+void Network::configure(std::size_t index, const config::Gossip& config) {
+    Node& node = *nodes_[index];
+    node.settings.config = config;
+    if (!node.is_running()) return;
+    node.engine->configure(config);
+    settle(node);
+}
+
+void Network::set_tags(std::size_t index, std::vector<config::Tag> tags) {
+    Node& node = *nodes_[index];
+    node.settings.tags = std::move(tags);
+    if (!node.is_running()) return;
+    node.engine->set_tags(node.settings.tags);
+    settle(node);
 }
 
 void Network::partition(const std::vector<std::vector<std::size_t>>& groups) {
@@ -214,7 +246,10 @@ void Network::add_node_at(std::size_t lan, std::vector<std::size_t> seeds,
             std::make_unique<crypto::Ed25519Signer>(secret_of(options_.seed, "identity", key));
     else
         node->signer = std::make_unique<CheapSigner>(crypto_secret_, key);
+    node->signer = std::make_unique<ObservedSigner>(std::move(node->signer), on_signed);
     node->id = node->signer->id();
+    node->settings = options_.host(index);
+    node->settings.config.discovery.beacon = options_.topology == Topology::beacons;
     node->lan = lan;
     node->at = address_of(index, lan, options_.is_ipv6);
     node->seeds = std::move(seeds);
@@ -241,15 +276,16 @@ void Network::start(Node& node) {
                                                                   : Ledger::Before::clean_stop);
 
     gossip::EngineSetup setup;
-    setup.config = options_.config;
+    setup.config = node.settings.config;
     setup.network = network_.clone();
     setup.signer = node.signer.get();
     setup.sealer = node.liar != nullptr ? &node.liar->sealer() : sealer_.get();
     setup.codecs = node.codecs.get();
-    setup.self = {node.name(), {}, "hearsay-sim", node.at.port};
+    setup.self = {node.name(), node.settings.tags, "hearsay-sim", node.at.port};
     setup.epoch = node.epoch;
     setup.saved = node.saved.state;
     setup.saved_deliveries = node.saved.deliveries;
+    setup.saved_progress = node.saved.progress;
     setup.keeping.saved = node.saved.decisions;
     if (options_.keepers.contains(node.index)) setup.keeping.keeper = keeper_.get();
     setup.is_first_start = node.process == 1 || std::exchange(node.has_forgotten, false);

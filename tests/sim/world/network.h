@@ -72,7 +72,12 @@ public:
     bool is_complete(Published message) const;
     bool all_complete() const;
 
+    // ---- settings: they hold at once, as after a reload, and for later processes
+    void configure(std::size_t node, const config::Gossip& config);
+    void set_tags(std::size_t node, std::vector<config::Tag> tags);
+
     // ---- faults
+    Bottlenecks& bottlenecks() { return options_.bottlenecks; }
     Fabric& fabric() { return fabric_; }
     const Fabric& fabric() const { return fabric_; }
     Faults& faults() { return fabric_.faults; }
@@ -146,6 +151,9 @@ public:
     std::function<std::optional<bool>(std::size_t node, const gossip::VerifyJob&)> judge;
     // Told of each delivery; what it returns is a breach.
     std::function<std::optional<std::string>(std::size_t node, const gossip::Delivery&)> object;
+    // Told of all that a node signs, and of each message that its publisher accepts.
+    std::function<void(ByteView signed_bytes)> on_signed;
+    std::function<void(Published)> on_accepted;
 
 private:
     static constexpr Instant kStart{std::chrono::hours(1)};
@@ -159,13 +167,16 @@ private:
     Now now_of(const Node& node) const;
     void step();
     void handle(const Arrival& arrival);
+    void handle(Transit transit);
+    void forward(Transit transit, Instant at);
+    bool passes_firewall(const Node& node, const Endpoint& from) const;
     void handle(const Timer& timer);
     void handle(const Verdict& verdict);
     void feed(Node& node, const Arrival& arrival);
     void act(Node& node, gossip::Outputs outputs);
     void lie(Node& node);
-    void send(const Node& node, const gossip::Transmit& transmit);
-    void send_to(const Node& from, const Node& to, ByteView datagram);
+    void send(Node& node, const gossip::Transmit& transmit);
+    void send_to(Node& from, const Node& to, ByteView datagram);
     void verify(Node& node, const gossip::VerifyJob& job);
     void settle(Node& node);
     Instant wake_time(const Node& node, Instant at) const;

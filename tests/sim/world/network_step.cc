@@ -11,6 +11,7 @@ namespace {
 constexpr Duration kTurn = 20us;
 constexpr Duration kVerifyJitterMax = 100us;  // several workers: verdicts overtake each other
 constexpr std::uint32_t kSpinsMax = 1000;
+constexpr Duration kFirewallTimeout = 30s;  // Linux: nf_conntrack_udp_timeout
 
 bool is_multicast(const Endpoint& to) {
     return to.is_ipv4() ? to.address[12] >= 224 && to.address[12] < 240 : to.address[0] == 0xff;
@@ -24,6 +25,8 @@ void Network::step() {
     Event event = queue_.take();
     if (const auto* arrival = std::get_if<Arrival>(&event)) {
         handle(*arrival);
+    } else if (auto* transit = std::get_if<Transit>(&event)) {
+        handle(std::move(*transit));
     } else if (const auto* timer = std::get_if<Timer>(&event)) {
         handle(*timer);
     } else if (const auto* verdict = std::get_if<Verdict>(&event)) {
@@ -37,13 +40,37 @@ void Network::handle(const Arrival& arrival) {
     const auto found = by_address_.find(arrival.to);
     if (found == by_address_.end()) return;
     Node& node = *nodes_[found->second];
-    if (!node.is_running()) return;
+    if (!node.is_running() || !passes_firewall(node, arrival.from)) return;
     if (node.is_paused) {
         if (node.backlog.size() < options_.receive_queue) node.backlog.push_back(arrival);
         return;
     }
     if (intercept && intercept(node.index, arrival)) return;
     feed(node, arrival);
+}
+
+bool Network::passes_firewall(const Node& node, const Endpoint& from) const {
+    if (!node.settings.is_firewalled) return true;
+    const auto sender = by_address_.find(from);
+    if (sender == by_address_.end() || nodes_[sender->second]->settings.is_firewalled) return false;
+    const auto sent = node.last_sent_to.find(sender->second);
+    return sent != node.last_sent_to.end() && now_ - sent->second < kFirewallTimeout;
+}
+
+// Each bottleneck is an event of its own, so that its queue fills in the order of time.
+void Network::handle(Transit transit) {
+    Bottleneck* const link = bottlenecks().next(transit.from, transit.to, transit.passed++);
+    const Arrival& arrival = transit.arrival;
+    const std::size_t size = frame_size(arrival.datagram.size(), arrival.to.is_ipv4());
+    if (const auto at = link != nullptr ? link->pass(size, now_) : now_)
+        forward(std::move(transit), *at);
+}
+
+void Network::forward(Transit transit, Instant at) {
+    if (bottlenecks().next(transit.from, transit.to, transit.passed) != nullptr)
+        queue_.add(at, std::move(transit));
+    else
+        queue_.add(wake_time(*nodes_[transit.to], at), std::move(transit.arrival));
 }
 
 void Network::feed(Node& node, const Arrival& arrival) {
@@ -94,6 +121,7 @@ void Network::act(Node& node, gossip::Outputs outputs) {
         const auto ticket = node.tickets.find(event.ticket);
         if (ticket == node.tickets.end()) breach(node, "accepted an unknown ticket");
         ledger_.accept(ticket->second, event.id);
+        if (on_accepted) on_accepted(ticket->second);
         node.tickets.erase(ticket);
     }
     for (const gossip::Delivery& delivery : outputs.deliveries) {
@@ -142,8 +170,8 @@ void Network::verify(Node& node, const gossip::VerifyJob& job) {
         queue_.add(node.verify_free_at + random_.between(0ns, kVerifyJitterMax), verdict);
 }
 
-void Network::send(const Node& node, const gossip::Transmit& transmit) {
-    if (transmit.datagram.size() > options_.config.wire.datagram_size)
+void Network::send(Node& node, const gossip::Transmit& transmit) {
+    if (transmit.datagram.size() > node.settings.config.wire.datagram_size)
         breach(node, "sent a datagram of " + std::to_string(transmit.datagram.size()) + " bytes");
     ++traffic_.datagrams;
     traffic_.bytes += transmit.datagram.size();
@@ -158,13 +186,15 @@ void Network::send(const Node& node, const gossip::Transmit& transmit) {
             send_to(node, *other, transmit.datagram);  // its sender too: loopback is the default
 }
 
-void Network::send_to(const Node& from, const Node& to, ByteView datagram) {
+void Network::send_to(Node& from, const Node& to, ByteView datagram) {
+    if (from.settings.is_firewalled) from.last_sent_to[to.index] = now_;
     carried_.clear();
     fabric_.carry(from.index, to.index, datagram, now_, carried_);
-    for (Carried& carried : carried_)
-        queue_.add(
-            wake_time(to, carried.at),
-            Arrival{nodes_[carried.from]->at, nodes_[carried.to]->at, std::move(carried.datagram)});
+    for (Carried& carried : carried_) {
+        Arrival arrival{nodes_[carried.from]->at, nodes_[carried.to]->at,
+                        std::move(carried.datagram)};
+        forward({std::move(arrival), carried.from, carried.to}, carried.at);
+    }
 }
 
 // When the node next wakes: each at a moment of its own, so that all it has to do then is done in
@@ -206,6 +236,7 @@ void Network::settle(Node& node) {
     if (node.is_leaving && (node.engine->has_left() || now_ >= node.leave_limit)) {
         Kept kept{node.engine->save(now_of(node)), {}, node.engine->save_decisions()};
         kept.deliveries = node.engine->save_deliveries(kept.state, now_of(node));
+        kept.progress = node.engine->save_progress(kept.state, now_of(node));
         end_process(node, std::move(kept), false);
         return;
     }

@@ -25,6 +25,7 @@ struct Kept {
     Bytes state;
     Bytes deliveries;
     Bytes decisions;
+    Bytes progress{};
 };
 
 // One host: what survives its processes, and the engine of the process that runs.
@@ -39,6 +40,8 @@ struct Node {
     std::int64_t clock_drift_ppm = 0;  // gains so many microseconds a second
     std::unique_ptr<Liar> liar;        // null: it is honest
     std::unique_ptr<wire::CodecRegistry> codecs;
+    HostSettings settings;
+    std::map<std::size_t, Instant> last_sent_to;  // by node: the state of its firewall
 
     // On disk.
     Kept saved;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "config/settings/config.h"
+#include "tests/sim/world/bottleneck.h"
 #include "tests/sim/world/fabric.h"
 #include "tests/sim/world/liar.h"
 
@@ -17,6 +18,15 @@ enum class Topology {
     chain,    // node i has node i - 1 as its seed
     beacons,  // nobody has a seed; beacons reach everyone in the same LAN
     none,
+};
+
+// What may differ from node to node.
+struct HostSettings {
+    config::Gossip config{};
+    std::vector<config::Tag> tags{};
+    // It cannot be dialled: it hears only addresses that it has lately sent to, and, as behind NAT,
+    // never another such host.
+    bool is_firewalled = false;
 };
 
 struct Options {
@@ -43,6 +53,13 @@ struct Options {
     Duration turn{};
     // check_invariants() of the engine just used, after every so many events; 0: never.
     std::size_t invariants_every = 64;
+    Bottlenecks bottlenecks{};
+    std::map<std::size_t, HostSettings> hosts{};  // the others have `config` and no tags
+
+    // The node's own settings, which begin as a copy of `config`.
+    HostSettings& host(std::size_t node) {
+        return hosts.try_emplace(node, HostSettings{config}).first->second;
+    }
 };
 
 // The test-wide seed: HEARSAY_SIM_SEED, or 1. `./dev sim --seed S` sets it.
