@@ -8,8 +8,25 @@ file(GLOB SIM_SOURCES CONFIGURE_DEPENDS *_test.cc)
 add_executable(sim_tests ${SIM_SOURCES})
 target_link_libraries(sim_tests PRIVATE sim_world hearsay_catch)
 hearsay_test_sources(sim_tests)
-hearsay_link_first(sim_tests hearsay_gossip sim_world)
 hearsay_unite_tests(sim_tests)
+
+file(GLOB LOAD_SOURCES CONFIGURE_DEPENDS load/*.cc)
+add_library(sim_load STATIC ${LOAD_SOURCES})
+target_link_libraries(sim_load PUBLIC sim_world)
+hearsay_unite(sim_load)
+
+# The tests in bandwidth/ are a unity group of their own. sim_bandwidth is a program of them alone,
+# which is quicker to rebuild while tuning the engine.
+file(GLOB BANDWIDTH_SOURCES CONFIGURE_DEPENDS bandwidth/*_test.cc)
+set_source_files_properties(${BANDWIDTH_SOURCES} PROPERTIES UNITY_GROUP bandwidth)
+add_executable(sim_bandwidth EXCLUDE_FROM_ALL)
+hearsay_test_sources(sim_bandwidth)
+foreach(NAME sim_tests sim_bandwidth)
+  target_sources(${NAME} PRIVATE ${BANDWIDTH_SOURCES})
+  target_link_libraries(${NAME} PRIVATE sim_load hearsay_catch)
+  hearsay_link_first(${NAME} hearsay_gossip sim_world sim_load)
+  set_target_properties(${NAME} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+endforeach()
 
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
@@ -18,13 +35,15 @@ function(sim_part NAME LABELS CASES)
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()
 
-set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]")
+set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]")
 sim_part(sim_tests sim ${OTHERS} HEARSAY_SIM_SEEDS=50)
 sim_part(sim_hostile sim "[hostile]~[long]")
 sim_part(sim_liars sim "[liars]~[long]")
 sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=2)
 sim_part(sim_chaos sim "[chaos][even]")
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
+sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=16)
+sim_part(sim_slow_links sim "[slow_links]")
 
 # The same code with more seeds, hosts and hours: for what is rare.
 sim_part(sim_long "sim;long" "[long]")

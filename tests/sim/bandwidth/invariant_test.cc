@@ -1,0 +1,23 @@
+#include <iostream>
+
+#include "tests/catch.h"
+#include "tests/sim/load/load_plan.h"
+
+namespace hearsay::sim {
+
+// Goal: no silent loss. Workload says who is owed what, and LoadPlan when a gap is no excuse.
+TEST_CASE("an accepted message is delivered once or its loss is reported", "[sim][invariant]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO(replay_hint(seed) << " '[invariant]'");
+        LoadPlan plan(seed);
+        const auto violation = plan.run();
+        if (is_verbose())
+            std::cout << plan.describe() << "result of seed " << seed << ": "
+                      << violation.value_or("ok") << std::endl;
+        INFO(plan.describe() << violation.value_or(""));
+        CHECK_FALSE(violation.has_value());
+    }
+}
+
+}  // namespace hearsay::sim

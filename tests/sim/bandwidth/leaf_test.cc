@@ -1,0 +1,121 @@
+#include "tests/sim/bandwidth/scenario.h"
+
+// A leaf receives only what it wants, and slows nobody.
+namespace hearsay::sim {
+namespace {
+
+Options with_leaf(std::size_t nodes, std::vector<std::string> topics,
+                  const LinkShape& link = {2 * kMbit}) {
+    Options options = with_slow_host(nodes, link);
+    make_leaf(options, nodes - 1, std::move(topics));
+    return options;
+}
+
+// Runs for `duration`, and returns the bytes sent towards the leaf meanwhile.
+double bytes_to_leaf(Network& network, Duration duration) {
+    const Bottleneck& link = network.bottlenecks().downlink(network.size() - 1);
+    const std::uint64_t before = link.bytes_passed() + link.bytes_dropped();
+    network.run_for(duration);
+    return static_cast<double>(link.bytes_passed() + link.bytes_dropped() - before);
+}
+
+}  // namespace
+
+TEST_CASE("a slow leaf gets alarms at once beside logs", "[sim][slow_links][leaf][alarms]") {
+    const int delay_ms = GENERATE(0, 20);
+    const int queue_ms = GENERATE(50, 400);
+    CAPTURE(delay_ms, queue_ms);
+    Scenario run(with_leaf(6, {"alarm/*"}, {2 * kMbit, delay_ms * 1ms, queue_ms * 1ms}));
+    Scenario::show("delay, ms", delay_ms);
+    Scenario::show("queue, ms", queue_ms);
+    const std::size_t logs = run.workload.start(logs_at(1'000'000, load_time(3)));
+    const std::size_t alarms = run.workload.start(alarms_for(load_time(3)));
+    run.check_no_loss();
+    const Figures leaf = Scenario::show("alarms on the leaf", run.workload.figures(alarms, 5));
+    CHECK(leaf.held_back == 0);
+    CHECK(leaf.p99_ms <= 50);
+    CHECK(run.workload.figures(logs, 5).delivered == 0);
+}
+
+TEST_CASE("a slow leaf leaves a fast pair its rate", "[sim][slow_links][leaf][bystander]") {
+    Scenario run(with_leaf(3, {}));
+    const std::size_t logs = run.workload.start(logs_at(1'000'000, load_time(5)));
+    run.check_no_loss();
+    CHECK(run.workload.figures(logs, 1).rate >= 950'000);
+    CHECK(run.workload.figures(logs, 1).max_ms <= 250);  // 5% of the run
+}
+
+TEST_CASE("a leaf is spared logs and others' letters", "[sim][slow_links][leaf][spared]") {
+    const Flow letters{
+        .topic = "images", .size = 1 << 20, .interval = 1s, .duration = 2s, .to = {1}};
+    for (const Flow& flow : {logs_at(1'000'000, 2s), letters}) {
+        CAPTURE(flow.topic);
+        Scenario run(with_leaf(5, {"images"}, {}));
+        const std::size_t number = run.workload.start(flow);
+        const double bytes = bytes_to_leaf(run.network, 3s);
+        const auto payload = static_cast<double>(run.workload.figures(number).accepted * flow.size);
+        CHECK(Scenario::show("bytes for each payload byte", bytes / payload) <= 0.02);
+        run.check_no_loss();
+    }
+}
+
+TEST_CASE("a leaf is spared the answers to others", "[sim][slow_links][leaf][spared]") {
+    Scenario run(with_leaf(5, {}, {}));
+    gossip::Letter letter;
+    letter.kind = gossip::Letter::Kind::question;
+    letter.patience_ms = 10'000;
+    const Published question = run.network.publish(0, "load", bytes_of("?"), {10s, letter});
+    run.network.run_for(100ms);
+    REQUIRE(run.network.ledger().is_accepted(question));
+    letter.kind = gossip::Letter::Kind::answer;
+    letter.asker = run.network.node(0).id;
+    letter.question = run.network.ledger().id(question);
+    const auto answer_of = [&](std::size_t node) {
+        return run.network.publish(node, "", Bytes(150'000), {10s, letter});
+    };
+    const std::array answers{answer_of(1), answer_of(2), answer_of(3)};
+    const double bytes = bytes_to_leaf(run.network, 2s);
+    CHECK(Scenario::show("bytes for each payload byte", bytes / 450'000) <= 0.02);
+    for (const Published answer : answers) CHECK(run.network.ledger().deliveries(answer, 0) == 1);
+}
+
+TEST_CASE("a leaf on 2 Mbit/s keeps up with 120 kB/s of logs", "[sim][slow_links][leaf]") {
+    Scenario run(with_leaf(4, {"logs"}));
+    const std::size_t logs = run.workload.start(logs_at(120'000, load_time(20)));
+    run.check_no_loss();
+    const Figures leaf = Scenario::show("on the leaf", run.workload.figures(logs, 3));
+    CHECK(leaf.rate >= 0.95 * 120'000);
+    CHECK(leaf.p50_ms <= 1000);  // no backlog grows, which a longer run would lose
+}
+
+TEST_CASE("a leaf loses nothing when its hub is killed under load", "[sim][slow_links][leaf]") {
+    const std::size_t which = GENERATE(0U, 1U);  // only one of the two sends long batches
+    Scenario run(with_leaf(5, {"logs"}));
+    const auto hubs = run.network.snapshot(4).delivery.hubs;
+    REQUIRE(hubs.size() == 2);
+    const std::size_t hub = run.index_of(hubs[which]);
+    const std::size_t publisher = (hub + 1) % 4;
+    run.workload.start({.publisher = publisher, .burst = 10, .interval = 25ms, .duration = 8s});
+    run.workload.start({.publisher = publisher, .topic = "unwanted", .duration = 8s});
+    run.network.run_for(3s + 1ms);
+    run.workload.kill(hub, Stop::crash_members_kept);
+    run.check_no_loss();
+    const auto hubs_after = run.network.snapshot(4).delivery.hubs;
+    CHECK(hubs_after.size() == 2);
+    CHECK(std::ranges::count(hubs_after, hubs[which]) == 0);
+}
+
+TEST_CASE("a wider filter fetches what still lives", "[sim][slow_links][leaf]") {
+    Scenario run(with_leaf(4, {"alarm/*"}));
+    const std::size_t logs = run.workload.start(logs_at(20'000, 10s));
+    run.workload.start(alarms_for(10s));
+    run.network.run_for(7s);
+    CHECK(run.workload.figures(logs, 3).delivered == 0);
+    config::Gossip config = run.network.node(3).settings.config;
+    config.flood.topics.emplace_back("logs");
+    run.network.configure(3, config);
+    run.check_no_loss();
+    CHECK(run.workload.figures(logs, 3).delivered == 1000);
+}
+
+}  // namespace hearsay::sim

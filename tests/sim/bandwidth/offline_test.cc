@@ -1,0 +1,89 @@
+#include "tests/sim/bandwidth/scenario.h"
+
+// A host that was away gets what still lives, a gap for what does not, and no other gap.
+namespace hearsay::sim {
+
+TEST_CASE("a long-lived message outlasts 70,000 short-lived ones", "[sim][slow_links][offline]") {
+    Options options = ethernet(3);
+    options.config.flood.batch_delay = 0ms;  // a batch for each message
+    Scenario run(options);
+    run.network.stop_and_wait(2);
+    const std::size_t order = run.workload.start({.topic = "deploy", .lifetime = 1h});
+    const std::size_t many =
+        run.workload.start({.size = 8, .interval = 200us, .duration = 14s, .lifetime = 1s});
+    run.workload.start({.interval = 10ms, .after = 14s, .duration = 10s, .lifetime = 1s});
+    run.network.run_for(17s);
+    run.network.restart(2);
+    run.check_no_silent_loss(1h);
+    CHECK(run.workload.figures(many, 1).batches > 65'536);
+    CHECK(run.workload.figures(order, 2).delivered == 1);
+}
+
+TEST_CASE("in a full store logs evict logs", "[sim][slow_links][offline]") {
+    Options options = ethernet(3);
+    options.config.limits.store = 2 << 20;
+    Scenario run(options);
+    run.network.stop_and_wait(2);
+    const std::size_t order = run.workload.start({.topic = "deploy", .lifetime = 1h});
+    const std::size_t logs = run.workload.start(logs_at(1'000'000, 3s));
+    run.network.run_for(4s);
+    run.network.restart(2);
+    run.check_no_silent_loss(1h);
+    CHECK(run.workload.figures(logs, 2).lost > 0);
+    CHECK(run.workload.figures(order, 2).delivered == 1);
+}
+
+TEST_CASE("1,000 alarms between expired logs wait for offline hosts",
+          "[sim][slow_links][offline]") {
+    Options options = ethernet(4);
+    make_leaf(options, 3, {"alarm/*"});
+    Scenario run(options);
+    for (const std::size_t node : {2U, 3U}) run.network.stop_and_wait(node);
+    run.workload.start(logs_at(20'000, 10s, 2s));
+    const std::size_t alarms = run.workload.start(
+        {.topic = "alarm/disk", .interval = 10ms, .after = 5ms, .duration = 10s, .lifetime = 1h});
+    run.network.run_for(20s);
+    for (const std::size_t node : {2U, 3U}) run.network.restart(node);
+    run.check_no_silent_loss(1h);
+    for (const std::size_t node : {2U, 3U})
+        CHECK(run.workload.figures(alarms, node).delivered == 1000);
+    CHECK(std::ranges::all_of(run.workload.gaps(), &gossip::MissedBatches::was_offline));
+    CHECK(run.network.snapshot(2).delivery.losses.empty());
+}
+
+TEST_CASE("the end of a stream that expires in a partition is a gap", "[sim][slow_links][gaps]") {
+    Scenario run(ethernet(4));
+    run.workload.start({.duration = 1s});
+    run.network.run_for(2s);
+    run.network.partition({{3}});
+    const std::size_t last = run.workload.start({.duration = 1s, .lifetime = 2s});
+    run.network.run_for(20s);
+    run.network.heal();
+    run.check_no_silent_loss(60s);
+    const Figures figures = run.workload.figures(last, 3);
+    CHECK(figures.lost == 10);
+    CHECK(run.network.counter_total(gossip::Counter::batches_missed) == figures.batches);
+    CHECK(run.network.snapshot(3).delivery.losses.size() == 1);
+}
+
+TEST_CASE("a late joiner gets no gap", "[sim][slow_links][gaps]") {
+    Scenario run(ethernet(3));
+    const std::size_t order = run.workload.start({.topic = "deploy", .lifetime = 1h});
+    run.workload.start({.duration = 30s, .lifetime = 3s});
+    run.network.run_for(15s);
+    const std::size_t late = run.network.add_node({0});
+    run.check_no_loss();
+    CHECK(run.workload.figures(order, late).delivered == 1);
+}
+
+TEST_CASE("a publisher that resumes after 80 minutes causes no gap", "[sim][slow_links][gaps]") {
+    Options options = ethernet(3);
+    make_leaf(options, 2, {"logs"});
+    Scenario run(options);
+    run.workload.start({.duration = 1s});
+    const std::size_t resumed = run.workload.start({.after = 80min, .duration = 1s});
+    run.check_no_loss();
+    CHECK(run.workload.figures(resumed).delivered == 20);
+}
+
+}  // namespace hearsay::sim

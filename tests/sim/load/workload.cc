@@ -1,0 +1,273 @@
+#include "tests/sim/load/workload.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <iomanip>
+#include <sstream>
+
+#include "base/byte_io.h"
+#include "config/text/glob.h"
+#include "crypto/hash.h"
+#include "crypto/labels.h"
+
+namespace hearsay::sim {
+
+Options ethernet(std::size_t nodes, std::uint64_t seed) {
+    Options options;
+    options.nodes = nodes;
+    options.seed = seed;
+    options.faults.datagram_max = kEthernetHeaderSize + kMtu - frame_size(0, true);
+    options.faults.delay_mean = options.faults.delay_min;
+    options.invariants_every = 16'384;  // each check walks the whole store
+    return options;
+}
+
+bool is_verbose() { return std::getenv("HEARSAY_SIM_VERBOSE") != nullptr; }
+
+double in_seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
+std::ostream& operator<<(std::ostream& out, const Figures& figures) {
+    return out << "accepted " << figures.accepted << " in " << figures.batches << " batches, "
+               << figures.rate / 1000 << " kB/s, held back " << figures.held_back << "; delivered "
+               << figures.delivered << ", lost " << figures.lost << " (" << figures.silently_lost
+               << " silently); p50/p99/max " << figures.p50_ms << "/" << figures.p99_ms << "/"
+               << figures.max_ms << " ms";
+}
+
+Workload::Workload(Network& network)
+    : network_(network), links_lost_before_(network.counter_total(gossip::Counter::links_lost)) {
+    network.on_signed = [this](ByteView bytes) { note_signed(bytes); };
+    network.on_accepted = [this](Published id) { note_accepted(id); };
+    network.object = [this](std::size_t node, const gossip::Delivery& delivery) {
+        note_number(node, {{delivery.publisher, delivery.epoch}, delivery.seq});
+        return std::nullopt;
+    };
+}
+
+// ---- publishing
+
+std::size_t Workload::start(const Flow& flow) {
+    const std::size_t number = sources_.size();
+    INSIST(number < gossip::PublishOptions::kPrograms && flow.size >= sizeof(std::uint64_t));
+    gossip::Letter letter;
+    for (const std::size_t node : flow.to)
+        letter.to.push_back(crypto::to_text(network_.node(node).id));
+    Source& source = sources_.emplace_back(
+        Source{flow, {flow.lifetime}, network_.time() + flow.after + flow.duration});
+    source.options.program = static_cast<std::uint8_t>(number);
+    if (!flow.to.empty()) source.options.letter = letter;
+    network_.at(flow.after, [this, number] { offer(number); });
+    return number;
+}
+
+void Workload::offer(std::size_t number) {
+    Source& source = sources_[number];
+    const Flow& flow = source.flow;
+    if (network_.time() + flow.interval < source.ends)
+        network_.at(flow.interval, [this, number] { offer(number); });
+    const Node& node = network_.node(flow.publisher);
+    if (!node.is_running() || node.is_leaving) return;
+    if (std::exchange(source.process, node.process) != node.process) source.waiting = 0;
+    Bytes payload(flow.size, kFiller);
+    std::size_t left = flow.burst;
+    for (; left > 0 && source.waiting * flow.size < kWindow; --left) {
+        const std::uint64_t serial = messages_.size();
+        std::memcpy(payload.data(), &serial, sizeof serial);
+        // Entered first: it may be accepted within the call.
+        messages_.push_back({network_.ledger().size(), number, network_.time()});
+        ++source.waiting;
+        if (network_.try_publish(flow.publisher, flow.topic, payload, source.options)) continue;
+        messages_.pop_back();
+        --source.waiting;
+        break;
+    }
+    source.held_back += left;
+}
+
+void Workload::kill(std::size_t node, Stop stop) {
+    read_events();
+    network_.kill(node, stop);
+    if (stop == Stop::clean) return;
+    hosts_[node].joined_at = Instant::max();
+    hosts_[node].crashed_at = network_.time();
+    hosts_[node].highest.clear();
+}
+
+// ---- observing
+
+// Only its signed bytes (wire/signed_bytes.h) tell the number of a batch that nobody delivers.
+void Workload::note_signed(ByteView signed_bytes) {
+    ByteReader reader(signed_bytes);
+    const ByteView label = crypto::kBatchLabel.view();
+    if (!std::ranges::equal(reader.bytes(label.size()), label)) return;
+    reader.fixed<crypto::NetworkId>();
+    signed_[crypto::uid_of(signed_bytes)] = {{reader.fixed<crypto::NodeId>(), reader.u64()},
+                                             reader.u64()};
+}
+
+void Workload::note_accepted(Published id) {
+    const auto message = std::ranges::lower_bound(messages_, id, {}, &Message::id);
+    if (message == messages_.end() || message->id != id) return;
+    message->accepted_at = network_.time();
+    message->batch = signed_.at(network_.ledger().id(id).uid);
+    --sources_[message->flow].waiting;
+}
+
+void Workload::note_number(std::size_t node, const BatchNumber& number) {
+    hosts_.resize(network_.size());
+    std::uint64_t& highest = hosts_[node].highest[number.stream];
+    highest = std::max(highest, number.seq);
+}
+
+void Workload::read_events() {
+    hosts_.resize(network_.size());
+    for (; events_read_ < network_.noticed().size(); ++events_read_) {
+        const Noticed& noticed = network_.noticed()[events_read_];
+        const gossip::Event& event = noticed.event;
+        Host& host = hosts_[noticed.node];
+        if (event.kind == gossip::EventKind::link_up)
+            host.joined_at = std::min(host.joined_at, noticed.at);
+        if (event.kind != gossip::EventKind::messages_missed) continue;
+        const StreamId stream{event.member, event.missed.epoch};
+        host.gaps[stream].push_back(event.missed);
+        note_number(noticed.node, {stream, event.missed.within.last});
+    }
+}
+
+// ---- the audit
+
+bool Workload::wants(std::size_t node, const Flow& flow) const {
+    if (!flow.to.empty()) return std::ranges::count(flow.to, node) > 0;
+    const config::Flood& flood = network_.node(node).settings.config.flood;
+    const auto matches = [&](std::string_view pattern) {
+        return config::glob_matches(pattern, flow.topic);
+    };
+    return !flood.leaf || matches(config::kInternalTopics) ||
+           std::ranges::any_of(flood.topics, matches);
+}
+
+// Whether `node` can learn that the message existed: from its publisher, or because it or a full
+// host has seen that number or a higher one. A host that crashes forgets what it knew.
+bool Workload::is_known(std::size_t node, const Message& message) const {
+    if (hosts_[sources_[message.flow].flow.publisher].crashed_at < message.accepted_at) return true;
+    for (std::size_t witness = 0; witness < hosts_.size(); ++witness) {
+        if (witness != node && network_.node(witness).settings.config.flood.leaf) continue;
+        const auto& highest = hosts_[witness].highest;
+        const auto found = highest.find(message.batch.stream);
+        if (found != highest.end() && found->second >= message.batch.seq) return true;
+    }
+    return false;
+}
+
+bool Workload::is_owed(std::size_t node, const Message& message) const {
+    return message.accepted_at != Instant::max() && network_.is_running(node) &&
+           hosts_[node].joined_at < message.accepted_at &&
+           wants(node, sources_[message.flow].flow) && is_known(node, message);
+}
+
+bool Workload::is_reported(std::size_t node, const Message& message) const {
+    const auto found = hosts_[node].gaps.find(message.batch.stream);
+    return found != hosts_[node].gaps.end() &&
+           std::ranges::any_of(found->second, [&](const gossip::MissedBatches& gap) {
+               return gap.within.first <= message.batch.seq && message.batch.seq <= gap.within.last;
+           });
+}
+
+std::optional<std::string> Workload::violation(Duration must_arrive_from) {
+    read_events();
+    for (const Source& source : sources_) {
+        const Node& node = network_.node(source.flow.publisher);
+        if (source.waiting > 0 && node.is_running() && node.process == source.process)
+            return "never accepted: " + source.flow.topic + " of " + node.name();
+    }
+    for (const Message& message : messages_)
+        for (std::size_t node = 0; node < hosts_.size(); ++node) {
+            if (network_.ledger().deliveries(message.id, node) > 0 || !is_owed(node, message))
+                continue;
+            if (!is_reported(node, message)) return "silent loss: " + describe(node, message);
+            if (sources_[message.flow].flow.lifetime >= must_arrive_from)
+                return "a gap in place of delivery: " + describe(node, message);
+        }
+    return std::nullopt;
+}
+
+std::optional<std::string> Workload::settle(Duration limit, Duration must_arrive_from) {
+    for (const Source& source : sources_)
+        if (source.ends >= network_.time()) network_.run_for(source.ends - network_.time());
+    for (Duration waited{};; waited += 1s) {
+        auto found = violation(must_arrive_from);
+        if (!found || waited >= limit) return found;
+        network_.run_for(1s);
+    }
+}
+
+std::string Workload::describe(std::size_t node, const Message& message) const {
+    const Flow& flow = sources_[message.flow].flow;
+    const Instant start = network_.time() - network_.elapsed();
+    std::ostringstream out;
+    out << "node" << node << " (joined at " << in_seconds(hosts_[node].joined_at - start)
+        << " s) lacks batch " << message.batch.seq << " of node" << flow.publisher << ", epoch "
+        << message.batch.stream.second << ": flow " << message.flow << ", " << flow.topic << ", "
+        << flow.size << " bytes, lifetime " << in_seconds(flow.lifetime) << " s, accepted at "
+        << in_seconds(message.accepted_at - start) << " s, delivered on "
+        << network_.nodes_reached(message.id) << " hosts";
+    return out.str();
+}
+
+// ---- figures
+
+Figures Workload::figures(std::size_t flow, std::optional<std::size_t> host) {
+    read_events();
+    const Source& source = sources_[flow];
+    Figures result{.held_back = source.held_back};
+    std::vector<Duration> latencies;
+    std::optional<std::uint64_t> last_seq;
+    for (const Message& message : messages_) {
+        if (message.flow != flow || message.accepted_at == Instant::max()) continue;
+        ++result.accepted;
+        if (std::exchange(last_seq, message.batch.seq) != message.batch.seq) ++result.batches;
+        if (message.accepted_at < source.ends)
+            result.rate += static_cast<double>(source.flow.size) / in_seconds(source.flow.duration);
+        for (std::size_t node = 0; node < hosts_.size(); ++node) {
+            if (host ? node != *host : node == source.flow.publisher) continue;
+            if (const auto at = network_.ledger().first_delivery(message.id, node)) {
+                latencies.push_back(*at - message.offered_at);
+            } else if (is_owed(node, message)) {
+                ++result.lost;
+                if (!is_reported(node, message)) ++result.silently_lost;
+            }
+        }
+    }
+    result.delivered = latencies.size();
+    if (latencies.empty()) return result;
+    std::ranges::sort(latencies);
+    result.p50_ms = 1000 * in_seconds(latencies[latencies.size() / 2]);
+    result.p99_ms = 1000 * in_seconds(latencies[latencies.size() * 99 / 100]);
+    result.max_ms = 1000 * in_seconds(latencies.back());
+    return result;
+}
+
+std::vector<gossip::MissedBatches> Workload::gaps(std::optional<std::size_t> host) {
+    read_events();
+    std::vector<gossip::MissedBatches> result;
+    for (std::size_t node = 0; node < hosts_.size(); ++node)
+        for (const auto& [stream, gaps] : hosts_[node].gaps)
+            if (!host || node == *host) result.insert(result.end(), gaps.begin(), gaps.end());
+    return result;
+}
+
+std::string Workload::summary() {
+    std::ostringstream out;
+    out << std::fixed << std::setprecision(1);
+    for (std::size_t flow = 0; flow < sources_.size(); ++flow)
+        out << "  node" << sources_[flow].flow.publisher << " " << sources_[flow].flow.topic << ": "
+            << figures(flow) << "\n";
+    out << "  gaps " << gaps().size() << ", links lost "
+        << network_.counter_total(gossip::Counter::links_lost) - links_lost_before_
+        << ", hosts outrun " << network_.counter_total(gossip::Counter::hosts_outrun)
+        << ", ended at " << in_seconds(network_.elapsed()) << " s\n";
+    return out.str();
+}
+
+}  // namespace hearsay::sim
