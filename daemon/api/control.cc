@@ -410,8 +410,11 @@ void Control::take_no_more() {
 
 void Control::stop() {
     if (!parts_) return;
-    if (parts_->hub.readers().size() > 0)
-        parts_->readers_file.write_now(parts_->hub.readers().encode(Loop::wall()));
+    if (parts_->hub.readers().size() > 0) {
+        ReadersFile& file = parts_->readers_file;
+        const std::string problem = file.write_now(parts_->hub.readers().encode(Loop::wall()));
+        if (!problem.empty()) parts_->warn("cannot write " + file.path() + ": " + problem);
+    }
     for (const auto& connection : parts_->connections) connection->write_some();
     parts_.reset();
 }

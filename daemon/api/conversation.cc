@@ -467,7 +467,11 @@ gossip::ReplayPlace Conversation::find_place(const ApiRequest& request,
     if (place) return *place;
     if (is_new && start.since)
         saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
-    if (is_new) return hub_.target().begin_replay(start);
+    if (is_new) {
+        gossip::ReplayPlace first = hub_.target().begin_replay(start);
+        if (named_->was_evicted()) first.gap = gossip::ReplayGap::dropped;
+        return first;
+    }
     gossip::ReplayStart again{saved.last, std::nullopt, request.ordered};
     again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
     gossip::ReplayPlace found = hub_.target().begin_replay(again);
@@ -547,6 +551,7 @@ void Conversation::follow() {
 void Conversation::tell_gap(const gossip::ReplayStep& step) {
     flush_batch();
     if (step.gap != gossip::ReplayGap::never_came) missed_ += step.missed;
+    if (named_ != nullptr) named_->note_gap(step);
     backlog_.add_gap(step.gap, step.missed);
 }
 

@@ -1,6 +1,7 @@
 #include "daemon/api/readers/reader.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::host {
 namespace {
@@ -11,22 +12,33 @@ constexpr std::uint64_t kExpiredMs = 600'000;
 }  // namespace
 
 void NumberRanges::add(Range range) {
-    // Most come in order, so from the end.
-    auto end = ranges_.end();
-    while (end != ranges_.begin() && std::prev(end)->first > range.last + 1) --end;
+    const auto end = std::ranges::upper_bound(ranges_, range.last + 1, {}, &Range::first);
     auto begin = end;
     while (begin != ranges_.begin() && std::prev(begin)->last + 1 >= range.first) {
         --begin;
-        range = {std::min(range.first, begin->first), std::max(range.last, begin->last)};
+        range = {std::min(range.first, begin->first), std::max(range.last, begin->last),
+                 std::max(range.ends_ms, begin->ends_ms)};
     }
     ranges_.insert(ranges_.erase(begin, end), range);
-    if (ranges_.size() > kCountMax) ranges_.erase(ranges_.begin());
 }
 
 bool NumberRanges::contains(std::uint64_t number) const {
-    return std::any_of(ranges_.rbegin(), ranges_.rend(), [&](const Range& range) {
-        return range.first <= number && number <= range.last;
-    });
+    const auto found = std::ranges::lower_bound(ranges_, number, {}, &Range::last);
+    return found != ranges_.end() && found->first <= number;
+}
+
+void NumberRanges::forget_ended_before(std::uint64_t time_ms) {
+    std::erase_if(ranges_, [&](const Range& range) { return range.ends_ms < time_ms; });
+}
+
+void NumberRanges::forget(std::size_t count) {
+    if (count >= ranges_.size()) return ranges_.clear();
+    const auto age_of = [](const Range& range) { return std::pair(range.ends_ms, range.first); };
+    std::vector<Range> by_age = ranges_;
+    const auto first_kept = by_age.begin() + static_cast<std::ptrdiff_t>(count);
+    std::ranges::nth_element(by_age, first_kept, {}, age_of);
+    std::erase_if(ranges_, [&](const Range& range) { return age_of(range) < age_of(*first_kept); });
+    ranges_.shrink_to_fit();
 }
 
 std::optional<gossip::ReplayPlace> NamedReader::resume(bool in_order, Instant now) {
@@ -42,6 +54,14 @@ std::optional<gossip::ReplayPlace> NamedReader::resume(bool in_order, Instant no
         place_->number = sent_.front().number;
         place_->index = sent_.front().index;
     }
+    // Gaps that stand further on are found again.
+    const Gap gap = !sent_.empty() ? sent_.front().gap_before : is_gap_queued_ ? last_gap_ : Gap{};
+    if (place_ && gap.reason != gossip::ReplayGap::none) {
+        place_->gap = gap.reason;
+        place_->missed += gap.missed;
+    }
+    last_gap_ = {};
+    is_gap_queued_ = false;
     sent_.clear();
     sent_bytes_ = 0;
     return place_;
@@ -82,12 +102,18 @@ void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::Repl
                              : StreamName{delivery.publisher, delivery.epoch},
                      is_kept ? delivery.kept_number : delivery.seq,
                      delivery.created.ms + delivery.lifetime_ms, place.number, place.index,
-                     delivery.payload.size(), false});
+                     delivery.payload.size(), false, std::exchange(last_gap_, {})});
+    is_gap_queued_ = false;
     sent_bytes_ += delivery.payload.size();
     newest_sent_ = delivery.id;
     for (auto sent = sent_.rbegin();
          is_end_of_batch && sent != sent_.rend() && sent->number == place.number; ++sent)
         sent->is_batch_sent = true;
+}
+
+void NamedReader::note_gap(const gossip::ReplayStep& step) {
+    last_gap_ = {step.gap, last_gap_.missed + step.missed};
+    is_gap_queued_ = !sent_.empty();
 }
 
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
@@ -121,17 +147,32 @@ void NamedReader::take_out(std::deque<Sent>::iterator taken) {
 
 void NamedReader::finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms) {
     Stream& stream = saved_.streams[name];
-    stream.finished.add({seq, seq});
+    stream.finished.add({seq, seq, ends_ms});
     stream.ends_ms = std::max(stream.ends_ms, ends_ms);
+    if (++finished_count_ % kTrimInterval == 0) trim_ranges();
     if (saved_.streams.size() <= kStreamsMax) return;
     saved_.streams.erase(std::min_element(
         saved_.streams.begin(), saved_.streams.end(),
         [](const auto& a, const auto& b) { return a.second.ends_ms < b.second.ends_ms; }));
 }
 
+void NamedReader::trim_ranges() {
+    const auto size_of = [](const auto& entry) { return entry.second.finished.all().size(); };
+    std::size_t total = 0;
+    for (const auto& entry : saved_.streams) total += size_of(entry);
+    while (total > kRangesMax) {
+        auto& largest = *std::ranges::max_element(saved_.streams, {}, size_of);
+        const std::size_t count = std::min(total - kRangesMax, (size_of(largest) + 1) / 2);
+        largest.second.finished.forget(count);
+        total -= count;
+    }
+}
+
 void NamedReader::forget_expired(WallTime now) {
     std::erase_if(saved_.streams,
                   [&](const auto& entry) { return entry.second.ends_ms + kExpiredMs < now.ms; });
+    for (auto& [name, stream] : saved_.streams)
+        stream.finished.forget_ended_before(now.ms - std::min(now.ms, kExpiredMs));
 }
 
 }  // namespace hearsay::host

@@ -10,20 +10,21 @@
 
 namespace hearsay::host {
 
-// Numbers as ranges that neither overlap nor touch, ascending; the lowest leave when there are too
-// many.
+// Numbers as ranges that neither overlap nor touch, ascending.
 class NumberRanges {
 public:
-    // In a publisher's stream only what was lost on the way leaves a gap for a while.
-    static constexpr std::size_t kCountMax = 64;
     struct Range {
         std::uint64_t first = 0;
         std::uint64_t last = 0;
+        std::uint64_t ends_ms = 0;  // when the last of its batches expires
         bool operator==(const Range&) const = default;
     };
 
     void add(Range range);
     bool contains(std::uint64_t number) const;
+    void forget_ended_before(std::uint64_t time_ms);
+    // Those that expire first.
+    void forget(std::size_t count);
     const std::vector<Range>& all() const { return ranges_; }
 
 private:
@@ -35,7 +36,8 @@ private:
 // While the daemon runs, and over a clean stop, its place among the deliveries says it. After a
 // crash there is no such place: neighbours bring everything again, in any order. So the numbers of
 // the batches that are finished are remembered too, and those of other topics with them, as that
-// leaves few ranges.
+// leaves few ranges. Not on a leaf, which skips most numbers and may get them later, when its
+// filter is widened: there each batch can be a range, until it has expired.
 class NamedReader {
 public:
     // Sent and not confirmed: then it is sent no more. The bytes may be exceeded by one message.
@@ -43,6 +45,11 @@ public:
     static constexpr std::size_t kUnconfirmedBytesMax = std::size_t{16} << 20;
     // Publishers' runs of which something is finished; the one that expires first leaves.
     static constexpr std::size_t kStreamsMax = 1024;
+    // Of all streams together: 1 MiB on disk, an hour of 15 isolated batches a second. Beyond it
+    // the largest stream forgets what expires first, which may come again after a crash.
+    static constexpr std::size_t kRangesMax = 65'536;
+    // Ranges are counted after so many batches, so there can be so many more.
+    static constexpr std::size_t kTrimInterval = 1024;
 
     struct StreamName {
         crypto::NodeId publisher;
@@ -79,6 +86,11 @@ public:
     bool has_finished(const gossip::Delivery& delivery) const;
     void note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
                    bool is_end_of_batch);
+    // A reader that ends before it has got to this gap is sent it again.
+    void note_gap(const gossip::ReplayStep& step);
+    // An earlier place of this name had to make room for another reader.
+    bool was_evicted() const { return was_evicted_; }
+    void set_evicted() { was_evicted_ = true; }
     bool is_full() const {
         return sent_.size() >= kUnconfirmedMax || sent_bytes_ >= kUnconfirmedBytesMax;
     }
@@ -90,6 +102,10 @@ public:
     void forget_expired(WallTime now);
 
 private:
+    struct Gap {
+        gossip::ReplayGap reason = gossip::ReplayGap::none;
+        std::uint64_t missed = 0;
+    };
     struct Sent {
         gossip::MessageId id;
         StreamName stream;
@@ -99,15 +115,21 @@ private:
         std::uint32_t index = 0;   // in that batch
         std::size_t size = 0;
         bool is_batch_sent = false;  // to its end
+        Gap gap_before;
     };
     void take_out(std::deque<Sent>::iterator sent);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
+    void trim_ranges();
 
     Saved saved_;
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
     gossip::MessageId newest_sent_;
     std::optional<gossip::ReplayPlace> place_;  // of this run of the daemon
+    Gap last_gap_;                              // sent after the newest message
+    bool is_gap_queued_ = false;  // behind unconfirmed messages, so perhaps never read
+    std::size_t finished_count_ = 0;
+    bool was_evicted_ = false;
     bool is_read_ = false;
     bool is_new_ = true;
 };

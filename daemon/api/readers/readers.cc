@@ -66,7 +66,7 @@ bool read_stream(ByteReader& reader, NamedReader::Saved& saved) {
     const std::uint32_t range_count = reader.u32();
     for (std::uint32_t i = 0; i < range_count && reader.ok(); ++i) {
         const std::uint64_t first = reader.u64();
-        stream.finished.add({first, reader.u64()});
+        stream.finished.add({first, reader.u64(), stream.ends_ms});
     }
     return reader.ok();
 }
@@ -125,18 +125,23 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
     NamedReader& reader = readers_[{user, name}];
     reader.saved().began = reader.saved().used = now;
     reader.saved().keep = kKeep;
+    if (std::erase(evicted_, std::pair(user, name)) > 0) reader.set_evicted();
     return &reader;
 }
 
 bool NamedReaders::make_room(std::optional<uid_t> user) {
+    const auto end_of = [](const NamedReader& reader) {
+        return reader.saved().used.ms + in_ms(reader.saved().keep);
+    };
     auto oldest = readers_.end();
     for (auto entry = readers_.begin(); entry != readers_.end(); ++entry) {
         const NamedReader& reader = entry->second;
         if (reader.is_read() || (user && entry->first.first != *user)) continue;
-        if (oldest == readers_.end() || reader.saved().used < oldest->second.saved().used)
-            oldest = entry;
+        if (oldest == readers_.end() || end_of(reader) < end_of(oldest->second)) oldest = entry;
     }
     if (oldest == readers_.end()) return false;
+    evicted_.push_back(oldest->first);
+    if (evicted_.size() > kEvictedMax) evicted_.pop_front();
     readers_.erase(oldest);
     return true;
 }

@@ -2,6 +2,7 @@
 
 #include <sys/types.h>
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,12 +18,14 @@ namespace hearsay::host {
 //
 // A name belongs to its user: nobody else can read there, or confirm what was not read.
 //
-// Bounds: kCountMax names and kShareMax of one user, of which the one that was away longest leaves
-// for a new one; a place that nobody reads is kept for kKeep, or less if its reader said so.
+// Bounds: kCountMax names and kShareMax of one user, of which the one that would expire first
+// leaves for a new one; a place that nobody reads is kept for kKeep, or less if its reader said so.
 class NamedReaders {
 public:
     static constexpr std::size_t kCountMax = 64;
     static constexpr std::size_t kShareMax = 16;
+    // Names that had to leave, remembered so that they get a gap if they return.
+    static constexpr std::size_t kEvictedMax = 1024;
     static constexpr std::size_t kNameSizeMax = 64;
     static constexpr Duration kKeep = std::chrono::hours(24 * 7);
     // The file is written as a whole, and not more often than this.
@@ -48,6 +51,7 @@ private:
     bool make_room(std::optional<uid_t> user);
 
     std::map<std::pair<uid_t, std::string>, NamedReader> readers_;
+    std::deque<std::pair<uid_t, std::string>> evicted_;
 };
 
 }  // namespace hearsay::host

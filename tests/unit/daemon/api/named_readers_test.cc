@@ -189,7 +189,7 @@ TEST_CASE("a place that nobody reads is kept for a while, in which the daemon ru
     CHECK(readers.find(kAnn, "short") == nullptr);
 }
 
-TEST_CASE("ranges are as a set of numbers, of which the lowest may be forgotten") {
+TEST_CASE("ranges are as a set of numbers") {
     NumberRanges ranges;
     std::set<std::uint64_t> slow;
     std::uint64_t seed = 7;
@@ -201,11 +201,87 @@ TEST_CASE("ranges are as a set of numbers, of which the lowest may be forgotten"
         for (std::uint64_t n = 0; n <= 101; ++n) REQUIRE(ranges.contains(n) == slow.contains(n));
     }
     CHECK(ranges.all() == std::vector<NumberRanges::Range>{{1, 100}});
-    for (std::uint64_t n = 0; n < NumberRanges::kCountMax; ++n)
-        ranges.add({1000 + 2 * n, 1000 + 2 * n});
-    CHECK(ranges.all().size() == NumberRanges::kCountMax);
-    CHECK_FALSE(ranges.contains(50));
-    CHECK(ranges.contains(1000));
+}
+
+namespace {
+
+// Offers a batch of one message, which the reader finishes. Whether it was sent.
+bool is_sent(NamedReader& reader, std::uint64_t seq, std::uint32_t lifetime_ms = 60'000) {
+    gossip::Delivery message = delivery("t", "x");
+    wire::BatchHeader header;
+    header.epoch = message.epoch;
+    header.seq = message.seq = seq;
+    message.lifetime_ms = lifetime_ms;
+    if (!reader.wants({header, message.id.uid}, true)) return false;
+    reader.note_sent(message, {}, true);
+    return reader.confirm(message.id, false);
+}
+
+}  // namespace
+
+TEST_CASE("a leaf's sparse numbers come once across a crash, and lower ones still come") {
+    Fixture f;
+    ApiError why;
+    NamedReader& before = *f.hub.readers().enter(kAnn, "jobs", f.now.wall, why);
+    for (std::uint64_t seq = 10; seq <= 80'000; seq += 10) REQUIRE(is_sent(before, seq));
+    CHECK(is_sent(before, 5));
+    NamedReaders restarted;
+    REQUIRE(restarted.decode(f.hub.readers().encode(f.now.wall), f.now.wall));
+    NamedReader& after = *restarted.find(kAnn, "jobs");
+    CHECK_FALSE(is_sent(after, 5));
+    for (std::uint64_t seq = 10; seq <= 80'000; seq += 5)
+        REQUIRE(is_sent(after, seq) == (seq % 10 != 0));
+}
+
+TEST_CASE("a reader forgets the numbers that expire first, not the lowest") {
+    NamedReader reader;
+    REQUIRE(is_sent(reader, 1, 3'600'000));
+    for (std::uint64_t i = 2; i <= NamedReader::kRangesMax + NamedReader::kTrimInterval; ++i)
+        is_sent(reader, 2 * i);
+    const NumberRanges& finished = reader.saved().streams.begin()->second.finished;
+    CHECK(finished.all().size() == NamedReader::kRangesMax);
+    reader.forget_expired({delivery("", "").created.ms + 1'800'000});
+    CHECK(finished.all().size() == 1);
+    CHECK_FALSE(is_sent(reader, 1));
+}
+
+TEST_CASE("a gap comes again with the unconfirmed message behind it, and then no more") {
+    NamedFixture f;
+    f.target.gap = gossip::ReplayGap::never_came;
+    f.subscribe(R"("name":"jobs")");
+    f.deliver("t", "1");
+    CHECK(f.read() == Texts{"gap", "1"});
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read() == Texts{"gap", "1"});
+    f.confirm(f.last);
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read().empty());
+}
+
+TEST_CASE("a reader that ends with the message before a gap gets the gap next time") {
+    NamedReader reader;
+    reader.note_sent(delivery("t", "1"), {}, true);
+    reader.note_gap({{}, gossip::ReplayGap::never_came, 3});
+    reader.confirm({}, false);
+    reader.leave({}, {});
+    CHECK(reader.resume(false, {})->missed == 3);
+    reader.note_gap({{}, gossip::ReplayGap::never_came, 3});
+    reader.leave({}, {});
+    CHECK(reader.resume(false, {})->gap == gossip::ReplayGap::none);
+}
+
+TEST_CASE("short-lived readers evict no lasting place, and an evicted reader gets a gap") {
+    const bool are_short_lived = GENERATE(true, false);
+    NamedFixture f;
+    f.subscribe(R"("name":"jobs")");
+    f.deliver("t", "1");
+    for (std::size_t i = 0; i < NamedReaders::kShareMax; ++i) {
+        ++f.now.wall.ms;
+        f.subscribe(R"("name":"r)" + std::to_string(i) +
+                    (are_short_lived ? R"(","keep":60)" : "\""));
+    }
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read() == Texts{are_short_lived ? "1" : "gap"});
 }
 
 }  // namespace hearsay::host
