@@ -10,10 +10,8 @@ std::size_t character_end(std::string_view text, std::size_t at) {
     return at;
 }
 
-}  // namespace
-
 // Only the last '*' is ever gone back to: whatever an earlier one could take, it can take too.
-bool glob_matches(std::string_view pattern, std::string_view text) {
+bool match_glob(std::string_view pattern, std::string_view text, bool is_text_glob) {
     std::size_t p = 0;
     std::size_t t = 0;
     std::size_t star = std::string_view::npos;
@@ -22,7 +20,7 @@ bool glob_matches(std::string_view pattern, std::string_view text) {
         if (p < pattern.size() && pattern[p] == '*') {
             star = p++;
             star_end = t;
-        } else if (p < pattern.size() && pattern[p] == '?') {
+        } else if (p < pattern.size() && pattern[p] == '?' && !(is_text_glob && text[t] == '*')) {
             ++p;
             t = character_end(text, t);
         } else if (p < pattern.size() && pattern[p] == text[t]) {
@@ -38,6 +36,16 @@ bool glob_matches(std::string_view pattern, std::string_view text) {
     }
     while (p < pattern.size() && pattern[p] == '*') ++p;
     return p == pattern.size();
+}
+
+}  // namespace
+
+bool glob_matches(std::string_view pattern, std::string_view text) {
+    return match_glob(pattern, text, false);
+}
+
+bool glob_covers(std::string_view pattern, std::string_view other) {
+    return match_glob(pattern, other, true);
 }
 
 }  // namespace hearsay::config

@@ -5,6 +5,7 @@
 
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
+#include "daemon/node/delivery_findings.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -27,6 +28,9 @@ constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
 // Of one turn, shared by all who read: about a quarter of a millisecond each.
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
+
+// A publish that is accepted sooner has waited for nothing but its batch and the processor.
+constexpr Duration kHeldAfter = 50ms;
 
 constexpr Duration kTimeoutDefault = 10s;
 constexpr Duration kTimeoutMin = 100ms;
@@ -234,14 +238,28 @@ void Conversation::subscribe(const ApiRequest& request) {
     flush_batch();
     wants_batches_ = request.batch || request.runs;
     wants_runs_ = request.runs;
-    append_ok(scratch_, request.id);
+    uncovered_by_.reset();
+    ApiReply reply(scratch_, request.id, true);
+    const auto outside = uncovered_patterns(hub_.target().config().flood, *request.topics);
+    if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
+    reply.end();
     put(scratch_);
+}
+
+const std::vector<std::string>& Conversation::uncovered() {
+    const config::Flood& flood = hub_.target().config().flood;
+    if (uncovered_by_ != flood.topics) {
+        uncovered_by_ = flood.topics;
+        uncovered_ = uncovered_patterns(flood, topics_.texts());
+    }
+    return uncovered_;
 }
 
 void Conversation::unsubscribe(const ApiRequest& request) {
     if (!request.topics) topics_.clear();
     for (const std::string& pattern : request.topics.value_or(std::vector<std::string>()))
         topics_.remove(pattern);
+    uncovered_by_.reset();
     if (topics_.empty()) stop_following();
     scratch_.clear();
     append_ok(scratch_, request.id);
@@ -334,6 +352,7 @@ void Conversation::tell_loss(std::uint64_t messages) {
 void Conversation::begin_publish(const ApiRequest& request, Kind kind) {
     publish_ = std::make_shared<ApiPublish>();
     publish_->id = request.id;
+    publish_->began = hub_.now().monotonic;
     publish_->is_many = request.has_sizes;
     publish_->may_wait = request.wait;
     publish_->lifetime = request.lifetime;
@@ -372,11 +391,18 @@ bool Conversation::publish_payload() {
         hub_.await(ticket, *this, publish_, reader_.payload_index());
         return true;
     }
-    if (refusal == refusals::kBusy && publish.may_wait) {
-        if (!room_deadline_ || hub_.now().monotonic < *room_deadline_) return false;
-        publish.may_wait = false;  // the rest of the request does not wait as long each
+    const bool is_busy = refusal == refusals::kBusy;
+    if (is_busy && publish.may_wait && (!room_deadline_ || hub_.now().monotonic < *room_deadline_))
+        return false;
+    ApiError error = error_of(*refusal);
+    if (is_busy && publish.refused == 0) {
+        publish.slowed = hub_.why_slowed(true);
+        if (!publish.slowed.empty())
+            error.message = "no room for more messages now: " + publish.slowed + "; try again";
     }
-    refuse_message(error_of(*refusal));
+    // The rest of the request neither waits as long each nor overtakes: it can be sent again whole.
+    if (is_busy && publish.may_wait) publish.refusal = error;
+    refuse_message(std::move(error));
     return true;
 }
 
@@ -412,6 +438,10 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
         publish.kept->write(reply.json());
     else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
         write_meant(reply.json(), publish.meant);
+    const bool was_held =
+        publish.refused == 0 && hub_.now().monotonic - publish.began >= kHeldAfter;
+    const std::string& slowed = was_held ? hub_.why_slowed(false) : publish.slowed;
+    if (!slowed.empty()) reply.json().key("slowed").text(slowed);
     if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
     reply.end();
     put(line);

@@ -37,6 +37,8 @@ struct ApiPublish {
     std::size_t unaccepted = 0;  // tickets whose event has not come yet
     std::size_t refused = 0;
     ApiError error;  // why the first one was refused
+    Instant began{};
+    std::string slowed;  // by which host, if that is why
 };
 
 // One connection: bytes in, bytes out. Touches no socket.
@@ -85,6 +87,8 @@ public:
     const Peer& peer() const { return peer_; }
     std::uint8_t program() const { return program_; }
     bool is_subscribed() const { return !topics_.empty() || has_events_; }
+    // Its patterns that this leaf's filter does not cover.
+    const std::vector<std::string>& uncovered();
 
     // ---- by the hub
     void deliver(const gossip::Delivery& delivery);
@@ -160,6 +164,8 @@ private:
     ApiReader reader_{operations()};
     ApiBacklog backlog_;
     TopicPatterns topics_;
+    std::vector<std::string> uncovered_;
+    std::optional<std::vector<std::string>> uncovered_by_;  // the filter; none: topics_ has changed
     WatchedValues watched_;
     ApiBatch batch_;
     std::optional<gossip::ReplayPlace> place_;  // of one that reads from the store

@@ -33,6 +33,11 @@ bool changes_values(gossip::EventKind kind) {
            is_end_of_member(kind);
 }
 
+// Of patterns in the finding about a leaf's filter.
+constexpr std::size_t kUncoveredMax = 64;
+// A publisher whose messages are accepted is told of a limit that is more than a burst.
+constexpr Duration kSlowedAfter = std::chrono::seconds(2);
+
 // Before an answer is tried again for which there was no room.
 constexpr Duration kRoomPause = std::chrono::milliseconds(20);
 // Before somebody who reads slowly is told again.
@@ -138,8 +143,20 @@ ApiContext ApiHub::context() {
         use.subscribers += conversation->is_subscribed() ? 1 : 0;
         use.lagged += conversation->backlog().missed_total();
         use.missed += conversation->missed();
+        for (const std::string& pattern : conversation->uncovered())
+            if (use.uncovered.size() < kUncoveredMax &&
+                std::ranges::count(use.uncovered, pattern) == 0)
+                use.uncovered.push_back(pattern);
     }
     return {target_, rates_, topics_, use, now().monotonic};
+}
+
+const std::string& ApiHub::why_slowed(bool is_refused) {
+    Slowed& slowed = is_refused ? refused_for_ : slowed_by_;
+    if (const Instant at = now().monotonic; at >= slowed.until)
+        slowed = {slowed_text(target_.snapshot(), is_refused ? Duration{} : kSlowedAfter),
+                  at + std::chrono::seconds(1)};
+    return slowed.text;
 }
 
 // ---- names

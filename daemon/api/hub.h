@@ -102,6 +102,8 @@ public:
     const config::Api& config() const { return target_.config().api; }
     NodeCommands& target() { return target_; }
     ApiContext context();
+    // Which host limits publishing; empty: none. Up to a second old, as it costs a snapshot.
+    const std::string& why_slowed(bool is_refused);
     Now now() const { return environment_.now(); }
 
 private:
@@ -148,6 +150,12 @@ private:
     bool are_values_told_ = true;
     std::optional<Instant> tell_again_at_;  // values that a reader had no room for
     std::optional<Instant> answer_again_at_;
+    struct Slowed {
+        std::string text;
+        Instant until{};
+    };
+    Slowed slowed_by_;
+    Slowed refused_for_;
     NamedReaders readers_;
     RecentTopics topics_;
     ApiRates rates_;

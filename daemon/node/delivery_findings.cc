@@ -1,6 +1,202 @@
 #include "daemon/node/delivery_findings.h"
 
+#include <algorithm>
+#include <set>
+
+#include "config/for_user.h"
+#include "config/text/glob.h"
+#include "daemon/node/labels.h"
+
 namespace hearsay::host {
+namespace {
+
+using SlowHost = gossip::DeliverySnapshot::SlowHost;
+
+// Anything shorter is a burst, or a leaf that is still dialling.
+constexpr Duration kLasting = std::chrono::seconds(10);
+
+std::string edit_command(const std::string& what) {
+    return "sudoedit /etc/hearsay/hearsay.toml   # " + what;
+}
+
+std::string rate_text(std::uint32_t rate) { return std::to_string(rate / 1000) + " kB/s"; }
+
+std::string label_or_key(const std::map<crypto::NodeId, std::string>& labels,
+                         const crypto::NodeId& id) {
+    const auto found = labels.find(id);
+    return found == labels.end() || found->second.empty() ? crypto::short_text(id) : found->second;
+}
+
+// Each other host once, with who says so: a report may be a lie.
+std::vector<std::string> describe_slow_hosts(const gossip::Snapshot& snapshot, bool are_outrun,
+                                             Duration at_least) {
+    if (snapshot.delivery.slow_hosts.empty()) return {};
+    const auto labels = labels_of(snapshot);
+    std::set<crypto::NodeId> seen{snapshot.self};
+    std::vector<std::string> hosts;
+    for (const SlowHost& slow : snapshot.delivery.slow_hosts) {
+        if (slow.is_outrun != are_outrun || slow.duration < at_least) continue;
+        if (!seen.insert(slow.host).second) continue;
+        std::string text = label_or_key(labels, slow.host) + " (" + rate_text(slow.rate);
+        if (slow.reported_by != snapshot.self && slow.reported_by != slow.host)
+            text += ", reported by " + label_or_key(labels, slow.reported_by);
+        hosts.push_back(text + ")");
+    }
+    return hosts;
+}
+
+std::string slow_hosts_text(const std::vector<std::string>& hosts) {
+    return "publishing is limited by the bandwidth to " + some_of(hosts);
+}
+
+std::string slow_uplink_text(const gossip::Snapshot& snapshot, Duration at_least) {
+    for (const SlowHost& slow : snapshot.delivery.slow_hosts)
+        if (slow.host == snapshot.self && slow.duration >= at_least)
+            return "publishing is limited by this host's own uplink (" + rate_text(slow.rate) + ")";
+    return "";
+}
+
+std::string receive_less_command(const config::Flood& flood) {
+    return edit_command(flood.leaf ? "on a slow link: fewer flood.topics"
+                                   : "on a slow link: flood.leaf and flood.topics");
+}
+
+void find_losses(const gossip::Snapshot& snapshot, const config::Flood& flood,
+                 std::vector<Finding>& findings) {
+    if (snapshot.delivery.losses.empty()) return;
+    const auto labels = labels_of(snapshot);
+    std::set<std::string> publishers;
+    std::uint64_t batches = 0;
+    Duration age = Duration::max();
+    for (const auto& loss : snapshot.delivery.losses) {
+        publishers.insert(label_or_key(labels, loss.publisher));
+        batches += loss.batches;
+        age = std::min(age, loss.age);
+    }
+    findings.push_back(
+        {"messages_missed",
+         Severity::error,
+         std::to_string(batches) + (batches == 1 ? " batch" : " batches") + " of messages from " +
+             some_of({publishers.begin(), publishers.end()}) + " never reached this host, last " +
+             rounded(age) + " ago; subscribers got a gap",
+         {"hearsay links   # slow, lossy or recently lost?", receive_less_command(flood)}});
+}
+
+void find_slow_hosts(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
+    const std::string make_leaf = edit_command("there: flood.leaf and flood.topics, then restart");
+    if (const auto slow = describe_slow_hosts(snapshot, false, kLasting); !slow.empty()) {
+        findings.push_back({"slow_host",
+                            Severity::notice,
+                            slow_hosts_text(slow) + "; a host with flood.leaf slows nobody",
+                            {make_leaf}});
+        if (slow.size() > 1)
+            findings.back().commands.push_back(
+                edit_command("everywhere, if they share one link: flood.site_tag"));
+    }
+    if (const auto outrun = describe_slow_hosts(snapshot, true, {}); !outrun.empty())
+        findings.push_back({"host_outrun",
+                            Severity::notice,
+                            "publishing no longer waits for " + some_of(outrun) +
+                                ": a host below " + rate_text(gossip::DeliverySnapshot::kRateMin) +
+                                " gets gaps instead",
+                            {"sudo hearsay doctor   # there", make_leaf}});
+    if (const std::string text = slow_uplink_text(snapshot, kLasting); !text.empty())
+        findings.push_back(
+            {"slow_uplink", Severity::notice, text, {"hearsay top   # which topics fill it"}});
+}
+
+void find_topology_problems(const gossip::Snapshot& snapshot, const config::Flood& flood,
+                            std::vector<Finding>& findings) {
+    const bool is_settled = std::ranges::any_of(
+        snapshot.links, [](const gossip::LinkSnapshot& link) { return link.age >= kLasting; });
+    if (flood.leaf && snapshot.delivery.hubs.empty() && is_settled)
+        findings.push_back(
+            {"no_hub",
+             Severity::notice,
+             "this leaf has no hub, so it receives and relays all topics: the hosts that it "
+             "reaches are leaves, too old, or have no room for another leaf",
+             {"hearsay members", "sudo hearsay connect HOST   # an up-to-date full host"}});
+    if (!flood.site_tag.empty() && !snapshot.members.empty() &&
+        std::ranges::count(snapshot.members.front().tags, flood.site_tag, &config::Tag::key) == 0)
+        findings.push_back(
+            {"no_site",
+             Severity::warning,
+             "this host is in no site: it has no tag " + flood.site_tag + " (flood.site_tag)",
+             {edit_command("node.tags")}});
+}
+
+void find_full_tables(const NodeFacts& facts, std::vector<Finding>& findings) {
+    if (facts.has_evicted_streams)
+        findings.push_back(
+            {"streams_full",
+             Severity::error,
+             "there are more publishers than limits.streams: messages of those that were "
+             "forgotten may be repeated, or missed without a gap",
+             {edit_command("limits.streams, then restart")}});
+    // Most are refused because they have expired. Room can be the cause only at these bounds.
+    using gossip::KeptUse;
+    const KeptUse& use = facts.snapshot.kept;
+    const bool may_be_full = use.bytes >= use.bytes_max || use.bytes >= 2 * KeptUse::kShareBytes ||
+                             use.messages >= 2 * KeptUse::kShareMessages;
+    if (facts.has_refused_kept && may_be_full && !use.is_short_of_room)
+        findings.push_back(
+            {"kept_refused",
+             Severity::notice,
+             "kept messages were refused, perhaps because their publisher's share of the room is "
+             "full: this host may have missed some",
+             {"hearsay kept", "hearsay withdraw ID   # where it was published"}});
+}
+
+}  // namespace
+
+void find_delivery_problems(const NodeFacts& facts, const config::Config& config,
+                            std::vector<Finding>& findings) {
+    const gossip::Snapshot& snapshot = facts.snapshot;
+    find_losses(snapshot, config.flood, findings);
+    find_slow_hosts(snapshot, findings);
+    if (snapshot.delivery.congested_for >= kLasting)
+        findings.push_back(
+            {"congested",
+             Severity::notice,
+             "for " + rounded(snapshot.delivery.congested_for) +
+                 " more has been published than this host can receive: messages are late",
+             {"hearsay top   # which topics", receive_less_command(config.flood)}});
+    find_topology_problems(snapshot, config.flood, findings);
+    find_full_tables(facts, findings);
+}
+
+std::string slowed_text(const gossip::Snapshot& snapshot, Duration at_least) {
+    if (const auto slow = describe_slow_hosts(snapshot, false, at_least); !slow.empty())
+        return slow_hosts_text(slow);
+    std::string text = slow_uplink_text(snapshot, at_least);
+    const gossip::WaitingSnapshot& waiting = snapshot.waiting;
+    if (text.empty() && at_least == Duration::zero() && waiting.member &&
+        waiting.reason == gossip::WaitingSnapshot::Reason::link)
+        text = "publishing waits for room on the way through " +
+               label_or_key(labels_of(snapshot), *waiting.member);
+    return text;
+}
+
+std::vector<std::string> uncovered_patterns(const config::Flood& flood,
+                                            std::vector<std::string> patterns) {
+    std::erase_if(patterns, [&](const std::string& pattern) {
+        const auto covers = [&](std::string_view own) { return config::glob_covers(own, pattern); };
+        return !flood.leaf || covers(config::kInternalTopics) || covers(config::kDutyTopics) ||
+               std::ranges::any_of(flood.topics, covers);
+    });
+    return patterns;
+}
+
+// No reason for `check` to warn: a program may listen for what is addressed to this host.
+Finding uncovered_finding(const std::vector<std::string>& patterns) {
+    return {"leaf_filter",
+            Severity::warning,
+            "programs subscribe to " + some_of(patterns) +
+                ", which flood.topics does not cover: outside it this leaf receives only kept "
+                "messages and those addressed to it",
+            {config::advice(edit_command("flood.topics")),
+             config::advice("sudo systemctl reload hearsay")}};
+}
 
 std::string loss_text(const gossip::MissedBatches& missed) {
     const std::string what = missed.messages == 0

@@ -1,12 +1,25 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/node/findings.h"
 
 // Lost messages, slow hosts and leaves, in words for the operator.
 namespace hearsay::host {
+
+void find_delivery_problems(const NodeFacts& facts, const config::Config& config,
+                            std::vector<Finding>& findings);
+
+// For a publisher: which hosts have limited it for at least so long. Empty: none has.
+std::string slowed_text(const gossip::Snapshot& snapshot, Duration at_least = {});
+
+// The patterns that match topics which a leaf's filter keeps away; none on a full host.
+std::vector<std::string> uncovered_patterns(const config::Flood& flood,
+                                            std::vector<std::string> patterns);
+// That programs subscribe to such patterns.
+Finding uncovered_finding(const std::vector<std::string>& patterns);
 
 // For the log and the event: "at least 3 messages never reached this host".
 std::string loss_text(const gossip::MissedBatches& missed);

@@ -48,6 +48,8 @@ struct NodeFacts {
     Duration duplicate_ago{};
     std::uint64_t dropped_lately = 0;           // datagrams, by the kernel, in the last minute
     std::uint64_t send_failed = 0;
+    bool has_evicted_streams = false;  // in the last ten minutes
+    bool has_refused_kept = false;     // likewise
     std::string their_codecs;  // of discovery.no_common_codec, by name
     std::string our_codecs;
     std::string beacon_problem;

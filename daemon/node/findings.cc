@@ -7,6 +7,7 @@
 #include "config/for_user.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
+#include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
 namespace {
@@ -61,6 +62,7 @@ public:
             seeds();
             nobody();
             kept();
+            find_delivery_problems(facts_, config_, findings_);
             find_member_problems(facts_.snapshot, findings_);
             find_keeping_problems(facts_, findings_);
         } else {

@@ -493,6 +493,8 @@ NodeFacts Node::facts() const {
     facts.has_duplicate = p.has_duplicate && facts.duplicate_ago < kDuplicateShown;
     facts.dropped_lately = p.sockets.counts().receive_dropped - p.drops_before;
     facts.send_failed = p.sockets.counts().send_failed;
+    facts.has_evicted_streams = p.streams_evicted.has_risen(now.monotonic);
+    facts.has_refused_kept = p.kept_refused.has_risen(now.monotonic);
     facts.beacon_problem = p.sockets.beacon_problem();
     facts.missing_interfaces = missing_interfaces(p.config.discovery);
     facts.disk_problem = p.state.problem();

@@ -304,6 +304,10 @@ void Node::Parts::keep_house() {
         kept_file->keep_house(engine->kept_record_bytes(), [&] { return engine->kept_records(); });
         if (now - roll_saved >= kRollSavedEvery) save_roll();
     }
+    if (engine) {
+        streams_evicted.sample(engine->counters()[gossip::Counter::streams_evicted], now);
+        kept_refused.sample(engine->counters()[gossip::Counter::refused_kept], now);
+    }
 
     const std::uint64_t drops = sockets.counts().receive_dropped;
     if (drops > drops_known) {

@@ -17,6 +17,7 @@
 #include "daemon/net/seeds.h"
 #include "daemon/net/sockets.h"
 #include "daemon/node/node.h"
+#include "daemon/node/recent_rise.h"
 #include "daemon/node/roll.h"
 #include "daemon/node/verify_pool.h"
 #include "daemon/state/kept_file.h"
@@ -142,6 +143,8 @@ struct Node::Parts {
     bool has_duplicate = false;            // of our identity
     std::optional<Endpoint> duplicate_at;  // where, when that is known
     Instant duplicate_seen{};
+    RecentRise streams_evicted;
+    RecentRise kept_refused;
     LagMeter lag;
     std::optional<Instant> next_due;  // the engine's, as the last round found it
     Instant armed_for{};

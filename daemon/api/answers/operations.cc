@@ -1,12 +1,15 @@
 #include "daemon/api/answers/operations.h"
 
+#include <algorithm>
 #include "config/commit.h"
+
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
+#include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
 namespace {
@@ -14,6 +17,9 @@ namespace {
 std::vector<Finding> findings_of(const ApiCall& to, const NodeFacts& facts) {
     std::vector<Finding> findings = find_problems(facts, to.context.target.config());
     if (to.context.use.crowd) findings.push_back(*to.context.use.crowd);
+    if (!to.context.use.uncovered.empty())
+        findings.insert(std::ranges::find(findings, Severity::notice, &Finding::severity),
+                        uncovered_finding(to.context.use.uncovered));
     return findings;
 }
 
@@ -63,6 +69,7 @@ void answer_status(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         write_status(
             json, {facts.status, facts.snapshot, to.context.rates, to.context.use, to.context.now});
+        write_delivery(json, facts.snapshot, to.context.target.config().flood);
         json.key("needs_recovery_line").flag(facts.keeping.needs_recovery_line);
         json.key("kept_by").begin_array();
         for (const auto& host : facts.keeping.hosts)

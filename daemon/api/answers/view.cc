@@ -6,7 +6,9 @@
 
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
+#include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
+#include "daemon/node/delivery_findings.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -111,6 +113,7 @@ void write_waiting(JsonWriter& json, const gossip::Snapshot& snapshot) {
     json.key("waiting").begin_object().key("for");
     waiting.reason ? json.text(kReasons[static_cast<std::size_t>(*waiting.reason)]) : json.null();
     json.key("label").text(waiting.member ? labels_of(snapshot)[*waiting.member] : "");
+    json.key("slowed").text(slowed_text(snapshot));
     json.key("rate").number(waiting.rate).key("debt").seconds(waiting.debt);
     json.key("topics").begin_array();
     for (const auto& topic : waiting.topics) {
@@ -130,7 +133,7 @@ void write_member(JsonWriter& json, const gossip::MemberSnapshot& member, const 
     json.end_array();
     write_tags(json.key("tags"), member.tags);
     json.key("version").text(member.software).key("epoch").number(member.epoch);
-    json.key("keeps_messages").flag(member.keeps_messages);
+    json.key("keeps_messages").flag(member.keeps_messages).key("leaf").flag(member.is_leaf);
     json.key("age").seconds(member.age).key("last_heard").seconds(member.last_heard);
     json.key("rtt");
     json.seconds_or_null(member.rtt);
@@ -221,6 +224,34 @@ void write_network(JsonWriter& json, const NodeStatus& node) {
     json.key("open").flag(node.network_is_open);
     json.key("secrets").number(node.network_secrets);
     json.end_object();
+}
+
+void write_delivery(JsonWriter& json, const gossip::Snapshot& snapshot,
+                    const config::Flood& flood) {
+    const gossip::DeliverySnapshot& delivery = snapshot.delivery;
+    Labels labels;
+    const auto begin_host = [&](const crypto::NodeId& id) -> JsonWriter& {
+        if (labels.empty()) labels = labels_of(snapshot);
+        json.begin_object().key("id").text(crypto::to_text(id));
+        return json.key("label").text(labels[id].empty() ? crypto::short_text(id) : labels[id]);
+    };
+    json.key("delivery").begin_object().key("leaf").flag(flood.leaf);
+    write_texts(json, "topics", flood.leaf ? flood.topics : std::vector<std::string>());
+    json.key("hubs").begin_array();
+    for (const crypto::NodeId& hub : delivery.hubs) begin_host(hub).end_object();
+    json.end_array().key("losses").begin_array();
+    for (const auto& loss : delivery.losses) {
+        begin_host(loss.publisher).key("batches").number(loss.batches);
+        json.key("age").seconds(loss.age).end_object();
+    }
+    json.end_array().key("slow_hosts").begin_array();
+    for (const auto& slow : delivery.slow_hosts) {
+        begin_host(slow.host).key("self").flag(slow.host == snapshot.self);
+        json.key("reported_by").text(crypto::to_text(slow.reported_by));
+        json.key("rate").number(slow.rate).key("duration").seconds(slow.duration);
+        json.key("outrun").flag(slow.is_outrun).end_object();
+    }
+    json.end_array().key("congested_for").seconds(delivery.congested_for).end_object();
 }
 
 void write_status(JsonWriter& json, const ApiStatusParts& parts) {

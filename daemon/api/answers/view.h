@@ -35,6 +35,7 @@ struct ApiUse {
     std::uint64_t lagged = 0;  // messages and events not given to slow readers
     std::uint64_t missed = 0;  // messages that had left the store before they were read from it
     std::optional<Finding> crowd{};  // who takes all connections, if somebody does
+    std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
 };
 
 struct ApiStatusParts {
@@ -46,6 +47,7 @@ struct ApiStatusParts {
 };
 // The members of a status reply, into an object that is open.
 void write_status(JsonWriter& json, const ApiStatusParts& parts);
+void write_delivery(JsonWriter& json, const gossip::Snapshot& snapshot, const config::Flood& flood);
 void write_findings(JsonWriter& json, const std::vector<Finding>& findings);
 // With "health": the sentences by which `hearsay check` and other monitoring warn. What may only
 // keep hosts that start from finding each other is no reason to wake anybody.

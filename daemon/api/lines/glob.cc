@@ -23,4 +23,10 @@ bool TopicPatterns::match(std::string_view topic) const {
     });
 }
 
+std::vector<std::string> TopicPatterns::texts() const {
+    std::vector<std::string> all;
+    for (const Pattern& pattern : patterns_) all.push_back(pattern.text);
+    return all;
+}
+
 }  // namespace hearsay::host

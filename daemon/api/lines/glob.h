@@ -21,6 +21,7 @@ public:
     void clear() { patterns_.clear(); }
     bool empty() const { return patterns_.empty(); }
     bool match(std::string_view topic) const;
+    std::vector<std::string> texts() const;
 
 private:
     struct Pattern {

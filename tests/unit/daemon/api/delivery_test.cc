@@ -55,4 +55,51 @@ TEST_CASE("gaps that find a full queue are added up and sent when it drains") {
     CHECK(backlog.empty());
 }
 
+TEST_CASE("a publisher that is held or refused is told which host limits it") {
+    using namespace std::chrono_literals;
+    Fixture f;
+    gossip::MemberSnapshot& pi = f.target.node_snapshot.members.emplace_back();
+    pi.id.bytes[0] = 1;
+    pi.name = "pi";
+    f.target.node_snapshot.delivery.slow_hosts = {{pi.id, {}, 73'000, 3s, false}};
+    const std::string why = "publishing is limited by the bandwidth to pi (73 kB/s)";
+    f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n");
+    f.accept(1);
+    CHECK_FALSE(f.reply().contains("slowed"));
+    f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n");
+    f.now.monotonic += 1s;
+    f.accept(2);
+    CHECK(f.reply()["slowed"] == why);
+
+    f.target.room = 0;
+    f.send("{\"op\":\"publish\",\"topic\":\"t\",\"sizes\":[1,1]}\na");
+    f.now.monotonic += Conversation::kRoomWaitMax;
+    f.conversation.resume();
+    f.target.room = 1;
+    f.send("b");
+    const Json reply = f.reply();
+    CHECK(reply["refused"] == 2);  // the second does not overtake
+    CHECK_THAT(reply["error"]["message"].get<std::string>(), Catch::Contains(why));
+    const Json status = f.ask(R"({"op":"status"})");
+    CHECK(status["waiting"]["slowed"] == why);
+    CHECK(status["delivery"]["slow_hosts"][0]["label"] == "pi");
+}
+
+TEST_CASE("patterns outside a leaf's filter are named, also after the filter is narrowed") {
+    Fixture f;
+    const std::string request = R"({"op":"subscribe","topics":["a/b*","a/?","x1","x*","*",)"
+                                R"("hearsay/run","duty/x"]})";
+    CHECK_FALSE(f.ask(request).contains("uncovered"));
+    config::Flood& flood = f.target.configuration.flood;
+    flood.leaf = true;
+    flood.topics = {"a/*", "x?"};
+    CHECK(f.ask(request)["uncovered"] == Json::array({"x*", "*"}));
+    const auto findings = [&] { return f.ask(R"({"op":"status"})")["findings"].dump(); };
+    CHECK_THAT(findings(), Catch::Contains("subscribe to x*, *,"));
+    f.ask(R"({"op":"unsubscribe","topics":["x*","*"]})");
+    CHECK_THAT(findings(), !Catch::Contains("leaf_filter"));
+    flood.topics = {"a/*"};
+    CHECK_THAT(findings(), Catch::Contains("subscribe to x1,"));
+}
+
 }  // namespace hearsay::host

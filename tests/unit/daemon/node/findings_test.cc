@@ -1,6 +1,7 @@
 #include "daemon/node/findings.h"
 
 #include "daemon/net/interfaces.h"
+#include "daemon/node/recent_rise.h"
 #include "tests/catch.h"
 
 using namespace hearsay;
@@ -276,4 +277,59 @@ TEST_CASE("a shared name is told with who shares it and where", "[findings]") {
         facts.snapshot.members.push_back(member(std::string(1, static_cast<char>('a' + i / 2)), i));
     REQUIRE(codes(facts).size() == 4);
     CHECK_THAT(find_problems(facts, {}).back().text, Catch::StartsWith("6 more names are shared"));
+}
+
+TEST_CASE("losses and lasting limits of bandwidth name the host and the setting", "[findings]") {
+    using Catch::Contains;
+    NodeFacts facts = healthy();
+    facts.snapshot.members = {member("self", 0), member("pi", 1), member("hub", 2)};
+    const crypto::NodeId pi = facts.snapshot.members[1].id;
+    const crypto::NodeId hub = facts.snapshot.members[2].id;
+    gossip::DeliverySnapshot& delivery = facts.snapshot.delivery;
+    delivery.slow_hosts = {{pi, hub, 73'000, 9s, false}, {{}, {}, 50'000, 9s, false}};
+    delivery.congested_for = 9s;
+    CHECK(codes(facts).empty());
+    delivery.slow_hosts[0].duration = 10s;
+    CHECK_THAT(sentence(facts), Contains("pi (73 kB/s, reported by hub)") &&
+                                    Contains("flood.leaf") && !Contains("site_tag"));
+    delivery.slow_hosts.push_back({hub, {}, 73'000, 10s, false});
+    CHECK_THAT(sentence(facts), Contains("hub (73 kB/s)") && Contains("flood.site_tag"));
+    delivery.slow_hosts = {{pi, {}, 9'000, 1s, true}};
+    CHECK_THAT(sentence(facts), Contains("no longer waits for pi"));
+    delivery.slow_hosts = {{{}, {}, 50'000, 10s, false}};
+    delivery.congested_for = 10s;
+    CHECK(codes(facts) == Codes{"slow_uplink", "congested"});
+    delivery = {};
+    delivery.losses = {{pi, 2, 90s}, {hub, 1, 20s}};
+    CHECK_THAT(sentence(facts),
+               Contains("3 batches of messages from hub, pi") && Contains("20s ago"));
+}
+
+TEST_CASE("a leaf without a hub and a host without its site tag are found", "[findings]") {
+    NodeFacts facts = healthy();
+    facts.snapshot.members = {member("self", 0)};
+    config::Config config;
+    config.flood.leaf = true;
+    facts.snapshot.links.emplace_back().age = 9s;
+    CHECK(codes(facts, config).empty());
+    facts.snapshot.links[0].age = 10s;
+    config.flood.site_tag = "dc";
+    CHECK(codes(facts, config) == Codes{"no_site", "no_hub"});
+    facts.snapshot.delivery.hubs.emplace_back();
+    facts.snapshot.members[0].tags = {{"dc", "x"}};
+    CHECK(codes(facts, config).empty());
+}
+
+TEST_CASE("full tables that can cost messages are shown for ten minutes", "[findings]") {
+    NodeFacts facts = healthy();
+    facts.snapshot.kept.bytes_max = gossip::KeptUse::kBytesMax;
+    facts.has_evicted_streams = facts.has_refused_kept = true;
+    CHECK(codes(facts) == Codes{"streams_full"});
+    facts.snapshot.kept.bytes = 2 * gossip::KeptUse::kShareBytes;
+    CHECK(codes(facts) == Codes{"streams_full", "kept_refused"});
+    RecentRise rise;
+    rise.sample(1, Instant(1min));
+    rise.sample(1, Instant(5min));
+    CHECK(rise.has_risen(Instant(10min)));
+    CHECK_FALSE(rise.has_risen(Instant(11min)));
 }
