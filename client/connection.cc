@@ -171,6 +171,10 @@ Failure Connection::wait(short events, const Deadline& deadline, short* ready,
 }
 
 Failure Connection::write(std::string_view bytes, const Deadline& deadline) {
+    return write_rest(bytes, deadline);
+}
+
+Failure Connection::write_rest(std::string_view& bytes, const Deadline& deadline) {
     if (fd_ < 0) return {HEARSAY_CLOSED, "not connected"};
     while (!bytes.empty()) {
         const ssize_t size = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);

@@ -47,6 +47,8 @@ public:
 
     // All of it. Reads what comes meanwhile, so that two full pipes cannot wait for each other.
     Failure write(std::string_view bytes, const Deadline& deadline);
+    // The same, leaving in `bytes` what is not written: for going on after a timeout.
+    Failure write_rest(std::string_view& bytes, const Deadline& deadline);
     // The next frame. HEARSAY_TIMEOUT: none in time; what has come of it is kept.
     // `interrupt`, if given, makes that come as soon as it is_over().
     Failure read(Frame& frame, const Deadline& deadline, Interrupt* interrupt = nullptr);

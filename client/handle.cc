@@ -15,6 +15,7 @@ using hearsay::client::Frame;
 using hearsay::client::json_member;
 using hearsay::client::json_number;
 using hearsay::client::json_text;
+using hearsay::client::Patience;
 
 namespace {
 
@@ -41,6 +42,10 @@ int pause_before(const Deadline& deadline) {
         left = std::clamp(rest, left.zero(), left);
     }
     return static_cast<int>(left.count());
+}
+
+bool is_publishing(std::string_view members) {
+    return members.starts_with(R"("op":"publish")") || members.starts_with(R"("op":"reply")");
 }
 
 // Of the last message in a line; "" when there is none in it.
@@ -105,14 +110,40 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
     line += payload;
-    failure = connection.write(line, deadline);
-    if (failure.code == HEARSAY_OK) return receive_reply(id, deadline);
+    Patience patience(deadline);
+    if (is_publishing(members)) {
+        slowed.clear();
+        if (on_held || (!is_timeout_chosen && members.find(R"(,"wait":false)") == members.npos))
+            patience.extend_while_held(path, timeout_ms, on_held);
+    }
+    std::string_view rest = line;
+    failure =
+        patience.run([&](const Deadline& until) { return connection.write_rest(rest, until); });
+    if (failure.code == HEARSAY_OK) {
+        const hearsay_code code = receive_reply(id, std::move(patience));
+        note_reply(members, code);
+        return code;
+    }
     // The daemon may have said why before it closed. Events that came before are kept, too.
-    const bool has_said_why =
-        failure.code == HEARSAY_CLOSED && receive_reply(id, deadline_in(0)) == HEARSAY_REFUSED;
+    const bool has_said_why = failure.code == HEARSAY_CLOSED &&
+                              receive_reply(id, Patience(deadline_in(0))) == HEARSAY_REFUSED;
     // Half a request is on its way: what is sent now would be read as the rest of it.
     connection.close();
     return has_said_why ? HEARSAY_REFUSED : fail(std::move(failure));
+}
+
+void hearsay_client::note_reply(std::string_view members, hearsay_code code) {
+    if (code == HEARSAY_OK && members.starts_with(R"("op":"subscribe")")) {
+        const std::string_view list = json_member(reply, "uncovered");
+        uncovered = list.empty() ? "[]" : list;
+    }
+    if (!is_publishing(members)) return;
+    if (code == HEARSAY_TIMEOUT)
+        error_text =
+            "hearsayd does not answer in time, or holds the message back: it may still be sent";
+    // Searched first: to scan the ids of a thousand messages takes longer.
+    if ((code == HEARSAY_OK || code == HEARSAY_REFUSED) && reply.find("slowed") != reply.npos)
+        slowed = json_text(json_member(reply, "slowed")).value_or("");
 }
 
 hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_view payload) {
@@ -129,11 +160,12 @@ void hearsay_client::explain_age(hearsay_code code) {
         error_text = "hearsayd is older than this program and cannot do that: restart it";
 }
 
-hearsay_code hearsay_client::receive_reply(std::uint64_t id, const Deadline& deadline) {
+hearsay_code hearsay_client::receive_reply(std::uint64_t id, Patience patience) {
     const std::string wanted = std::to_string(id);
     while (true) {
         Frame frame;
-        Failure failure = connection.read(frame, deadline);
+        Failure failure =
+            patience.run([&](const Deadline& until) { return connection.read(frame, until); });
         if (failure.code != HEARSAY_OK) return fail(std::move(failure));
         if (!json_member(frame.line, "event").empty()) {
             keep(std::move(frame));

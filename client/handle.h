@@ -13,6 +13,7 @@
 #include "client/following.h"
 #include "client/interrupt.h"
 #include "client/listening.h"
+#include "client/patience.h"
 
 namespace hearsay::client {
 
@@ -67,6 +68,8 @@ struct hearsay_client {
     bool finishes_by_hand = false;
     std::string path;
     int timeout_ms = 5000;
+    bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
+    hearsay::client::Patience::OnHeld on_held;  // if set, such a publish always waits
     bool is_connected = false;  // as far as the program knows
     bool reconnects = false;
     // 0: no call is under way; else 1 + fork_count(), so that a child is not kept waiting for a
@@ -80,6 +83,8 @@ struct hearsay_client {
     std::size_t reached = 0;              // by the last one, or by a message to some hosts
     std::string too_old;                  // those it could not reach
     std::string away;                     // those that a kept message waits for
+    std::string slowed;
+    std::string uncovered = "[]";
     std::string error_text;
     std::string error_code;
     std::string reply;
@@ -108,7 +113,7 @@ struct hearsay_client {
     hearsay_code ask(std::string_view members, std::string_view payload = {});
     // The same for what a daemon before 0.2.0 may not know.
     hearsay_code ask_newer(std::string_view members, std::string_view payload = {});
-    hearsay_code receive_reply(std::uint64_t id, const hearsay::client::Deadline& deadline);
+    hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);
     void open_question(const std::string& id);
     void keep_values(std::string_view answer);
@@ -119,6 +124,7 @@ struct hearsay_client {
     void forget();
 
 private:
+    void note_reply(std::string_view members, hearsay_code code);
     void explain_age(hearsay_code code);
     static std::string request_line(std::uint64_t id, std::string_view members);
     hearsay_code fail_refused(std::string_view answer);

@@ -85,6 +85,7 @@ void hearsay_free(hearsay_client* handle) { delete handle; }
 
 void hearsay_set_timeout(hearsay_client* handle, int timeout_ms) {
     handle->timeout_ms = timeout_ms;
+    handle->is_timeout_chosen = true;
 }
 
 hearsay_code hearsay_connect(hearsay_client* handle, const char* path) {
@@ -192,6 +193,9 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
         return result;
     });
 }
+
+const char* hearsay_slowed(const hearsay_client* handle) { return handle->slowed.c_str(); }
+const char* hearsay_uncovered(const hearsay_client* handle) { return handle->uncovered.c_str(); }
 
 hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics,
                                std::size_t count) {

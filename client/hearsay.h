@@ -63,7 +63,8 @@ hearsay_client* hearsay_new(void);
 /* Closes and frees. NULL is fine. */
 void hearsay_free(hearsay_client* handle);
 
-/* For every later call, in milliseconds; 5000 at first, negative: no limit. */
+/* For every later call, in milliseconds; negative: no limit. Until this is called it is 5000, not
+ * counting the time for which the daemon holds a message back: see hearsay_publish(). */
 void hearsay_set_timeout(hearsay_client* handle, int timeout_ms);
 
 /* `path` NULL: $HEARSAY_SOCKET, or else HEARSAY_DEFAULT_SOCKET, or on a host without that
@@ -113,8 +114,9 @@ typedef struct hearsay_publish_options {
 } hearsay_publish_options;
 
 /* One message. `options` may be NULL; `message_id`, if not NULL, gets HEARSAY_MESSAGE_ID_SIZE
- * bytes at most. With the daemon's patience for room (10 s) beyond the timeout of the handle, use
- * no_wait or a longer one. */
+ * bytes at most. The daemon may hold it back for a slow host or flood.rate, and the call waits for
+ * as long as it does. With no_wait or after hearsay_set_timeout() the timeout ends that wait, and
+ * the message may still be sent. A queue that stays full for 10 s refuses with "busy". */
 hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const void* payload,
                              size_t size, const hearsay_publish_options* options, char* message_id);
 
@@ -123,6 +125,10 @@ hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const vo
 hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_publish_options* options, size_t* accepted);
+
+/* Of the last publish, accepted or "busy": a sentence that names the host whose bandwidth has
+ * slowed it; "": none has. */
+const char* hearsay_slowed(const hearsay_client* handle);
 
 /* To some hosts only: the `count` words of `to`, at most 16, are tags ("role=web"), hosts (a name,
  * a label, a key or how one begins) and roles that the keeper gave ("ops", or "@ops" where a host
@@ -291,6 +297,11 @@ hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, s
 /* This message is finished, in any order; the daemon hears of it with the next hearsay_next().
  * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it. */
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);
+
+/* Of the last subscribe or follow on a leaf: the patterns that flood.topics does not cover, as a
+ * JSON array; "[]": none. Outside its filter a leaf receives only kept messages and those that
+ * are addressed to it. */
+const char* hearsay_uncovered(const hearsay_client* handle);
 
 /* `topics` NULL: all. */
 hearsay_code hearsay_unsubscribe(hearsay_client* handle, const char* const* topics, size_t count);

@@ -74,6 +74,8 @@ public:
         if (code != HEARSAY_REFUSED) check(code);
         return accepted;
     }
+    // Which host has slowed the last publish: see hearsay_slowed().
+    std::string slowed() const { return hearsay_slowed(handle_.get()); }
     // To some hosts only: see hearsay_publish_to().
     std::string publish_to(const std::vector<std::string>& to, const std::string& topic,
                            std::string_view payload, const hearsay_publish_options& options = {}) {
@@ -196,6 +198,8 @@ public:
         const std::vector<const char*> views = views_of(topics);
         check(hearsay_follow(get(), views.data(), views.size(), &options));
     }
+    // Patterns outside this leaf's filter, as a JSON array: see hearsay_uncovered().
+    std::string uncovered() const { return hearsay_uncovered(handle_.get()); }
     // A message that is finished; empty: all that were given out. See hearsay_confirm().
     void confirm(const std::string& message_id = {}) {
         check(hearsay_confirm(get(), message_id.empty() ? nullptr : message_id.c_str()));

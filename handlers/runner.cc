@@ -167,11 +167,17 @@ void Runner::ask_for_names() {
                 one.event->name = member["name"];
                 one.event->label = member.value("label", one.event->name);
             }
-    for (Unnamed& one : std::exchange(unnamed_, {}))
-        if (knows_publisher(*one.event) || Clock::now() >= one.until)
-            hand_out(one.event, one.since_ms);
-        else
+    for (Unnamed& one : std::exchange(unnamed_, {})) {
+        const bool is_known = knows_publisher(*one.event);
+        if (!is_known && Clock::now() < one.until) {
             unnamed_.push_back(std::move(one));
+            continue;
+        }
+        if (!is_known && one.event->name.empty())
+            tell("the name of " + one.event->publisher + " is unknown: no handler that names " +
+                 "hosts in `from` runs for " + one.event->job.about);
+        hand_out(one.event, one.since_ms);
+    }
 }
 
 void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms) {

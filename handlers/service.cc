@@ -9,6 +9,7 @@
 #include "client/command/shared/missing.h"
 #include "client/command/shared/visit.h"
 #include "client/command/shared/waiting.h"
+#include "client/json_scan.h"
 #include "handlers/log.h"
 #include "handlers/status.h"
 
@@ -146,6 +147,7 @@ void Service::listen_to_topics() {
             client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
         else
             client_.subscribe(added);
+        if (const std::string text = client::uncovered_text(client_); !text.empty()) tell(text);
         topics_.insert(added.begin(), added.end());
     } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
         if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
@@ -185,6 +187,10 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
         }
         if (!item) break;
         if (item->kind == HEARSAY_MESSAGE) runner_.take(*item, since_ms);
+        // That the daemon was started after the file was written is no news.
+        if (item->kind == HEARSAY_GAP &&
+            client::json_member(item->line, "reason") != R"("restarted")")
+            tell(client::missing_text(*item));
     }
     runner_.end_missed(since_ms);
 }

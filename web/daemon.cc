@@ -65,6 +65,7 @@ Json member_of(const Json& member) {
             {"label", label.empty() ? member.at("short") : Json(label)},
             {"self", member.at("self")},
             {"linked", member.at("linked")},
+            {"leaf", member.value("leaf", false)},
             {"state", member.at("state")},
             {"address", addresses.empty() ? Json("") : addresses.front()},
             {"tags", member.at("tags")},

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 
 #include "client/command/shared/arguments.h"
@@ -34,17 +35,27 @@ std::string tags_text(const Json& tags) {
 }
 
 std::string members_text(const Json& reply, const Painter& paint) {
-    Table table({"NAME", "ADDRESS", "STATE", "AGE", "RTT", "CLOCK", "VERSION", "TAGS"});
+    const auto is_leaf = [](const Json& member) { return member.value("leaf", false); };
+    const bool has_leaves = std::any_of(reply["members"].begin(), reply["members"].end(), is_leaf);
+    // Scripts count columns, so there is one more only where it says something.
+    const auto with_mode = [&](const char* mode, std::vector<std::string> cells) {
+        if (has_leaves) cells.insert(cells.end() - 1, mode);
+        return cells;
+    };
+    Table table(
+        with_mode("MODE", {"NAME", "ADDRESS", "STATE", "AGE", "RTT", "CLOCK", "VERSION", "TAGS"}));
     for (std::size_t column = 3; column <= 5; ++column) table.right_align(column);
     for (const Json& member : reply["members"]) {
         const Json& addresses = member["addresses"];
         const std::string state = member["state"].get<std::string>();
-        table.row({label_of(member), addresses.empty() ? "-" : addresses[0].get<std::string>(),
-                   state, age_text(member["age"].get<double>()),
-                   member["self"].get<bool>() ? "self" : optional_rtt(member["rtt"]),
-                   optional_offset(member["clock_offset"]), printable_of(member, "version"),
-                   tags_text(member["tags"])},
-                  color_of(state), 2);
+        table.row(
+            with_mode(is_leaf(member) ? "leaf" : "full",
+                      {label_of(member), addresses.empty() ? "-" : addresses[0].get<std::string>(),
+                       state, age_text(member["age"].get<double>()),
+                       member["self"].get<bool>() ? "self" : optional_rtt(member["rtt"]),
+                       optional_offset(member["clock_offset"]), printable_of(member, "version"),
+                       tags_text(member["tags"])}),
+            color_of(state), 2);
     }
     return table.text(paint);
 }

@@ -92,6 +92,11 @@ void tell_reach(const Client& client, const PublishOptions& options, Json& sent)
                      all_of(options.to).c_str());
 }
 
+// A slow host delays messages and must not cost any, so these are offered again.
+bool is_worth_retry(const Client& client, const PublishOptions& options) {
+    return !options.is_no_wait && client.last_code() == "busy" && !client.slowed().empty();
+}
+
 void publish_one(const Globals& globals, const PublishOptions& options) {
     const std::string payload = payload_of(options);
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
@@ -100,9 +105,17 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     Json sent{{"schema", 1}};
     sent["message"] = visit.use([&](Client& client) {
         const std::string topic = typed_text(options.topic);
-        if (options.to.empty()) return client.publish(topic, payload, publish_options(options));
-        return client.publish_to(options.to, topic, payload, publish_options(options));
+        while (true) {
+            try {
+                if (options.to.empty())
+                    return client.publish(topic, payload, publish_options(options));
+                return client.publish_to(options.to, topic, payload, publish_options(options));
+            } catch (const Error&) {
+                if (!is_worth_retry(client, options)) throw;
+            }
+        }
     });
+    tell_slowed(visit.client().slowed());
     tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
 }
@@ -142,35 +155,33 @@ std::size_t publish_together(Client& client, const PublishOptions& options,
     }
 }
 
-// A line waits for those before it: under the least flood.rate, with twelve links, 3 ms a byte.
-int timeout_ms_for(std::span<const std::string> lines) {
-    std::size_t bytes = 0;
-    for (const std::string& line : lines.first(lines.size() - 1)) bytes += line.size();
-    return Visit::kTimeoutMs + 3 * static_cast<int>(bytes);
-}
-
 // In one request. What a daemon that ends has not said yes to goes to the next one, so a line may
 // come twice but none is lost. Returns how many were accepted; fewer than all: `reason` says why.
 std::size_t publish_some(Visit& visit, const PublishOptions& options,
                          std::span<const std::string> lines, std::string& reason) {
-    const auto end = Clock::now() + kAwayMax;
-    visit.client().set_timeout(timeout_ms_for(lines));
+    std::optional<Clock::time_point> end;  // counts from when the daemon went away
+    const auto may_come_back = [&] {
+        if (!end) end = Clock::now() + kAwayMax;
+        return Clock::now() < *end;
+    };
     std::size_t accepted = 0;
     while (true) {
         const std::vector<std::string> left(lines.begin() + static_cast<std::ptrdiff_t>(accepted),
                                             lines.end());
         try {
             accepted += publish_together(visit.client(), options, left);
+            tell_slowed(visit.client().slowed());
             if (accepted == lines.size()) return accepted;
+            if (is_worth_retry(visit.client(), options)) continue;
             const bool is_ending = visit.client().last_code() == "leaving";
-            if (!is_ending || Clock::now() >= end) {
+            if (!is_ending || !may_come_back()) {
                 reason = visit.client().last_error();
                 return accepted;
             }
         } catch (const Error& error) {
             const bool is_away =
                 error.code() == HEARSAY_CLOSED || error.code() == HEARSAY_NOT_RUNNING;
-            if (is_away && Clock::now() < end) continue;
+            if (is_away && may_come_back()) continue;
             Stop stop = visit.stop_for(error);
             stop.text = std::to_string(left.size()) + " lines were not published: " + stop.text;
             throw stop;

@@ -3,6 +3,7 @@
 #include "client/command/shared/arguments.h"
 #include "client/command/shared/findings.h"
 #include "client/command/shared/refusals.h"
+#include "client/command/shared/sending.h"
 #include "client/command/shared/visit.h"
 #include "client/command/verbs.h"
 #include "config/for_user.h"
@@ -95,6 +96,8 @@ std::string reason_words(const Json& waiting) {
 }
 
 void print_waiting(const Json& waiting) {
+    if (const std::string why = waiting.value("slowed", ""); !why.empty())
+        print_field("slowed", printable(why));
     if (waiting.value("for", Json()).is_null()) return;
     print_field("waiting", "for " + reason_words(waiting));
     for (const Json& topic : waiting["topics"])
@@ -102,6 +105,15 @@ void print_waiting(const Json& waiting) {
                             printable(topic["topic"].get<std::string>()) + ", " +
                             bytes_text(topic["bytes"].get<double>()) + ", since " +
                             age_text(topic["age"].get<double>()));
+}
+
+void print_leaf(const Json& delivery) {
+    if (!delivery.value("leaf", false)) return;
+    std::vector<std::string> hubs;
+    for (const Json& hub : delivery["hubs"]) hubs.push_back(hub["label"].get<std::string>());
+    const auto topics = delivery["topics"].get<std::vector<std::string>>();
+    print_field("leaf", (hubs.empty() ? "no hub" : "hubs " + all_of(hubs)) +
+                            (topics.empty() ? "; no topics" : "; topics " + all_of(topics)));
 }
 
 void print_health(const Json& status, const Painter& paint) {
@@ -153,6 +165,7 @@ void print_status(const Json& status, const Painter& paint) {
         addresses += (addresses.empty() ? "" : ", ") + address.get<std::string>();
     print_field("listening", addresses);
     print_field("links", std::to_string(status["links"].get<int>()));
+    print_leaf(status.value("delivery", Json::object()));
     print_field("members", member_words(status["members"]));
     if (status.contains("scan") && !status["scan"].is_null())
         print_field("scan", scan_words(status["scan"]));

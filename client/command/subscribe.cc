@@ -255,6 +255,8 @@ void add_subscribe(CLI::App& app, Globals& globals) {
             else
                 client.subscribe(topics, how);
         });
+        if (const std::string text = uncovered_text(visit.client()); !text.empty())
+            std::fprintf(stderr, "hearsay: %s\n", text.c_str());
         listen(visit, chosen, globals);
     });
 

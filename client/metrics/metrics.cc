@@ -145,6 +145,24 @@ void write_tables(Page& page, const Reply& status) {
          {"missed", "api_missed", "Messages that were gone when a local reader came back.", true}});
 }
 
+void write_delivery(Page& page, const Reply& delivery) {
+    write_figures(page, delivery,
+                  {{"leaf", "leaf", "1 when this host is a leaf."},
+                   {"congested_for", "congested_seconds",
+                    "For how long more has been published than this host can receive."}});
+    page.gauge("hubs", "Hubs that this leaf is linked with.");
+    page.sample(delivery.at("hubs").size());
+    // A series must be there once, however many neighbours report the host.
+    std::map<std::pair<std::string, std::string>, Reply> rates;
+    for (const Reply& slow : delivery.at("slow_hosts"))
+        rates[{text_of(slow, "label"), slow.value("outrun", false) ? "outrun" : "limiting"}] =
+            slow.at("rate");
+    page.gauge("slow_host_bytes_per_second",
+               "Rate of a host that is too slow for what this one publishes.");
+    for (const auto& [host, rate] : rates)
+        page.sample(rate, {{"member", host.first}, {"state", host.second}});
+}
+
 void write_counters(Page& page, const Reply& counters) {
     page.counter("refused", "What was refused, by cause: counters refused_* of `hearsay status`.");
     for (const auto& [name, count] : counters.items())
@@ -185,6 +203,7 @@ std::string metrics_text(std::string_view status_line, std::string_view links_li
     write_self(page, status);
     write_findings(page, status);
     write_tables(page, status);
+    if (status.contains("delivery")) write_delivery(page, status.at("delivery"));
     write_links(page, links.at("links"));
     write_counters(page, status.at("counters"));
     return std::move(page).finish();

@@ -68,7 +68,7 @@ SOCKET = "/run/hearsay/hearsay.sock"
 """Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it.
 On a host without that service, the socket of this user's `hearsayd --user` is taken."""
 
-ANSWER_TIMEOUT = 30.0  # seconds; a publish may wait 10 for room
+ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
 PUBLISH_MAX = 1024     # messages in one request
 
 _PUBLISH_BYTES = 4 << 20  # in one request, unless a single message has more
@@ -76,6 +76,7 @@ _ANSWER_MAX = 1 << 20     # bytes
 _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
 _READ_SIZE = 256 << 10
 _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
+_PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messages back
 _LIFETIME_MAX = 3600.0    # seconds; no message lives longer
 _UNFINISHED_MAX = 8192    # messages; the daemon sends so many and waits
 _FINISHED_AT_ONCE = 256   # messages; far fewer
@@ -234,6 +235,9 @@ class Client:
     none, calls raise Closed; with `reconnect` they wait for it, up to `timeout`, and a daemon that did
     not answer is asked again; with `reconnect=False` a client that has lost its daemon stays closed.
     No request is ever sent twice: after Closed or NoAnswer it may have been done or not.
+
+    With the default `timeout` a publish waits for as long as the daemon holds it back for a slow host
+    or flood.rate. `slowed` then names the host whose bandwidth has slowed the last one; "": none has.
     """
 
     def __init__(self, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
@@ -242,6 +246,7 @@ class Client:
         self._timeout = timeout
         self._reconnect = reconnect
         self._is_open = True
+        self.slowed = ""
         # One for each call that is under way at the same time, from threads or signal handlers.
         self._idle: list[_Connection] = []
         self._idle.append(self._connect())
@@ -384,8 +389,11 @@ class Client:
         data = _line_of(request, payload) + payload
         connection = self._connection()
         try:
-            connection.send(data, self._timeout)
+            connection.send(data, self._timeout, lambda: self._is_held(request))
             reply: dict[str, Any] | None = connection.receive(self._timeout)
+            while reply is None and self._is_held(request):
+                reply = connection.receive(self._timeout)
+            reply = reply or connection.receive(0)  # it may have come while the daemon was asked
             if reply is None:
                 raise NoAnswer(f"the daemon has not answered `{request['op']}` "
                                f"in {self._timeout:g} s")
@@ -396,10 +404,24 @@ class Client:
                     isinstance(error, Closed) and self._reconnect is False):
                 self.close()
             raise
+        if request["op"] == "publish":
+            self.slowed = reply.get("slowed", "")
         self._idle.append(connection)
         if not self._is_open:
             self.close()  # meanwhile, by another thread
         return reply
+
+    def _is_held(self, request: dict[str, Any]) -> bool:
+        """Whether to wait on for a publish. A daemon that holds it back is as silent as one that hangs,
+        so it is asked on a second connection."""
+        if request["op"] != "publish" or request.get("wait") is False or self._timeout != ANSWER_TIMEOUT:
+            return False
+        try:
+            status = _ask_all(self._path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
+        except Error:
+            return False
+        waiting = status.get("waiting", {})
+        return bool(waiting.get("for") or waiting.get("topics"))
 
     def _connection(self) -> _Connection:
         """One that no other call uses."""
@@ -567,6 +589,7 @@ class _Feed(Generic[_Item]):
                  reconnect: bool | None, payload: bytes = b"") -> None:
         self.lagged = 0
         self.gaps = 0
+        self.uncovered: list[str] = []
         self._request = request
         self._payload = payload
         self._items = items
@@ -692,6 +715,9 @@ class _Feed(Generic[_Item]):
                 _checked(reply)
             except Refused as error:
                 raise _explained(error) from None
+        known, self.uncovered = self.uncovered, reply.get("uncovered", [])
+        if self.uncovered and self.uncovered != known:
+            _log.warning("this host is a leaf, and flood.topics does not cover %s", ", ".join(self.uncovered))
         if self._began is None:
             self._began = time.monotonic()
         elif self._request["op"] != "subscribe":
@@ -909,6 +935,7 @@ class Subscription(_Listener[Message]):
     `lagged` counts the messages that were lost because this program read too slowly, `gaps` the
     times when messages never reached this host (the log says so too), or the daemon no longer had
     all that was asked for with `since` or `ordered`, or that came while it was restarted.
+    On a leaf, `uncovered` lists the patterns that flood.topics does not cover.
     """
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
@@ -1511,8 +1538,8 @@ class _Connection:
             return True
         return False
 
-    def send(self, data: bytes, patience: float | None) -> None:
-        """All of it; NoAnswer when the daemon reads nothing for so long."""
+    def send(self, data: bytes, patience: float | None, is_held: Callable[[], bool] = lambda: False) -> None:
+        """All of it; NoAnswer when the daemon reads nothing for so long, unless `is_held()`."""
         rest = memoryview(data)
         while rest:
             try:
@@ -1524,7 +1551,7 @@ class _Connection:
                 if not isinstance(error, BlockingIOError):
                     return  # it may have said why before it closed: who reads finds that
             ready = self.wait(select.POLLIN | select.POLLOUT, _deadline(patience))
-            if not ready:
+            if not ready and not is_held():
                 raise NoAnswer(f"the daemon has read nothing for {patience:g} s")
             # It reads no further while its replies are not read.
             if ready & select.POLLIN and self.has_ended():

@@ -83,3 +83,40 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A program on {{ $labels.instance }} reads too slowly and loses messages"
+
+      - alert: HearsayMessagesMissed
+        expr: hearsay_findings{code="messages_missed"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages never reached {{ $labels.instance }}"
+          description: "There: hearsay status names their publishers"
+
+      - alert: HearsaySlowHost
+        expr: hearsay_findings{code=~"slow_host|slow_uplink"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Bandwidth limits what {{ $labels.instance }} publishes ({{ $labels.code }})"
+          description: "There: hearsay status names the host. See flood.leaf and flood.site_tag"
+
+      - alert: HearsayHostOutrun
+        expr: increase(hearsay_hosts_outrun_total[15m]) > 0 or on (instance) hearsay_findings{code="host_outrun"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stopped waiting for a host that is too slow"
+          description: "There: hearsay status names it while it lasts. That host gets gaps"
+
+      - alert: HearsayCongested
+        expr: hearsay_congested_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "More is published than {{ $labels.instance }} can receive"
+          description: "There: set flood.leaf and flood.topics"
+
+      - alert: HearsayLeafWithoutHub
+        expr: hearsay_leaf == 1 and hearsay_hubs == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leaf {{ $labels.instance }} has no hub"
+          description: "It needs a link to an up-to-date full host"

@@ -153,6 +153,7 @@ function showAddress(cell, member) {
 function showName(cell, member) {
   cell.append(member.label);
   if (member.self) cell.append(" ", make("span", { class: "note" }, "this host"));
+  if (member.leaf) cell.append(" ", make("span", { class: "note" }, "leaf"));
   const tags = Object.entries(member.tags);
   if (tags.length > 0)
     cell.append(make("span", { class: "tags" }, ...tags.map(([key, value]) =>
@@ -238,7 +239,7 @@ function tellNews(state) {
 
 function showMembers(state) {
   const words = byId("find").value.toLowerCase().split(/\s+/).filter(Boolean);
-  const text = (m) => [m.label, m.state, m.address,
+  const text = (m) => [m.label, m.state, m.address, m.leaf ? "leaf" : "",
     ...Object.entries(m.tags).map(([key, value]) => key + "=" + value)].join(" ").toLowerCase();
   const found = state.members.filter((m) => words.every((word) => text(m).includes(word)));
   members.show(found.map((m) => ({ ...m, key: m.id })));

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <string>
 
+#include "client/command/shared/sending.h"
 #include "client/json_scan.h"
 
 namespace hearsay::client {
@@ -27,6 +28,13 @@ std::string missing_text(const hearsay_item& item) {
 
 void print_missing(const hearsay_item& item) {
     std::fprintf(stderr, "hearsay: %s\n", missing_text(item).c_str());
+}
+
+std::string uncovered_text(const Client& client) {
+    const auto patterns = Json::parse(client.uncovered()).get<std::vector<std::string>>();
+    if (patterns.empty()) return "";
+    return "this host is a leaf, and flood.topics does not cover " + all_of(patterns) +
+           ": outside it only kept messages and those addressed to this host arrive";
 }
 
 }  // namespace hearsay::client

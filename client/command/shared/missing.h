@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "client/hearsay.h"
+#include "client/hearsay.hpp"
 
 namespace hearsay::client {
 
@@ -10,5 +10,8 @@ namespace hearsay::client {
 std::string missing_text(const hearsay_item& item);
 // The same on standard error.
 void print_missing(const hearsay_item& item);
+
+// That this leaf's filter does not cover what was just subscribed to; empty: it does.
+std::string uncovered_text(const Client& client);
 
 }  // namespace hearsay::client

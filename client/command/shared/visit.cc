@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "client/handle.h"
 #include "client/json_scan.h"
 
 #include "client/command/shared/screen.h"
@@ -110,6 +111,13 @@ void Globals::decide_installation() const {
 
 void advise(const std::string& text) { std::fputs(config::advice(text).c_str(), stderr); }
 
+void tell_slowed(const std::string& why) {
+    static std::chrono::steady_clock::time_point quiet_until;
+    if (why.empty() || std::chrono::steady_clock::now() < quiet_until) return;
+    quiet_until = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    std::fprintf(stderr, "hearsay: %s; see `hearsay status`\n", printable(why).c_str());
+}
+
 Stop stop_for(const Error& error, const std::string& path) {
     switch (error.code()) {
         case HEARSAY_NOT_RUNNING:
@@ -139,6 +147,7 @@ Stop stop_for(const Error& error, const std::string& path) {
 
 Visit::Visit(const Globals& globals, int timeout_ms) {
     client_.set_timeout(timeout_ms);
+    client_.get()->on_held = tell_slowed;
     use([&](Client& client) { client.connect(globals.socket); });
 }
 

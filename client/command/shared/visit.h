@@ -35,13 +35,16 @@ struct Globals {
 
 // Prints what to do next to standard error, in words that fit the installation.
 void advise(const std::string& text);
+// Prints there which host slows publishing, if one does; at most once a minute.
+void tell_slowed(const std::string& why);
 
 // The connection of one run of the command. Everything that goes wrong is a Stop.
 class Visit {
 public:
     static constexpr int kTimeoutMs = 15'000;
 
-    // The time limit is for connecting and for each answer. A publish may wait 10 s for room.
+    // The time limit is for connecting and for each answer. A publish waits for as long as the
+    // daemon holds it back.
     explicit Visit(const Globals& globals, int timeout_ms = kTimeoutMs);
 
     // The reply to {"op": op, ...members}.
