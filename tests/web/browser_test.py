@@ -70,6 +70,15 @@ class Page(Viewed):
         self.assertEqual(self.browser.complaints(), [])
         web.stop()
 
+    def test_a_leaf_is_marked(self):
+        a, = self.network_of("alpha")
+        pi = self.daemon("pi", "[flood]\nleaf = true\n").start()
+        pi.call("network.join", token=a.call("network.token")["token"], seeds=[a.address()])
+        self.browser.open(self.web(a).url, WIDTHS[1])
+        eventually(lambda: "leaf" in self.rows().get("pi", ""), "the leaf to be marked")
+        self.assertNotIn("leaf", self.rows()["alpha"])
+        self.assert_fits()
+
     def test_what_is_kept_and_for_whom_it_waits(self):
         a, b = self.network_of("alpha", "bench7")
         b.stop()

@@ -114,8 +114,9 @@ class Outages(Viewed):
     """By promtool's tests of rules. In minute 5 the daemon of a stops, in 10 host b dies, in 15 c, which is in a
     job of another name, in 20 a too; d never answers, and e has nothing to do with hearsay."""
 
-    def check(self, expected):
+    def check(self, expected, more=()):
         series = {'up{job="hearsay",instance="d"}': "0x30", 'up{job="node",instance="e"}': "0x30"}
+        series.update(more)
         for job, host, stops, dies in (("hearsay", "a", 5, 20), ("hearsay", "b", 10, 10), ("node", "c", 15, 15)):
             labels = f'job="{job}",instance="{host}"'
             series[f"up{{{labels}}}"] = "1 " * dies + "0x30"
@@ -136,6 +137,16 @@ class Outages(Viewed):
                  "Members alive, as the hosts see it": (3, 3, 3, 0, 0), "Messages published": (0,) * 5}
         self.assertLessEqual(shown.keys(), dict(dashboard_queries()).keys())
         self.check({query: shown[title] for title, query in dashboard_queries() if title in shown})
+
+    def test_delivery_alerts_fire_and_end(self):
+        for alert, name, good, bad in (("MessagesMissed", 'hearsay_findings{code="messages_missed"}', 0, 1),
+                                       ("SlowHost", 'hearsay_findings{code="slow_host"}', 0, 1),
+                                       ("HostOutrun", 'hearsay_findings{code="host_outrun"}', 0, 1),
+                                       ("Congested", "hearsay_congested_seconds", 0, 400),
+                                       ("LeafWithoutHub", "hearsay_hubs", 2, 0)):
+            firing = f'count(ALERTS{{alertname="Hearsay{alert}",alertstate="firing"}}) or vector(0)'
+            self.check({firing: (0, int(alert not in ("SlowHost", "LeafWithoutHub")), 1, 0)},
+                       {name: f"{good}x3 {bad}x10 {good}x15", "hearsay_leaf": "1x30"})
 
     def test_the_alarm_rings_for_each(self):
         self.check({'count(ALERTS{alertname="HearsayDown",alertstate="firing"})': (1, 2, 3, 4, 4)})

@@ -122,6 +122,25 @@ TEST_CASE("links show the neighbours' labels and clocks") {
                                              Catch::Contains("-1.5s"));
 }
 
+TEST_CASE("lines that a slow host left no room for are sent again, and it is named once") {
+    std::string again;
+    FakeDaemon daemon([&](FakeConnection& connection) {
+        const std::string first = connection.line();
+        connection.bytes(3);
+        connection.answer(first, R"("ok":false,"accepted":1,"refused":2,"slowed":"pi is slow",)"
+                                 R"("error":{"code":"busy","message":"no room"})");
+        const std::string second = connection.line();
+        again = connection.bytes(2);
+        connection.answer(second, R"("ok":true,"accepted":2,"refused":0,"slowed":"pi is slow")");
+    });
+    const Outcome outcome =
+        run("publish t --lines --socket " + daemon.path(), R"(printf 'a\nb\nc\n' |)");
+    daemon.finish();
+    CHECK(outcome.exit_code == 0);
+    CHECK(again == "bc");
+    CHECK(outcome.err == "hearsay: pi is slow; see `hearsay status`\n");
+}
+
 TEST_CASE("an event about two members names both by their labels") {
     const std::string line =
         R"({"event":"duplicate_name","at":"2026-01-31T09:15:02.125Z","member":"bb","name":"x",)"
