@@ -313,8 +313,9 @@ std::vector<Violation> find_doubts(const Config& config) {
     const Flood& flood = config.flood;
     std::vector<Violation> doubts;
     if (!flood.leaf && !flood.topics.empty())
-        doubts.push_back({"flood.topics", "", "",
-                          "has no effect without flood.leaf = true; this host receives all topics"});
+        doubts.push_back(
+            {"flood.topics", "", "",
+             "has no effect without flood.leaf = true; this host receives all topics"});
     for (std::size_t i = 0; i < flood.topics.size(); ++i)
         if (const std::string doubt = pattern_doubt(flood.topics[i]); !doubt.empty())
             doubts.push_back({"flood.topics", "[" + std::to_string(i) + "]", "",

@@ -20,7 +20,8 @@ std::string missing_text(const hearsay_item& item) {
     if (reason == "restarted")
         return "messages may be missing here: hearsayd has none from before its last start";
     if (reason == "never_came")
-        return "messages may be missing here: " + (item.missed == 0 ? "some" : "at least " + count) +
+        return "messages may be missing here: " +
+               (item.missed == 0 ? "some" : "at least " + count) +
                " of unknown topic never reached this host";
     if (item.missed == 0) return "messages may be missing here: hearsayd no longer has them";
     return "up to " + count + " messages are missing here: hearsayd no longer has them";

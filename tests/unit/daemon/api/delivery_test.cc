@@ -12,7 +12,8 @@ gossip::Event loss_of(std::uint64_t messages) {
     return event;
 }
 
-constexpr const char* kGapOfThree = "{\"event\":\"gap\",\"reason\":\"never_came\",\"messages\":3}\n";
+constexpr const char* kGapOfThree =
+    "{\"event\":\"gap\",\"reason\":\"never_came\",\"messages\":3}\n";
 
 }  // namespace
 
