@@ -16,6 +16,7 @@ Bytes encode_progress(const Progress& progress, ByteView state, Now now) {
     ByteWriter writer(out);
     writer.bytes(bytes_of(kProgressMagic));
     writer.bytes(crypto::blake2b({state}).view());
+    writer.u8(progress.has_ever_joined() ? 1 : 0);
     for (const auto* each = progress.changed_after(0); each != nullptr;
          each = progress.changed_after(each->second.changed)) {
         const auto& [key, entry] = *each;
@@ -38,9 +39,9 @@ void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now no
     if (crypto::Hash::from(bytes.last(crypto::Hash::kSize)) != crypto::blake2b({content}) ||
         text_of(reader.bytes(kProgressMagic.size())) != kProgressMagic ||
         reader.fixed<crypto::Hash>() != crypto::blake2b({state}) ||
-        reader.rest().size() % kSavedStreamSize != 0)
+        reader.rest().size() % kSavedStreamSize != 1)
         return;
-    progress.note_clean_restart();
+    if (reader.u8() != 0) progress.note_clean_restart();
     while (!reader.at_end()) {
         const StreamKey key{reader.fixed<crypto::NodeId>(), reader.u64()};
         const std::uint64_t head = reader.u64();

@@ -5,7 +5,7 @@
 namespace hearsay::gossip {
 
 // How far each stream was accounted for, beside the saved state of one clean stop (saved_state.h):
-//   "hearsay-progress-1\n" | checksum of that state[32] | stream... | checksum[32]
+//   "hearsay-progress-1\n" | checksum of that state[32] | has_joined u8 | stream... | checksum[32]
 //   stream: publisher[32] | epoch u64 | head u64 | reported_to u64 | grown_ms u64 (Unix time)
 Bytes encode_progress(const Progress& progress, ByteView state, Now now);
 // Damaged bytes, and those of another stop, restore nothing.

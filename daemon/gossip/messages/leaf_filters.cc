@@ -45,7 +45,7 @@ bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
     const auto matches = [&](std::string_view pattern) {
         return config::glob_matches(pattern, batch.topic);
     };
-    return matches(config::kInternalTopics) ||
+    return matches(config::kInternalTopics) || matches(config::kDutyTopics) ||
            std::ranges::any_of(peers_[leaf.slot()].filter.topics, matches);
 }
 
@@ -105,25 +105,36 @@ void LeafFilters::list(Link& leaf, Peer& peer) {
     peer.list_at.reset();
 }
 
+// A lasting backlog may be due to that hub's uplink, not to this host's link, so another is tried.
+void LeafFilters::choose_primary(Instant now) {
+    const Link* current = nullptr;
+    const Link* other = nullptr;  // the oldest
+    links_.for_each([&](const Link& link) {
+        if (!link.can_be_hub()) return;
+        if (link.mask() == primary_)
+            current = &link;
+        else if (other == nullptr || link.opened_at < other->opened_at)
+            other = &link;
+    });
+    if (current != nullptr && current->backlog_until <= now) primary_clear_at_ = now;
+    if (current != nullptr && (other == nullptr || now - primary_clear_at_ < kSwitchAfter)) return;
+    const LinkMask next = other == nullptr ? 0 : other->mask();
+    if (std::exchange(primary_, next) != next) ++own_.version;
+    primary_clear_at_ = now;
+}
+
 void LeafFilters::tell_filter(Instant now) {
     if (own_.topics != core_.config.flood.topics) {
         own_.topics = core_.config.flood.topics;
         topics_version_ = ++own_.version;
         streams_.reopen(now);
     }
-    const Link* oldest = nullptr;
-    links_.for_each([&](const Link& link) {
-        if (link.can_be_hub() && (oldest == nullptr || link.opened_at < oldest->opened_at))
-            oldest = &link;
-    });
-    const LinkMask primary = oldest == nullptr ? 0 : oldest->mask();
-    if (std::exchange(primary_, primary) != primary) ++own_.version;
-
+    choose_primary(now);
     links_.for_each([&](Link& link) {
         const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
         Told& told = peers_[link.slot()].told;
         if (!link.tracks_streams() || told == current) return;
-        own_.is_primary = oldest == nullptr || oldest == &link;
+        own_.is_primary = primary_ == 0 || primary_ == link.mask();
         if (link.queue_extra(wire::Extra::filter, encode_filter(own_))) told = current;
     });
 }

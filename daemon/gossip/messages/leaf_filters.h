@@ -21,6 +21,7 @@ public:
     static constexpr Duration kListAfter = std::chrono::milliseconds(200);
     // When all was filtered out. This is what a busy stream costs a leaf that does not want it.
     static constexpr Duration kListFilteredAfter = std::chrono::seconds(1);
+    static constexpr Duration kSwitchAfter = std::chrono::seconds(15);  // of backlog
     static constexpr std::size_t kUnlistedMax = 1024;
 
     LeafFilters(Core& core, Links& links, Streams& streams, const Membership& membership,
@@ -77,6 +78,7 @@ private:
 
     bool is_addressee(const Link& leaf, StoredBatch& batch) const;
     static void list(Link& leaf, Peer& peer);
+    void choose_primary(Instant now);
     void tell_filter(Instant now);
 
     Core& core_;
@@ -89,6 +91,7 @@ private:
     Filter own_{1, false, core_.config.flood.topics};
     std::uint32_t topics_version_ = 1;
     LinkMask primary_ = 0;
+    Instant primary_clear_at_{};  // it last had no backlog
 };
 
 }  // namespace hearsay::gossip

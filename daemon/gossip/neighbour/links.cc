@@ -72,12 +72,6 @@ Link* Links::random() {
     return slots_[chosen->second].get();
 }
 
-std::size_t Links::chosen_count() const {
-    std::size_t count = 0;
-    for_each([&](const Link& link) { count += link.is_chosen() ? 1U : 0U; });
-    return count;
-}
-
 void Links::close(Link& link, const wire::Close& close, std::string why, Now now) {
     link.close_with(close);
     link.flush(store_, encodings_, now);

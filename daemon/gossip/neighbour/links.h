@@ -39,7 +39,6 @@ public:
     Link* at(std::size_t slot) const { return slots_[slot].get(); }
     bool is_linked_at(const Endpoint& at) const;
     std::size_t size() const { return by_id_.size(); }
-    std::size_t chosen_count() const;
     LinkMask leaves() const { return leaves_; }
     // This host is a leaf and has a hub. Without one it does a full host's work.
     bool acts_as_leaf() const { return core_.config.flood.leaf && hubs_ != 0; }

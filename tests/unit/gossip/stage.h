@@ -1,6 +1,7 @@
 #pragma once
 
-#include "daemon/gossip/messages/repair.h"
+#include "daemon/gossip/messages/gaps.h"
+#include "daemon/gossip/messages/inventory.h"
 #include "tests/unit/gossip/ground.h"
 
 namespace hearsay::gossip::ground {
@@ -16,6 +17,9 @@ struct Stage {
 
     // Node `number` at place(number) becomes a neighbour; told of to repair and membership.
     Link& add_link(unsigned number, Now now = after(0s), bool reads_extras = true);
+    // The same with wire::kFlagTracksStreams.
+    Link& add_tracking_link(unsigned number, bool is_leaf = false, Now now = after(0s));
+    Link& establish(unsigned number, SessionEnds ends, Now now);
     Link& link(unsigned number) { return *links.find(node_of(number)); }
     MessageId publish(std::string_view payload, Now now, std::string_view topic = "t");
     // Accepts a presence of node `number`, as if it had been verified.
@@ -55,6 +59,8 @@ struct Stage {
     Spread spread;
     Intake intake;
     Repair repair;
+    Inventory inventory{core, parts(), repair};
+    Gaps gaps{core, parts(), repair, deliverer.history()};
     Put put;
     std::map<unsigned, FarEnd> far;
 };

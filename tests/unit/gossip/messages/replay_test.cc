@@ -212,7 +212,9 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
     CHECK(log.find(uid_of(1)) != nullptr);
     CHECK(log.find(uid_of(100'000 - DeliveryLog::kRemembered)) != nullptr);
     CHECK(log.find(uid_of(2)) == nullptr);
-    CHECK_FALSE(log.has_lost(0, after(0s).monotonic));
+    // They lived while a reader that has stalled was there, but not when one begins now.
+    CHECK(log.has_lost(0, after(0s).monotonic));
+    CHECK_FALSE(log.has_lost(0, after(100s).monotonic));
 }
 
 }  // namespace hearsay::gossip

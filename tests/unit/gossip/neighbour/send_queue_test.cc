@@ -100,6 +100,16 @@ TEST_CASE("publishers take turns, and each keeps its order", "[link]") {
     CHECK(scene.queue.size() == 95);
 }
 
+TEST_CASE("topics take turns within their publisher's turn", "[link]") {
+    Scene scene;
+    for (std::uint32_t i = 0; i < 4; ++i) scene.push(by(1, i));
+    for (std::uint32_t i = 0; i < 2; ++i) scene.push({100 + i, 0, 0, false, 1, 7});
+    for (std::uint32_t i = 0; i < 3; ++i) scene.push(by(2, 200 + i));
+    std::vector<std::uint32_t> order;
+    while (scene.queue.size() > 0) order.push_back(scene.send());
+    CHECK(order == std::vector<std::uint32_t>{200, 100, 201, 0, 202, 101, 1, 2, 3});
+}
+
 TEST_CASE("large messages take no turn from publishers", "[link]") {
     Scene scene;
     for (std::uint32_t i = 0; i < 4; ++i) scene.push(bulk(100 + i));

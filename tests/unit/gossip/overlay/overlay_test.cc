@@ -313,7 +313,9 @@ TEST_CASE("who reads extras finds two others that do among many that do not", "[
     scene.link_up(29);
     scene.link_up(30);
     scene.run_for(10s);
-    CHECK(scene.links.chosen_count() == Overlay::kChosen + 1);
+    std::size_t chosen = 0;
+    scene.links.for_each([&](const Link& link) { chosen += link.is_chosen() ? 1U : 0U; });
+    CHECK(chosen == Overlay::kChosen + 1);
     CHECK(scene.is_linked(29));
     CHECK(scene.is_linked(30));
 }

@@ -1,0 +1,122 @@
+#include "base/insist.h"
+#include "daemon/gossip/messages/congestion.h"
+#include "tests/fuzz/program.h"
+#include "tests/unit/gossip/stage.h"
+
+// A hub and a leaf that send any heads, inquiries, listings, filters and notices, whole or damaged.
+// Whatever they say, a genuine message is delivered exactly once, and what is sent back decodes.
+namespace hearsay::gossip::ground {
+namespace {
+
+class Neighbours {
+public:
+    explicit Neighbours(ByteView bytes) : program_(bytes) {
+        stage_.core.config.flood.leaf = program_.coin();
+        stage_.add_tracking_link(2);
+        stage_.add_tracking_link(3, true);
+    }
+
+    void run() {
+        for (int step = 0; step < 100 && !program_.is_over(); ++step) {
+            act(stage_.link(program_.coin() ? 2 : 3), kStart + elapsed_);
+            stage_.check_invariants();
+        }
+        INSIST(stage_.put.deliveries.size() == received_.size());
+        for (const unsigned number : {2U, 3U})
+            for (const auto& [extra, bytes] : stage_.far.at(number).extras()) {
+                INSIST(extra != wire::Extra::heads || decode_heads(bytes));
+                INSIST(extra != wire::Extra::inquiry || decode_inquiry(bytes));
+                INSIST(extra != wire::Extra::listing || decode_listing(bytes));
+            }
+    }
+
+private:
+    std::uint64_t any_number() {
+        const std::uint64_t value = program_.byte();
+        return value < 250 ? value % 32 : UINT64_MAX - (255 - value);
+    }
+    std::uint32_t any_id() { return program_.byte() % 4U; }
+    std::uint32_t any_amount() { return static_cast<std::uint32_t>(any_number() * 1000); }
+    Bytes damaged(Bytes bytes) {
+        const unsigned how = program_.byte() % 8U;
+        if (how == 0) bytes[program_.below(bytes.size())] ^= program_.byte();
+        if (how == 1) bytes.resize(program_.below(bytes.size() + 8));
+        return bytes;
+    }
+
+    void act(Link& from, Instant now) {
+        switch (program_.below(8)) {
+            case 0: {
+                const std::array heads{Head{stream_, any_number(), any_amount()}};
+                if (const auto read = decode_heads(damaged(encode_heads(heads))))
+                    stage_.inventory.handle_heads(from, *read, now);
+                return;
+            }
+            case 1: {
+                const Inquiry inquiry{stream_, any_id(), {any_number(), any_number()}};
+                if (const auto read = decode_inquiry(damaged(encode_inquiry(inquiry))))
+                    stage_.inventory.handle_inquiry(from, *read, now);
+                return;
+            }
+            case 2: {
+                Listing listing{stream_, any_id(), any_id()};
+                for (std::uint32_t runs = 1 + any_id(); runs > 0; --runs)
+                    listing.append(static_cast<Listing::State>(any_id()), {any_id(), any_number()});
+                if (const auto read = decode_listing(damaged(encode_listing(listing))))
+                    stage_.gaps.handle_listing(from, *read, now);
+                return;
+            }
+            case 3: {
+                const Filter filter{any_id(), program_.coin(), {program_.coin() ? "n*" : "x"}};
+                stage_.core.config.flood.topics = filter.topics;
+                if (const auto read = decode_filter(damaged(encode_filter(filter))))
+                    stage_.filters.handle_filter(from, *read);
+                return;
+            }
+            case 4: {
+                const CongestionNotice notice{node_of(any_id()), {},           node_of(any_id()),
+                                              any_amount(),      any_amount(), any_amount()};
+                if (const auto read = decode_notice(damaged(encode_notice(notice))))
+                    congestion_.handle_notice(from, *read, now);
+                INSIST(!throttle_.waits_for(now + Throttle::kHoldMax + Throttle::kPacedFor));
+                return;
+            }
+            case 5: return receive(std::max<std::uint64_t>(any_number(), 1));
+            default: return pass_time();
+        }
+    }
+
+    void receive(std::uint64_t seq) {
+        const Batch batch = Author(5).message(seq, "x", {.lifetime_ms = 3'600'000});
+        stage_.receive_and_check(2, batch.chunk(), after(elapsed_));
+        received_.insert(seq);
+    }
+
+    void pass_time() {
+        elapsed_ += 50ms * program_.byte();
+        const Now now = after(elapsed_);
+        stage_.intake.handle_timeout(now.monotonic);
+        stage_.filters.handle_timeout(now.monotonic);
+        stage_.inventory.handle_timeout(now.monotonic);
+        stage_.gaps.handle_timeout(now.monotonic);
+        stage_.repair.handle_timeout(now.monotonic);
+        stage_.flush_to(2, now);
+        stage_.flush_to(3, now);
+    }
+
+    fuzz::Program program_;
+    Stage stage_;
+    Throttle throttle_{stage_.core};
+    Congestion congestion_{stage_.core, stage_.links, stage_.store, stage_.tree, throttle_};
+    StreamKey stream_{node_of(5), kEpoch};
+    std::set<std::uint64_t> received_;
+    Duration elapsed_{};
+};
+
+}  // namespace
+}  // namespace hearsay::gossip::ground
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    hearsay::gossip::ground::Neighbours({data, size}).run();
+    return 0;
+}
