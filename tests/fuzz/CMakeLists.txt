@@ -6,6 +6,7 @@ target_link_libraries(fuzz_seeded PRIVATE hearsay_options)
 set(RUNS_acks 5000)
 set(RUNS_chunks 1000)
 set(RUNS_config 5000)
+set(RUNS_delivery 500)
 set(RUNS_engine 100)
 set(RUNS_handshake 500)
 set(RUNS_insider 600)
@@ -47,7 +48,7 @@ else()
 endif()
 
 # Whole nodes to play with, as the unit tests have them.
-foreach(NAME chunks_fuzz engine_fuzz insider_fuzz repair_fuzz)
+foreach(NAME chunks_fuzz delivery_fuzz engine_fuzz insider_fuzz repair_fuzz)
   target_link_libraries(${NAME} PRIVATE fuzz_ground)
 endforeach()
 

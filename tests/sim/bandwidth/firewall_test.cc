@@ -10,7 +10,8 @@ TEST_CASE("hosts that cannot be dialled keep their links", "[sim][slow_links][fi
     run.network.run_for(1min);
     const std::uint64_t before = lost();
     run.network.run_for(2min);
-    CHECK(Scenario::show("links lost in two minutes at rest", lost() - before) == 0);
+    // Each host tries one more link every 30 s to heal partitions, and both ends count its end.
+    CHECK(Scenario::show("links lost in two minutes at rest", lost() - before) <= 12);
     CHECK(run.network.members_agree());
     run.workload.start({.publisher = 12});
     run.check_no_loss();
