@@ -15,7 +15,7 @@ import sys
 import tempfile
 import time
 
-from host import COMMAND, DAEMON, SLACK, Host
+from host import COMMAND, DAEMON, SLACK, Host, end_with_parent
 from network_token import Network
 
 CLONE_NEWNET = 0x40000000
@@ -58,6 +58,7 @@ class Lab:
         self.has_namespaces = has_namespaces
         self.namespaces = []
         self.hosts = {}
+        self.programs = []
         self.network = Network("lab")
         self.folder = None
         self.switch = None
@@ -86,6 +87,9 @@ class Lab:
             signal.signal(number, signal.SIG_IGN)
         for host in self.hosts.values():
             host.kill()
+        for program in self.programs:
+            program.kill()
+            program.wait()
         for namespace in reversed(self.namespaces):
             with contextlib.suppress(RuntimeError, subprocess.TimeoutExpired):
                 run("ip", "netns", "del", namespace)
@@ -137,6 +141,49 @@ class Lab:
         run("ip", "netns", "exec", namespace, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
         return namespace
 
+    def add_place_behind_nat(self, name, bridge, address):
+        """A namespace with a router of its own, which has `address` on the bridge and lets only replies in."""
+        private = f"192.168.{len(self.namespaces)}"
+        self.add_bridge(f"b-{name}")
+        router = self.add_router(f"{name}-r", {bridge: address, f"b-{name}": f"{private}.1/24"})
+        run("ip", "netns", "exec", router, "nft", "add table ip nat;"
+            "add chain ip nat out { type nat hook postrouting priority 100; };"
+            "add rule ip nat out oifname eth0 masquerade random;"
+            "add chain ip nat in { type filter hook input priority 0; policy drop; }")
+        return self.add_place(name, f"b-{name}", f"{private}.2/24", gateway=f"{private}.1")
+
+    def limit_bandwidth(self, namespace, device, mbit):
+        """Of what the device sends."""
+        run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "handle", "1:", "tbf",
+            "rate", f"{mbit}mbit", "burst", "32k", "latency", "20ms")
+
+    def bytes_sent(self, namespace, device):
+        """Through limit_bandwidth(), with the Ethernet, IP and UDP headers of every datagram."""
+        return json.loads(run("tc", "-n", namespace, "-s", "-j", "qdisc", "show", "dev", device))[0]["bytes"]
+
+    def add_delay(self, port, bridge, milliseconds):
+        """In each direction between a port of the switch and its bridge: by netem, or else by wirefilter."""
+        near, far, own_bridge = f"n{port}", f"f{port}", f"b{port}"
+        run("ip", "-n", self.switch, "link", "add", "name", near, "type", "veth", "peer", "name", far)
+        try:
+            for end in (near, far):
+                run("tc", "-n", self.switch, "qdisc", "add", "dev", end, "root", "netem", "delay", f"{milliseconds}ms")
+        except RuntimeError as error:
+            if not (shutil.which("vde_switch") and shutil.which("wirefilter")):
+                raise Skip(f"delay needs netem, or the packages vde-switch and vde-wirefilter ({error})") from None
+            run("ip", "-n", self.switch, "link", "del", near)
+            for end in (near, far):
+                run("ip", "-n", self.switch, "tuntap", "add", "dev", end, "mode", "tap")
+            hub = self.folder / f"hub-{port}"
+            # Both programs end when their standard input does.
+            self.start_program(self.switch, "vde_switch", "--hub", "--tap", near, "--sock", hub, stdin=subprocess.PIPE)
+            wait_until((hub / "ctl").exists, 10, "vde_switch listens")
+            self.start_program(self.switch, "wirefilter", "-v", f"{hub}:tap://{far}", "-d", milliseconds,
+                               stdin=subprocess.PIPE)
+        self.add_bridge(own_bridge)
+        for device, master in ((port, own_bridge), (near, own_bridge), (far, bridge)):
+            run("ip", "-n", self.switch, "link", "set", "dev", device, "master", master, "up")
+
     def set_cable(self, name, mbit):
         """Of that place, both ways. The host's queue is the kernel's default one; the switch has 20 ms, first come
         first served."""
@@ -144,8 +191,7 @@ class Lab:
         # Packets of 64 KiB, as virtual cables carry them, would hold up others as no real cable does.
         run("ip", "-n", place, "link", "set", "eth0", "gso_max_segs", 4)
         for namespace, device in ((place, "eth0"), (self.switch, f"p-{name}")):
-            run("tc", "-n", namespace, "qdisc", "replace", "dev", device, "root", "handle", "1:", "tbf",
-                "rate", f"{mbit}mbit", "burst", "32k", "latency", "20ms")
+            self.limit_bandwidth(namespace, device, mbit)
         run("tc", "-n", place, "qdisc", "replace", "dev", "eth0", "parent", "1:1", "pfifo_fast")
 
     def clear_switch(self):
@@ -197,6 +243,14 @@ class Lab:
             host.start()
         for host in self.hosts.values():
             host.wait_ready()
+
+    def start_program(self, namespace, *arguments, **streams):
+        """It ends with the lab. What it prints goes to programs.log, unless `streams` say otherwise."""
+        with (self.folder / "programs.log").open("ab") as log:
+            self.programs.append(subprocess.Popen(
+                ["ip", "netns", "exec", namespace, *map(str, arguments)], preexec_fn=end_with_parent,
+                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **streams}))
+        return self.programs[-1]
 
     def logs(self):
         return "\n".join(host.log_tail() for host in self.hosts.values())

@@ -1,0 +1,19 @@
+"""Two sites with a narrow link between them."""
+import delivery
+from topologies import run_tests
+from traffic import is_exactly_once
+
+
+def a_publisher_waits_for_a_link_that_only_its_relays_see(lab):
+    # With this lifetime a backlog at the relays expires within the test.
+    found = delivery.overloaded_site_link(lab, seconds=15, size=4, is_relayed=True, lifetime=10)
+    assert is_exactly_once(found) and found["told_why"], found
+
+
+def few_copies_cross_between_tagged_sites(lab):
+    found = delivery.copies_between_sites(lab, has_site_tag=True, seconds=5)
+    assert is_exactly_once(found) and 1 <= found["copies"] <= 3, found
+
+
+if __name__ == "__main__":
+    run_tests(a_publisher_waits_for_a_link_that_only_its_relays_see, few_copies_cross_between_tagged_sites)

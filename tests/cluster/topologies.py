@@ -1,0 +1,113 @@
+"""Networks with slow links, leaves, sites and NAT, and what tests ask of their hosts."""
+import json
+import sys
+import time
+
+from lab import Lab, main_of, run, wait_until
+
+BRIDGE = "br"
+SEED = "10.83.0.1"
+# Counters that show where a message went missing.
+LOSS_COUNTERS = ("_evicted", "_given_up", "_dropped", "_doubted", "_missed", "_outrun", "_expired", "links_lost")
+
+
+def leaf(*topics):
+    """The [flood] section of a leaf."""
+    return {"leaf": True, "topics": list(topics)}
+
+
+def add_lan_host(lab, name, is_behind_nat=False, **sections):
+    if not lab.hosts:
+        lab.add_bridge(BRIDGE)
+    add_place = lab.add_place_behind_nat if is_behind_nat else lab.add_place
+    place = add_place(name, BRIDGE, f"10.83.0.{len(lab.hosts) + 1}/24")
+    return lab.add_host(name, place, discovery={"seeds": [SEED] if lab.hosts else []}, **sections)
+
+
+def add_fast_hosts(lab, count, **sections):
+    return [add_lan_host(lab, f"fast{number}", **sections) for number in range(count)]
+
+
+def start(lab):
+    lab.start_all()
+    wait_until(lambda: all(host.ask(op="status")["members"]["alive"] == len(lab.hosts) for host in lab.hosts.values()),
+               60, "all hosts know each other")
+    time.sleep(2)  # the overlay closes surplus links after a second
+
+
+def lan_with_slow_host(lab, fast_count, mbit, flood=None, delay_ms=0):
+    """The fast hosts, and the one behind `mbit`, whose [flood] section is `flood`."""
+    fast = add_fast_hosts(lab, fast_count)
+    slow = add_lan_host(lab, "kiosk", flood=flood or {})
+    lab.set_cable(slow.name, mbit)
+    if delay_ms:
+        lab.add_delay(f"p-{slow.name}", BRIDGE, delay_ms)
+    start(lab)
+    return fast, slow
+
+
+def two_sites(lab, size, mbit, flood=None, delay_ms=0, is_one_firewalled=False):
+    """The hosts of east and then of west, tagged with their site, and the router, whose eth1 leads west."""
+    subnets = {"east": "10.83.0", "west": "10.83.1"}
+    for site, subnet in subnets.items():
+        lab.add_bridge(site)
+        for number in range(1, size + 1):
+            place = lab.add_place(f"{site}{number}", site, f"{subnet}.{number}/24", gateway=f"{subnet}.254")
+            # The router is to queue, drop and count single datagrams, as a real one does.
+            run("ip", "-n", place, "link", "set", "eth0", "gso_max_segs", 1)
+            lab.add_host(f"{site}{number}", place, discovery={"seeds": [SEED] if lab.hosts else []},
+                         flood=flood or {}, **{"node.tags": {"site": site}})
+    router = lab.add_router("r", {site: f"{subnet}.254/24" for site, subnet in subnets.items()})
+    for device in ("eth0", "eth1"):
+        lab.limit_bandwidth(router, device, mbit)
+    if is_one_firewalled:
+        run("ip", "netns", "exec", router, "nft", "add table ip firewall;"
+            "add chain ip firewall between { type filter hook forward priority 0; };"
+            f"add rule ip firewall between ip saddr {subnets['east']}.2 drop")
+    if delay_ms:
+        lab.add_delay("p-r1", "west", delay_ms)
+    start(lab)
+    return list(lab.hosts.values()), router
+
+
+def neighbours(host):
+    return {link["name"] for link in host.ask(op="links")["links"]}
+
+
+def counter(host, name):
+    return host.ask(op="status")["counters"][name]
+
+
+def has_finding(host, *words):
+    """Whether one health finding has all these words."""
+    return any(all(word in json.dumps(finding) for word in words) for finding in host.ask(op="status")["findings"])
+
+
+def diagnosis(lab):
+    """A line for each running daemon: its links, findings and counters of loss."""
+    lines = []
+    for host in lab.hosts.values():
+        if host.process and host.process.poll() is None:
+            status = host.ask(op="status")
+            counters = {name: n for name, n in status["counters"].items() if n and name.endswith(LOSS_COUNTERS)}
+            lines.append(f"    {host.name}: links {' '.join(sorted(neighbours(host)))}; {counters}; "
+                         f"findings {[finding['code'] for finding in status['findings']]}")
+        elif host.process:
+            lines.append(f"    {host.name}: ended with {host.process.returncode}\n{host.log_tail(5)}")
+    return "\n".join(lines)
+
+
+def run_tests(*tests):
+    """Each in a Lab of its own. Names on the command line choose among them."""
+    def run_all():
+        by_name = {test.__name__: test for test in tests}
+        for test in [by_name[name] for name in sys.argv[1:]] or tests:
+            print(test.__name__, flush=True)
+            with Lab() as lab:
+                try:
+                    test(lab)
+                except Exception:
+                    print(diagnosis(lab))
+                    raise
+
+    main_of(run_all)
