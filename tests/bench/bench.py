@@ -50,6 +50,7 @@ import rivals  # noqa: E402
 import rolling  # noqa: E402
 import run_all  # noqa: E402
 import share  # noqa: E402
+import slow_links  # noqa: E402
 import small_machine  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
@@ -65,10 +66,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "failover": failover, "lookup": lookup, "due_runs": due_runs,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
-              "day": day, "flood_four": flood_four,
+              "day": day, "flood_four": flood_four, "slow_links": slow_links,
               "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",
@@ -157,7 +158,8 @@ def main():
             print(f"  FAILED: {failure}")
             failures += 1
             continue
-        print_table(rows)
+        getattr(BENCHMARKS[name], "print_table", print_table)(rows)
+        failures += any("error" in row for row in rows)
         for what, is_reached in BENCHMARKS[name].targets(rows):
             print(f"  {'reached' if is_reached else 'MISSED '}  {what}")
         print(f"  ({time.monotonic() - started:.0f} s)")
