@@ -16,6 +16,7 @@ from exit_codes import exit_codes
 from kept_messages import kept_messages
 from lab import wait_until
 from later_kinds import kept_network, later_kinds, questions
+from leaf_host import leaf_host
 from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
@@ -126,4 +127,4 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes]
+             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host]
