@@ -18,6 +18,7 @@ const std::set<std::string> kExcused{
     "candidates_evicted",       // 4,096 places: overlay_test.cc
     "pending_evicted",          // 256 half-open handshakes: handshakes_hostile_test.cc
     "streams_evicted",          // lets old messages come again, as documented: identity_test.cc
+    "streams_given_up",         // 4,096 holes below the window: holes_test.cc
     "queue_dropped",            // 16,384 chunks: link_test.cc
     "refused_not_in",           // nobody keeps these networks: keeper_test.cc
     "refused_no_role",         "refused_admission", "refused_bad_decision",

@@ -26,7 +26,7 @@ void Congestion::update(Instant now) {
         const std::size_t queued = link.chunks_queued() + link.bulk_queued();
         if (queued <= SendQueue::kShortLane) return;
         Peer& peer = peers_[link.slot()];
-        const bool is_long = link.drain().time_for(queued) > kWaitMax;
+        const bool is_long = link.drain().time_for(queued) > Throttle::kQueueTarget;
         if (link.tracks_streams() && peer.backlog_at <= now) {
             peer.backlog_at = now + kBacklogInterval;
             link.queue_extra(wire::Extra::backlog, {static_cast<std::uint8_t>(is_long)});

@@ -35,7 +35,7 @@ public:
     // Before links are flushed. While a queue drains, acks cause that often enough.
     void update(Instant now);
 
-    // For how long neighbours have had more than kWaitMax queued for this host; zero: none has.
+    // For how long neighbours have had a long queue for this host; zero: none has.
     Duration congested_for(Instant now) const;
 
 private:

@@ -62,14 +62,15 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
     const std::size_t most = std::exchange(round_most_, 0);
     if (most < floor_) return;  // whatever was late, we have not made it so
     const Duration uneven = round_trip.variation();
-    const Duration allowed =
-        2 * least_ + (floor_ < kFloor ? kQueueTime  // there the queue itself makes it uneven
-                      : is_strict_    ? kQueueTimeStrict + uneven
-                                      : kQueueTime + 4 * uneven);
+    Duration queue_time = is_strict_ ? kQueueTimeStrict + uneven : kQueueTime + 4 * uneven;
+    if (floor_ < kFloor && (size_ <= kFloor || queue_time > kQueueTimeNarrow))
+        queue_time = kQueueTimeNarrow;
+    const Duration allowed = 2 * least_ + queue_time;
     if (quickest > allowed) {
         const auto percent = static_cast<std::size_t>(100 * allowed / quickest);
         // Half of the way there: the next round still meets this queue.
-        size_ = std::max(floor_, std::min(size_, most) * (100 + percent) / 200);
+        const std::size_t floor = queue_time == kQueueTimeNarrow ? floor_ : kFloor;
+        size_ = std::max(floor, std::min(size_, most) * (100 + percent) / 200);
     } else if (most >= size_) {
         size_ = std::min(size_ + size_ / 4, CongestionWindow::kMax);
     }

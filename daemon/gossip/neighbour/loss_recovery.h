@@ -85,7 +85,9 @@ public:
     static constexpr Duration kQueueTimeStrict = std::chrono::microseconds(200);
     // Twice what makes a neighbour acknowledge at once, so that the way is never empty.
     static constexpr std::size_t kFloor = 16;
-    // Sixteen packets of eight links take 0.6 s at 2 Mbit/s.
+    // Sixteen packets of eight links take 0.6 s at 2 Mbit/s, so a narrow link may go lower. But
+    // only for a long delay: a busy host answers tens of milliseconds late, whatever is sent.
+    static constexpr Duration kQueueTimeNarrow = std::chrono::milliseconds(150);
     static constexpr std::size_t kFloorNarrow = 4;
 
     std::size_t size() const { return size_; }

@@ -10,6 +10,7 @@
 #include "config/text/glob.h"
 #include "crypto/hash.h"
 #include "crypto/labels.h"
+#include "daemon/gossip/store/progress.h"
 
 namespace hearsay::sim {
 
@@ -185,7 +186,10 @@ std::optional<std::string> Workload::violation(Duration must_arrive_from) {
         for (std::size_t node = 0; node < hosts_.size(); ++node) {
             if (network_.ledger().deliveries(message.id, node) > 0 || !is_owed(node, message))
                 continue;
-            if (!is_reported(node, message)) return "silent loss: " + describe(node, message);
+            const bool was_joining =
+                message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime;
+            if (!was_joining && !is_reported(node, message))
+                return "silent loss: " + describe(node, message);
             if (sources_[message.flow].flow.lifetime >= must_arrive_from)
                 return "a gap in place of delivery: " + describe(node, message);
         }
