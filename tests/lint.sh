@@ -5,6 +5,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+git() { command git -c core.quotePath=false "$@"; }
+
 changed() {
     local base
     base=$(git merge-base HEAD origin/main 2>/dev/null || git rev-parse HEAD~ 2>/dev/null || git rev-parse HEAD)
@@ -17,7 +19,7 @@ case ${1:-} in
     *) files=("$@") ;;
 esac
 of_kind() { printf '%s\n' "${files[@]}" | grep -E "$1" || true; }
-mapfile -t sources < <(of_kind '\.(h|hpp|c|cc)$')
+mapfile -t sources < <(of_kind '\.(h|hpp|c|cc|cpp)$')
 mapfile -t scripts < <(git ls-files --cached --others --exclude-standard | while read -r file; do
     [ -f "$file" ] && head -c 64 "$file" | head -n 1 | tr -d '\0' | grep -qE '^#!.*(bash|/sh)' && echo "$file"
 done)

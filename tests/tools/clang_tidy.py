@@ -32,8 +32,14 @@ def generate_headers(build: pathlib.Path) -> None:
         subprocess.run(["ninja", "--quiet", *headers], cwd=build, check=True)
 
 
+def without_included(files: set[pathlib.Path]) -> set[pathlib.Path]:
+    """A header is checked with a source that includes it. Each run costs 20 s, mostly for the standard library."""
+    return files - {pathlib.Path(name).resolve() for file in files if file.suffix not in (".h", ".hpp")
+                    for name in re.findall(r'^#include "(.+)"', file.read_text(), re.MULTILINE)}
+
+
 def findings_in(file: pathlib.Path, flags: list[str], new: set[pathlib.Path]) -> list[str]:
-    command = ["clang-tidy", "--quiet", "--config-file=.clang-tidy", str(file)]
+    command = ["clang-tidy", "--quiet", "--use-color=false", "--config-file=.clang-tidy", str(file)]
     if file.suffix in (".h", ".hpp"):  # what a header declares is used elsewhere
         command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls,"
                        "-clang-diagnostic-pragma-once-outside-header")
@@ -59,7 +65,7 @@ def main() -> int:
     flags = preprocessor_flags(options.build)
     seen: set[str] = set()  # a header's findings come again with each file that includes it
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for findings in pool.map(lambda file: findings_in(file, flags, new), sorted(files)):
+        for findings in pool.map(lambda file: findings_in(file, flags, new), sorted(without_included(files))):
             print("".join(text for text in findings if text not in seen), end="", flush=True)
             seen.update(findings)
     print(f"clang-tidy: {len(seen)} findings in {len(files)} new files")

@@ -7,7 +7,7 @@ import sys
 
 EXEMPT = "25bfaef"
 GOLDEN = "tests/compat/released/"
-C_SUFFIXES = (".h", ".hpp", ".c", ".cc")
+C_SUFFIXES = (".h", ".hpp", ".c", ".cc", ".cpp")
 MYPY = ["mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports",
         "--scripts-are-modules", "--no-error-summary", "--cache-dir=build/mypy"]
 # Each file without what it includes: clang-tidy, which reads all that, takes as long as the compiler.

@@ -269,7 +269,7 @@ class Run:
         skipped = sum(test.skipped for test in self.tests)
         print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
         print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
-        return not failed
+        return not failed and bool({"ok", "retried"} & set(verdicts))  # a run that checked nothing proves nothing
 
 
 def main() -> int:
