@@ -79,6 +79,10 @@ void DelayWindow::handle_acked(Instant sent_at, Duration took, std::size_t in_fl
 void LossRecovery::note_sent(const SentPacket& packet) {
     INSIST(has_room());
     INSIST(sent_.empty() || sent_.back().number < packet.number);
+    // A probe's chunks are sent again at once, unless the neighbour has them by now. Then no ack
+    // ends the probing, and the idle time since must not count as time without progress.
+    constexpr Duration kResentWithin = std::chrono::milliseconds(250);
+    if (sent_.empty() && packet.sent_at - probed_at_ > kResentWithin) probe_count_ = 0;
     if (sent_.empty() && probe_count_ == 0) progress_at_ = packet.sent_at;
     sent_.push_back({packet.number, packet.sent_at, chunks_begin_ + chunks_.size(),
                      static_cast<std::uint16_t>(packet.chunks.size()),
@@ -213,6 +217,7 @@ void LossRecovery::handle_timeout(const RoundTrip& round_trip, Instant now,
         find_lost(round_trip, now, lost);
     if (sent_.empty() || probe_deadline(round_trip) > now) return;
     ++probe_count_;
+    probed_at_ = now;
     for (int i = 0; i < 2 && !sent_.empty(); ++i) {
         give_up(sent_.front(), lost);
         forget_first(1);

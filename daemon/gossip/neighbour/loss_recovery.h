@@ -203,6 +203,7 @@ private:
     Fates fates_;
     std::uint64_t largest_acked_ = 0;
     unsigned probe_count_ = 0;
+    Instant probed_at_;
     std::uint64_t lost_count_ = 0;
 };
 

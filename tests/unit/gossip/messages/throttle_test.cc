@@ -66,6 +66,16 @@ TEST_CASE("the only way is always waited for, and afterwards the rate grows back
     CHECK(scene.named().empty());
 }
 
+TEST_CASE("a link that was idle after a probe is not taken for stalled", "[link]") {
+    const bool was_idle = GENERATE(false, true);
+    LossRecovery recovery;
+    std::vector<ChunkRef> lost;
+    recovery.note_sent({1, kStart, 100, {}});
+    recovery.handle_timeout({}, kStart + 500ms, lost);
+    recovery.note_sent({2, kStart + (was_idle ? 5000ms : 500ms), 100, {}});
+    CHECK(recovery.progress_at() - kStart == (was_idle ? 5s : 0s));
+}
+
 TEST_CASE("a slow link is narrow, a fast one that pauses is not", "[link]") {
     DrainMeter slow;
     DrainMeter paused;
