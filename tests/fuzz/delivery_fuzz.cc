@@ -49,7 +49,7 @@ private:
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
-                    stage_.inventory.handle_heads(from, *read, now);
+                    stage_.inventory.handle_heads(*read, now);
                 return;
             }
             case 1: {
@@ -107,7 +107,8 @@ private:
     fuzz::Program program_;
     Stage stage_;
     Throttle throttle_{stage_.core};
-    Congestion congestion_{stage_.core, stage_.links, stage_.store, stage_.tree, throttle_};
+    Congestion congestion_{stage_.core, stage_.links, stage_.store,
+                           stage_.tree, stage_.filters, throttle_};
     StreamKey stream_{node_of(5), kEpoch};
     std::set<std::uint64_t> received_;
     Duration elapsed_{};

@@ -1,8 +1,8 @@
 #include "daemon/api/answers/operations.h"
 
 #include <algorithm>
-#include "config/commit.h"
 
+#include "config/commit.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"

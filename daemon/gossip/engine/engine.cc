@@ -72,7 +72,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     if (last_epoch > 0) parts_->saved_epoch = last_epoch;
     parts_->restore(saved, deliveries, is_first_start, now);
     restore_progress(parts_->streams.progress(), progress, saved, now);
-    parts_->streams.reopen(now.monotonic);
+    parts_->account_restored(now.monotonic);
 }
 
 Engine::~Engine() = default;

@@ -13,6 +13,8 @@ using namespace std::chrono_literals;
 constexpr Duration kLateness = 250ms;
 // Leaving: how long the goodbye may spread before the links close.
 constexpr Duration kGoodbyeTime = 300ms;
+// With accepted messages still queued; the host allows two seconds in all.
+constexpr Duration kDrainTimeMax = 1500ms;
 
 Core make_core(EngineSetup setup, Now now) {
     crypto::Random random(setup.seed);
@@ -46,17 +48,17 @@ constexpr std::size_t kTrialsMax = 4;  // each takes the place of a link
 constexpr Duration kEarlyForgetTime = 1min;
 constexpr std::size_t kEarlyForgetsMax = 1024;
 
-// All of the range but what is awaited, which is ascending.
-void settle_others(Streams& streams, Stream& stream, wire::NumberRange range,
-                   std::span<const std::uint64_t> awaited) {
-    for (const std::uint64_t seq : awaited) {
-        if (seq < range.first) continue;
-        if (seq > range.last) break;
-        if (seq > range.first) streams.settle(stream, {range.first, seq - 1});
-        if (seq == range.last) return;
-        range.first = seq + 1;
+// Calls `visit` with all of the range but what is awaited, which is ascending.
+template <typename Visit>
+void for_others(wire::NumberRange range, std::span<const std::uint64_t> awaited,
+                const Visit& visit) {
+    for (auto seq = std::ranges::lower_bound(awaited, range.first);
+         seq != awaited.end() && *seq <= range.last; ++seq) {
+        if (*seq > range.first) visit({range.first, *seq - 1});
+        if (*seq == range.last) return;
+        range.first = *seq + 1;
     }
-    streams.settle(stream, range);
+    visit(range);
 }
 
 // Whether there was anybody who may still have what was delivered.
@@ -122,7 +124,7 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
     const Member* member = membership.find(hint->node);
     const bool is_alive = member != nullptr && member->state == MemberState::alive;
     if (is_alive && !overlay.is_small()) return;  // chosen from the directory, or not
-    if (is_alive && member->has_flag(wire::kFlagLeaf) && links.size() > 0) return;
+    if (is_alive && overlay.is_spared_leaf(*member) && links.size() > 0) return;
     // All who hear a newcomer need not dial it at once: four of them are enough.
     const std::size_t known = membership.alive_count();
     if (known > 4 && core.random.below(known) >= 4) return;
@@ -232,13 +234,24 @@ void Engine::Parts::run_commands(Now now) {
         membership.own().leave();
         pings.give_up();
         close_at = now.monotonic + kGoodbyeTime;
+        drain_until = now.monotonic + kDrainTimeMax;
     }
+    if (close_at && has_unsent_messages())
+        close_at = std::min(now.monotonic + kGoodbyeTime, drain_until);
     if (close_at && *close_at <= now.monotonic && !has_left) {
         has_left = true;
         links.for_each([&](Link& link) {
             links.close(link, wire::CloseReason::leaving, "this node left", now);
         });
     }
+}
+
+bool Engine::Parts::has_unsent_messages() const {
+    std::size_t count = 0;
+    links.for_each([&](const Link& link) {
+        count += link.chunks_queued(flow_of(core.self_id)) + link.bulk_queued();
+    });
+    return count > 0;
 }
 
 // Carries from part to part what the last input caused, until nothing is left.
@@ -387,7 +400,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         return pass(decode_filter(bytes), [&](auto& it) { filters.handle_filter(link, it); });
     if (link.service() != Link::Service::all) return true;
     if (extra == Extra::heads)
-        return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(link, it, now); });
+        return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(it, now); });
     if (extra == Extra::inquiry)
         return pass(decode_inquiry(bytes),
                     [&](auto& it) { inventory.handle_inquiry(link, it, now); });
@@ -502,7 +515,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     tree.handle_link_up(link, now.monotonic);
     repair.handle_link_up(link, now.monotonic);
     spread.handle_link_up(link);
-    inventory.handle_link_up(link);
+    inventory.handle_link_up(link, now.monotonic);
     sweep.handle_link_up(now.monotonic);
     for (const auto& [gone, member] : membership.all())
         if (member.is_forgotten) tell_forgotten(link, member);
@@ -714,6 +727,18 @@ void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
     deliverer.expect_kept_repeats(now.wall);
 }
 
+// A leaf's filter may have changed meanwhile. Letters that were for others stay so.
+void Engine::Parts::account_restored(Instant now) {
+    streams.reopen(now);
+    if (!core.config.flood.leaf) return;
+    auto awaited = deliverer.history().awaited();
+    Progress& progress = streams.progress();
+    for (const StreamKey& key : std::set(progress.with_holes()))
+        if ((key.epoch & wire::kLetterEpoch) != 0)
+            for_others({1, progress.find(key)->excused_to}, awaited[key],
+                       [&](const wire::NumberRange& range) { progress.account(key, range); });
+}
+
 void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
     const auto awaited = deliverer.history().awaited();
     for (const SavedState::SettledStream& settled : state.streams) {
@@ -721,9 +746,9 @@ void Engine::Parts::restore_streams(const SavedState& state, Instant now) {
         const auto found = awaited.find(settled.key);
         const std::span<const std::uint64_t> wanted =
             found == awaited.end() ? std::span<const std::uint64_t>() : found->second;
-        if (settled.floor > 0) settle_others(streams, stream, {1, settled.floor}, wanted);
-        for (const wire::NumberRange& range : settled.ranges)
-            settle_others(streams, stream, range, wanted);
+        const auto settle = [&](const wire::NumberRange& range) { streams.settle(stream, range); };
+        if (settled.floor > 0) for_others({1, settled.floor}, wanted, settle);
+        for (const wire::NumberRange& range : settled.ranges) for_others(range, wanted, settle);
         stream.passed = settled.ranges.empty() ? settled.floor : settled.ranges.back().last;
     }
 }

@@ -34,6 +34,8 @@ struct Engine::Parts {
     void restore(ByteView saved, ByteView deliveries, bool is_first_start, Now now);
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
+    void account_restored(Instant now);
+    bool has_unsent_messages() const;
     void handle_sealed(const Endpoint& from, ByteView datagram, Now now);
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
                           ByteView plaintext, Now now);
@@ -88,8 +90,8 @@ struct Engine::Parts {
     Fetch fetch;
     PublishPace pace;
     Throttle throttle{core};
-    Congestion congestion{core, links, store, tree, throttle};
     LeafFilters filters{core, links, streams, membership, keeping};
+    Congestion congestion{core, links, store, tree, filters, throttle};
     Deliverer deliverer;
     Spread spread;
     Intake intake;
@@ -113,6 +115,7 @@ struct Engine::Parts {
     bool secrets_changed = false;
     bool leave_asked = false;
     std::optional<Instant> close_at;  // leaving: when the goodbye has had time to spread
+    Instant drain_until;              // leaving: how long own messages may put that off
     bool has_left = false;
     bool is_due_now = false;          // a command waits: the deadline is now
 

@@ -43,7 +43,7 @@ void Congestion::tell_publishers(const Link& link, Peer& peer, Instant now) {
         std::size_t ahead = 0;  // publishers take turns
         for (const auto& other : backlogs) ahead += std::min(other.chunks, backlog.chunks);
         const Duration wait = link.drain().time_for(ahead);
-        const StoredBatch* const batch = store_.find(backlog.newest);
+        StoredBatch* const batch = store_.find(backlog.newest);
         if (wait <= kWaitMax || batch == nullptr || !batch->is_message()) continue;
         peer.notice_at = now + kInterval;
         const CongestionNotice notice{
@@ -54,22 +54,24 @@ void Congestion::tell_publishers(const Link& link, Peer& peer, Instant now) {
             .share = capped_u32(rate / static_cast<double>(backlogs.size())),
             .host_rate = std::max(capped_u32(rate), peer.receive_rate)};
         if (notice.publisher == core_.self_id)
-            tell_self(link, notice, now);
+            tell_self(link, *batch, notice, now);
         else
             send(notice);
     }
 }
 
 // If no link that carries our messages is much faster, the bottleneck is this host's own uplink.
-void Congestion::tell_self(const Link& link, CongestionNotice notice, Instant now) {
-    const LinkMask unused = tree_.lazy(core_.self_id, now) | links_.leaves() |
-                            core_.sites.closed_to(core_.self_id) | link.mask();
+void Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice,
+                           Instant now) {
+    const LinkMask unused =
+        tree_.lazy(core_.self_id, now) | core_.sites.closed_to(core_.self_id) | link.mask();
     bool has_others = false;
     bool has_faster = false;
     links_.for_each([&](const Link& other) {
         if ((unused & other.mask()) != 0 || other.is_slow() ||
             other.service() != Link::Service::all)
             return;
+        if (other.is_leaf() && !(batch.is_whole() && filters_.wants(other, batch))) return;
         has_others = true;
         has_faster |= !other.drain().is_narrow(now) ||
                       other.drain().bytes_per_second() >

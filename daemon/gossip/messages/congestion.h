@@ -1,6 +1,7 @@
 #pragma once
 
 #include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/messages/leaf_filters.h"
 #include "daemon/gossip/messages/throttle.h"
 #include "daemon/gossip/messages/tree.h"
 
@@ -25,8 +26,14 @@ public:
     static constexpr std::uint8_t kHopsMax = 16;
     static constexpr double kForwardRate = 500;
 
-    Congestion(Core& core, Links& links, ChunkStore& store, Tree& tree, Throttle& throttle)
-        : core_(core), links_(links), store_(store), tree_(tree), throttle_(throttle) {}
+    Congestion(Core& core, Links& links, ChunkStore& store, Tree& tree, LeafFilters& filters,
+               Throttle& throttle)
+        : core_(core),
+          links_(links),
+          store_(store),
+          tree_(tree),
+          filters_(filters),
+          throttle_(throttle) {}
 
     void handle_backlog(Link& from, bool is_long, Instant now);
     void handle_receive_rate(const Link& from, std::uint32_t rate);
@@ -46,13 +53,14 @@ private:
     };
 
     void tell_publishers(const Link& link, Peer& peer, Instant now);
-    void tell_self(const Link& link, CongestionNotice notice, Instant now);
+    void tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice, Instant now);
     void send(const CongestionNotice& notice);
 
     Core& core_;
     Links& links_;
     ChunkStore& store_;
     Tree& tree_;
+    LeafFilters& filters_;
     Throttle& throttle_;
     std::array<Peer, kLinksMax> peers_;
     TokenBucket forwards_{kForwardRate, kForwardRate};

@@ -294,6 +294,16 @@ std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
     return numbers;
 }
 
+// They stay known, so that a wider filter does not deliver them again.
+void Deliveries::stop_awaiting(const StreamKey& stream, const RangeSet& numbers) {
+    if (numbers.is_empty()) return;
+    for (const auto& [uid, awaited] : awaited_) {
+        if (!numbers.contains(awaited.seq) || awaited.stream != stream) continue;
+        arrived_.write_off(awaited.arrived);
+        ordered_.write_off(awaited.ordered);
+    }
+}
+
 bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
     if (awaited_.empty()) return false;
     const auto awaited = awaited_.find(batch.uid);
@@ -339,13 +349,20 @@ void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
     awaited_count_ -= std::min<std::size_t>(awaited_count_, 1);
 }
 
+void DeliveryLog::write_off(std::uint64_t number) {
+    const auto found = std::ranges::lower_bound(entries_, number, {}, &Entry::number);
+    if (found == entries_.end() || found->number != number) return;
+    found->is_awaited = false;
+    found->deadline = found->at;
+}
+
 // Whether it may go; notes what is lost with it.
 bool DeliveryLog::forget(const Entry& entry, Instant now) {
     if (entry.is_kept) return !is_held_(entry.uid);
     if (batch_of(entry) != nullptr) return false;
     if (entry.is_awaited && entry.deadline > now) return false;
-    lost_to_ = std::max(lost_to_, entry.number);
-    lost_deadline_ = std::max(lost_deadline_, entry.deadline);
+    Forgotten& lost = entry.deadline > now ? evicted_ : expired_;
+    lost = {std::max(lost.to, entry.number), std::max(lost.deadline, entry.deadline)};
     return true;
 }
 

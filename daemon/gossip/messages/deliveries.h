@@ -57,6 +57,8 @@ public:
     std::uint64_t restore(Entry entry);
     // One that was awaited is in the store again.
     void find_again(std::uint64_t number, const StoredBatch& batch);
+    // Readers pass it without waiting and without a gap.
+    void write_off(std::uint64_t number);
     // Nothing is awaited any more.
     void give_up_awaited() { awaited_count_ = 0; }
 
@@ -75,7 +77,8 @@ public:
     // Whether one with this number or a higher one was forgotten though somebody who began at
     // `began` would have wanted it.
     bool has_lost(std::uint64_t number, Instant began) const {
-        return number <= lost_to_ && lost_deadline_ > began;
+        return (number <= evicted_.to && evicted_.deadline > began) ||
+               (number <= expired_.to && expired_.deadline > began);
     }
     std::size_t size() const { return entries_.size(); }
     const std::deque<Entry>& entries() const { return entries_; }
@@ -91,8 +94,12 @@ private:
     std::size_t awaited_count_ = 0;
     std::size_t kept_count_ = 0;  // that were held at the last look
     // Of those that left the store and were then forgotten.
-    std::uint64_t lost_to_ = 0;
-    Instant lost_deadline_ = Instant::min();
+    struct Forgotten {
+        std::uint64_t to = 0;
+        Instant deadline = Instant::min();
+    };
+    Forgotten evicted_;
+    Forgotten expired_;
 };
 
 // Passes what was delivered on to a second log, in which the batches of each publisher stand in the
@@ -194,6 +201,8 @@ public:
     bool is_awaited(const crypto::Uid& uid) const {
         return !awaited_.empty() && awaited_.contains(uid);
     }
+    // These will not come again, because they are outside this leaf's filter now.
+    void stop_awaiting(const StreamKey& stream, const RangeSet& numbers);
     // False: it was not delivered before.
     bool find_again(const StoredBatch& batch, Instant now);
 

@@ -102,7 +102,7 @@ Bytes encode_filter(const Filter& filter) {
     Bytes bytes;
     ByteWriter writer(bytes);
     writer.u32(filter.version);
-    writer.u8(filter.is_primary ? 1 : 0);
+    writer.u8(static_cast<std::uint8_t>((filter.is_primary ? 1 : 0) | (filter.wants_all ? 2 : 0)));
     for (const std::string& pattern : filter.topics) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));
         writer.bytes(bytes_of(pattern));
@@ -112,7 +112,9 @@ Bytes encode_filter(const Filter& filter) {
 
 std::optional<Filter> decode_filter(ByteView bytes) {
     ByteReader reader(bytes);
-    Filter filter{reader.u32(), reader.u8() != 0, {}};
+    const std::uint32_t version = reader.u32();
+    const std::uint8_t flags = reader.u8();
+    Filter filter{version, (flags & 1) != 0, {}, (flags & 2) != 0};
     while (!reader.rest().empty() && filter.topics.size() < config::kLeafTopicsMax) {
         const std::size_t size = reader.u8();
         filter.topics.emplace_back(text_of(reader.bytes(size)));

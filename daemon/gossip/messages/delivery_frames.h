@@ -60,6 +60,7 @@ struct Filter {
     std::uint32_t version = 0;
     bool is_primary = false;  // this neighbour also pushes batches of several chunks
     std::vector<std::string> topics;
+    bool wants_all = false;  // it has no hub, and relays like a full host
 };
 Bytes encode_filter(const Filter& filter);
 std::optional<Filter> decode_filter(ByteView bytes);

@@ -7,7 +7,8 @@ void Gaps::Search::update(const Progress::Entry& entry, Instant now) {
         heads.emplace_back(now, entry.head);
     while (heads.size() > 1 && now - heads[1].first >= kReportAfter + kAnswerWait)
         heads.erase(heads.begin());
-    const std::uint64_t first = entry.first_hole()->first;
+    const std::uint64_t first =
+        entry.first_hole(entry.excused_to + 1).value_or(*entry.first_hole()).first;
     if (std::exchange(lowest, first) != first) lowest_since = now;
 }
 
@@ -42,11 +43,20 @@ void Gaps::handle_timeout(Instant now) {
             conclude(key, search, now);
         if (round)
             ++running;
-        else if (search.ask_at <= now)
-            due.emplace(search.ask_at, key);
+        else
+            due.emplace(search.asked_at, key);
     }
     for (const auto& [since, key] : due)
         if (running < kInquiriesMax && inquire(key, searches_[key], now)) ++running;
+}
+
+std::optional<wire::NumberRange> Gaps::next_page(const Progress::Entry& entry, Pass& pass,
+                                                 wire::NumberRange within, Instant now) {
+    if (pass.paused_until > now) return std::nullopt;
+    const auto hole = entry.first_hole(std::max(pass.next, within.first));
+    if (hole && hole->first <= within.last) return wire::NumberRange{hole->first, within.last};
+    if (std::exchange(pass.next, 1) != 1) pass.paused_until = now + kPassPause;
+    return std::nullopt;
 }
 
 bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
@@ -55,13 +65,13 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     const std::uint64_t old =
         core_.config.flood.leaf ? std::max(entry.excused_to, entry.offline_to) : 0;
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
-    const auto hole = entry.first_hole(search.next);
-    if (!hole || hole->first > last) {
-        if (std::exchange(search.next, 1) != 1) search.ask_at = now + kPassPause;
-        return false;
-    }
+    auto page = next_page(entry, search.owed, {entry.excused_to + 1, last}, now);
+    const bool is_excused = !page;
+    if (!page) page = next_page(entry, search.excused, {1, std::min(entry.excused_to, last)}, now);
+    if (!page) return false;
+    search.asked_at = now;
     last_id_ = last_id_ % UINT32_MAX + 1;
-    Round& round = search.round.emplace(Round{last_id_, {hole->first, last}, now});
+    Round& round = search.round.emplace(Round{last_id_, *page, now, is_excused});
     parts_.links.for_each([&](Link& link) {
         if (!link.tracks_streams() || link.service() != Link::Service::all ||
             !repair_.is_source(link, key))
@@ -94,20 +104,34 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
         round->has_evicted |= listing.has_evicted;
         if (now - found->second.lowest_since >= kOverdueAfter) overdue = found->second.lowest;
     }
+    RangeSet unwanted;
     for (const auto& [state, range] : listing.runs) {
         if (state == held) {
-            repair_.note_offer(from, key, range, false, now);
+            offer(from, key, range, now);
             if (range.first == overdue)
                 repair_.note_offer(from, key, {overdue, overdue}, true, now);
         } else if (state == filtered && parts_.filters.is_current(listing.filter_version)) {
             progress_.account(key, range);
             deliveries_.note_skipped();
+            unwanted.add(range);
         }
         if (round == nullptr) continue;
         if (state == absent)
             repair_.withdraw_offer(from, key, range);
         else
             round->obtainable.add(range);
+    }
+    if (round != nullptr && round->is_excused) deliveries_.stop_awaiting(key, unwanted);
+}
+
+// An old letter that was for others is not fetched because this leaf's tags have changed since.
+void Gaps::offer(const Link& from, const StreamKey& key, wire::NumberRange held, Instant now) {
+    const Progress::Entry* const entry = progress_.find(key);
+    if (entry == nullptr || !core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) == 0)
+        return repair_.note_offer(from, key, held, false, now);
+    while (const auto hole = entry->accounted.first_absent(held)) {
+        repair_.note_offer(from, key, *hole, false, now);
+        held.first = hole->last + 1;
     }
 }
 
@@ -121,9 +145,9 @@ void Gaps::handle_link_down(std::size_t slot) {
 
 void Gaps::conclude(const StreamKey& key, Search& search, Instant now) {
     const Round round = *std::exchange(search.round, std::nullopt);
-    search.next = round.page.last + 1;
-    search.ask_at = now;
-    const bool is_stuck = now - search.lowest_since >= kGiveUpAfter;
+    (round.is_excused ? search.excused : search.owed).next = round.page.last + 1;
+    const bool is_stuck =
+        round.page.first == search.lowest && now - search.lowest_since >= kGiveUpAfter;
     if (!is_stuck && (round.is_incomplete || round.awaited != 0)) return;
 
     const Progress::Entry& entry = *progress_.find(key);
@@ -174,15 +198,16 @@ void Gaps::limit_ranges(Instant now) {
     }
 }
 
-// A publisher of a released version tells no heads. If it is older than this process, then what
-// lies below its first number here is taken to be older too.
+// A publisher of a released version tells no heads. If it is older than this process and has been
+// in reach all along, what lies below its first number here is taken to be older too.
 std::uint64_t Gaps::excused_to(const StreamKey& key) const {
     const Progress::Entry& entry = *progress_.find(key);
     if (parts_.keeping.is_out(key.publisher)) return entry.head;
     const Member* const member = parts_.membership.find(key.publisher);
     const bool is_untold = member != nullptr && member->spoken != nullptr &&
                            !member->has_flag(wire::kFlagTracksStreams) && entry.excused_to == 0 &&
-                           wire::run_of(key.epoch) < core_.started_wall.ms;
+                           wire::run_of(key.epoch) < core_.started_wall.ms &&
+                           progress_.was_joining(member->since);
     return is_untold ? entry.first_head.value_or(0) : entry.excused_to;
 }
 

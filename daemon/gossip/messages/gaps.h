@@ -52,17 +52,24 @@ private:
         std::uint32_t id = 0;
         wire::NumberRange page;  // as far as every answer reaches
         Instant asked_at;
+        bool is_excused = false;
         LinkMask awaited = 0;
         bool is_incomplete = false;  // somebody could not be asked, or has gone
         bool has_evicted = false;
         RangeSet obtainable{};
     };
+    struct Pass {
+        std::uint64_t next = 1;
+        Instant paused_until;
+    };
     struct Search {
         std::vector<std::pair<Instant, std::uint64_t>> heads;  // one a second, oldest first
-        std::uint64_t lowest = 0;                              // hole
+        std::uint64_t lowest = 0;                              // hole; an owed one if there is any
         Instant lowest_since;
-        std::uint64_t next = 1;  // where this pass goes on
-        Instant ask_at;
+        // What is owed must not expire while a long history of excused holes is gone through.
+        Pass owed;
+        Pass excused;
+        Instant asked_at;
         std::optional<Round> round;
 
         void update(const Progress::Entry& entry, Instant now);
@@ -73,6 +80,9 @@ private:
         Instant at;
     };
 
+    static std::optional<wire::NumberRange> next_page(const Progress::Entry& entry, Pass& pass,
+                                                      wire::NumberRange within, Instant now);
+    void offer(const Link& from, const StreamKey& key, wire::NumberRange held, Instant now);
     bool inquire(const StreamKey& key, Search& search, Instant now);
     void conclude(const StreamKey& key, Search& search, Instant now);
     RangeSet still_coming(const StreamKey& key, const Round& round);

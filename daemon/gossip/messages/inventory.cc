@@ -2,7 +2,8 @@
 
 namespace hearsay::gossip {
 
-void Inventory::handle_link_up(const Link& link) {
+void Inventory::handle_link_up(const Link& link, Instant now) {
+    if (!link.tracks_streams()) parts_.streams.progress().note_joined(now);
     peers_[link.slot()] = {};
     budget_.handle_link_up(link.slot());
 }
@@ -27,14 +28,16 @@ void Inventory::handle_timeout(Instant now) {
         bool has_more = true;
         for (int frame = 0; frame < kFramesAtOnce && has_more; ++frame)
             has_more = tell_heads(link, peer, now);
+        peer.has_had_all |= !has_more;
         peer.tell_at = now + (has_more ? kPause : kInterval);
     });
 }
 
-bool Inventory::is_worth_telling(const StreamKey& key, Duration age) const {
+bool Inventory::is_worth_telling(const Peer& peer, const StreamKey& key, Duration age) const {
     const std::uint64_t run = wire::run_of(key.epoch);
     if (key.publisher == core_.self_id) return age < kEndedRunTime || run == core_.epoch;
-    if (parts_.links.acts_as_leaf()) return false;
+    // Once, for a hub that has crashed and has only leaves to learn from.
+    if (parts_.links.acts_as_leaf() && peer.has_had_all) return false;
     const Member* const member = parts_.membership.find(key.publisher);
     return age < kEndedRunTime || (member != nullptr && member->epoch == run);
 }
@@ -51,7 +54,7 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
         told = entry.changed;
         const Duration age = now - entry.grown_at;
         const auto ms = std::clamp<std::int64_t>(age / std::chrono::milliseconds(1), 0, UINT32_MAX);
-        if (is_worth_telling(key, age))
+        if (is_worth_telling(peer, key, age))
             heads.push_back({key, entry.head, static_cast<std::uint32_t>(ms)});
     }
     const bool is_needed = !heads.empty() || !peer.told;
@@ -60,13 +63,12 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
     return heads.size() == Head::kPerFrameMax;
 }
 
-void Inventory::handle_heads(const Link& from, std::span<const Head> heads, Instant now) {
+void Inventory::handle_heads(std::span<const Head> heads, Instant now) {
     Progress& progress = parts_.streams.progress();
-    if (!from.is_leaf()) progress.note_joined(now);
+    progress.note_joined(now);
     for (const Head& head : heads)
-        if (repair_.is_source(from, head.stream))
-            progress.note_claim(head.stream, head.number,
-                                now - std::chrono::milliseconds(head.age_ms), now);
+        progress.note_claim(head.stream, head.number, now - std::chrono::milliseconds(head.age_ms),
+                            now);
 }
 
 // ---- listings -----------------------------------------------------------------------------------

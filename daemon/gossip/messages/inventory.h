@@ -24,8 +24,8 @@ public:
     Inventory(Core& core, MessageParts parts, Repair& repair)
         : core_(core), parts_(parts), repair_(repair), budget_(core) {}
 
-    void handle_link_up(const Link& link);
-    void handle_heads(const Link& from, std::span<const Head> heads, Instant now);
+    void handle_link_up(const Link& link, Instant now);
+    void handle_heads(std::span<const Head> heads, Instant now);
     void handle_inquiry(Link& from, const Inquiry& inquiry, Instant now);
     // Tells what has grown without waiting for the interval.
     void hurry();
@@ -38,10 +38,11 @@ private:
         std::optional<std::uint64_t> told;  // up to that change of Progress
         std::uint64_t extras_lost = 0;
         Instant tell_at{};
+        bool has_had_all = false;
     };
 
     bool is_served(const Link& link);
-    bool is_worth_telling(const StreamKey& key, Duration age) const;
+    bool is_worth_telling(const Peer& peer, const StreamKey& key, Duration age) const;
     bool tell_heads(Link& link, Peer& peer, Instant now);
     Listing::Run first_run(const Link& to, const Stream* stream, const RangeSet& expected,
                            wire::NumberRange within);

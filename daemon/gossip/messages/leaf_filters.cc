@@ -40,7 +40,7 @@ void LeafFilters::handle_filter(Link& from, Filter filter) {
 }
 
 bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
-    if (batch.header.publisher == leaf.id()) return true;
+    if (batch.header.publisher == leaf.id() || peers_[leaf.slot()].filter.wants_all) return true;
     if (wire::is_addressed(batch.header.kind)) return is_addressee(leaf, batch);
     const auto matches = [&](std::string_view pattern) {
         return config::glob_matches(pattern, batch.topic);
@@ -134,7 +134,8 @@ void LeafFilters::tell_filter(Instant now) {
         const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
         Told& told = peers_[link.slot()].told;
         if (!link.tracks_streams() || told == current) return;
-        own_.is_primary = primary_ == 0 || primary_ == link.mask();
+        own_.wants_all = primary_ == 0;
+        own_.is_primary = own_.wants_all || primary_ == link.mask();
         if (link.queue_extra(wire::Extra::filter, encode_filter(own_))) told = current;
     });
 }

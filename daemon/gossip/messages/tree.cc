@@ -49,7 +49,8 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
     if (header.chunk_count == 1 && from.id() == publisher) return;
     const std::size_t batches = 1 + header.chunk_count / kChunksPerBatch;
     late = static_cast<std::uint8_t>(std::min<std::size_t>(late + batches, kLateBatches));
-    if (late == kLateBatches) prune(from, branch, publisher);
+    // Queues of different lengths can make each of two parents late in turn: one has to stay.
+    if (late == kLateBatches && branch.parents != from.mask()) prune(from, branch, publisher);
 }
 
 void Tree::prune(Link& link, Branch& branch, const crypto::NodeId& publisher) {

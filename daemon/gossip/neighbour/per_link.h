@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 
+#include "daemon/gossip/core/rate_limit.h"
 #include "daemon/gossip/neighbour/link.h"
 
 namespace hearsay::gossip {

@@ -92,7 +92,10 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     }
     if (id) candidate.id = id;
     // Whoever asks by hand has changed their mind about a disconnect.
-    if (source == LearntFrom::operator_ && candidate.id) avoided_.erase(*candidate.id);
+    if (source == LearntFrom::operator_ && candidate.id) {
+        avoided_.erase(*candidate.id);
+        if (core_.config.flood.leaf) full_.erase(*candidate.id);  // it closed that link itself
+    }
     // Of two members that hear of each other, the one with the higher key dials first, so that
     // usually only one handshake is made.
     Instant next = now;
@@ -205,16 +208,16 @@ void Overlay::note_reached(const crypto::NodeId& id, const Endpoint& at) {
 bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Instant now) const {
     if (links_.is_linked_at(at) || handshakes_.is_dialling(at)) return true;
     if (!candidate.id) return false;
+    const Member* const member = membership_.find(*candidate.id);
     return *candidate.id == core_.self_id || links_.find(*candidate.id) != nullptr ||
            is_avoided(*candidate.id, now) ||
            (links_.size() > 0 &&
-            (has_no_room(*candidate.id, now) || is_living_leaf(*candidate.id)));
+            (has_no_room(*candidate.id, now) || (member != nullptr && is_spared_leaf(*member))));
 }
 
-bool Overlay::is_living_leaf(const crypto::NodeId& id) const {
-    const Member* const member = membership_.find(id);
-    return member != nullptr && member->state == MemberState::alive &&
-           member->has_flag(wire::kFlagLeaf);
+bool Overlay::is_spared_leaf(const Member& member) const {
+    return member.state == MemberState::alive && member.has_flag(wire::kFlagLeaf) &&
+           (!core_.config.flood.leaf || links_.acts_as_leaf());
 }
 
 bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
@@ -223,8 +226,8 @@ bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
 }
 
 bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {
-    if (links_.acts_as_leaf() && links_.size() >= kHubs && is_owner_alive(candidate)) return false;
     if (candidate.source == LearntFrom::operator_ || is_small()) return true;
+    if (links_.acts_as_leaf() && links_.size() >= kHubs && is_owner_alive(candidate)) return false;
     // A beacon of somebody who is not with us: a newcomer, or the other half of a split.
     if (is_hint(candidate)) return true;
     // Who was closed for want of room was handed places for as long as it knew too few: those were
@@ -298,7 +301,7 @@ std::vector<const Member*> Overlay::draw_to_dial(MemberState state, std::size_t 
     return membership_.draw(count, [&](const Member& member) {
         return member.state == state && !member.is_linked && !is_avoided(member.id, now) &&
                (state != MemberState::alive ||
-                !(has_no_room(member.id, now) || member.has_flag(wire::kFlagLeaf)));
+                !(has_no_room(member.id, now) || is_spared_leaf(member)));
     });
 }
 
@@ -317,7 +320,7 @@ void Overlay::tend(Now now) {
         return now.monotonic - entry.second.last > 2 * kFullTime;
     });
     if (links_.acts_as_leaf()) return tend_hubs(now);
-    if (is_small()) return;
+    if (is_small()) return core_.config.flood.leaf ? choose(now.monotonic) : void();
     find_dependents();
     choose(now.monotonic);
     choose_kin(now.monotonic);
@@ -488,7 +491,7 @@ void Overlay::note_full(const crypto::NodeId& id, Instant now) {
 
 // ---- leaves, sites and hosts that cannot be dialled ---------------------------------------------
 
-// Rule 6. Hubs of the own site stay before others, and old links before new ones.
+// Rule 6. Hubs that an operator named stay first, then those of the own site, then the oldest.
 void Overlay::tend_hubs(Now now) {
     std::vector<Link*> hubs;
     std::vector<Link*> surplus;
@@ -497,7 +500,8 @@ void Overlay::tend_hubs(Now now) {
         (is_hub ? hubs : surplus).push_back(&link);
     });
     std::ranges::stable_sort(hubs, {}, [&](const Link* link) {
-        return std::pair(!sites_.partners().contains(link->id()), link->opened_at);
+        return std::tuple(!is_asked_for(link->at()), !sites_.partners().contains(link->id()),
+                          link->opened_at);
     });
     for (; hubs.size() > kHubs; hubs.pop_back()) surplus.push_back(hubs.back());
     for (Link* const link : surplus) {
@@ -516,7 +520,7 @@ void Overlay::tend_hubs(Now now) {
 }
 
 bool Overlay::is_dependent(const Link& link) const {
-    if (link.is_leaf()) return true;
+    if (link.is_leaf() && !core_.config.flood.leaf) return true;
     if (link.is_chosen()) return false;
     const auto turned = turned_away_.find(link.id());
     if (turned != turned_away_.end() && turned->second.last - turned->second.first >= kFullTime / 2)

@@ -30,7 +30,7 @@ namespace hearsay::gossip {
 //   5. Who reads extras (wire/plaintext.h) keeps links with kKin others that do, where there are
 //      any: what is for them alone has a way then. Likewise who keeps messages, and who can
 //      be a hub.
-//   6. A leaf keeps kHubs hubs and, once it has one, no other link. Nobody chooses a leaf.
+//   6. A leaf keeps kHubs hubs and, once it has one, no other link. No full host dials it.
 //   7. Some links do not count for rule 2: those that Sites asks for, and up to kDependentsMax of
 //      hosts that have few others to go to. These are leaves, hosts behind NAT, and hosts that keep
 //      coming back after they were closed for want of room, as from behind a firewall.
@@ -95,6 +95,8 @@ public:
     void note_full(const crypto::NodeId& id, Instant now);
     // Rule 1 holds. A node that has just started knows nobody but may remember a thousand.
     bool is_small() const;
+    // A living leaf is not dialled, but by leaves that have no hub and only each other.
+    bool is_spared_leaf(const Member& member) const;
     // Before a link is opened: a full table lets one go.
     void make_room(Now now);
 
@@ -127,7 +129,6 @@ private:
     bool is_counted(const Link& link) const;
     bool is_dependent(const Link& link) const;
     void find_dependents();
-    bool is_living_leaf(const crypto::NodeId& id) const;
     void follow_sites(Instant now);
     void tend_hubs(Now now);
     std::size_t chosen_wanted() const;

@@ -8,6 +8,10 @@ namespace {
 // Two hosts' ideas of when a head grew differ by the time that it took to travel. A guess.
 constexpr Duration kHeadTimeError = std::chrono::seconds(5);
 
+bool may_live(const Progress::Entry& entry, Instant now) {
+    return now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
+}
+
 }  // namespace
 
 const Progress::Entry* Progress::find(const StreamKey& key) const {
@@ -38,6 +42,7 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
     const bool refutes_head =
         seq < entry.head && created > entry.grown_at + kHeadTimeError && !entry.first_hole();
     if (refutes_head) {
+        entry.refuted_at = entry.grown_at + kHeadTimeError;
         entry.accounted.remove({seq, kNumberMax});
         entry.excused_to = std::min(entry.excused_to, seq - 1);
         entry.offline_to = std::min(entry.offline_to, seq - 1);
@@ -49,8 +54,13 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
 void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now) {
     const bool is_own = key.publisher == core_.self_id && wire::run_of(key.epoch) == core_.epoch;
     if (head == 0 || head > kNumberMax || is_own) return;
-    if (grown_at <= forgotten_to_ && !entries_.contains(key)) return;
+    if (!entries_.contains(key)) {
+        if (grown_at <= forgotten_to_) return;
+        if (entries_.size() >= count_max_ && may_live(changed_after(0)->second, now))
+            return core_.count(Counter::streams_evicted);
+    }
     Entry& entry = get(key);
+    if (grown_at < entry.refuted_at) return;  // or hosts would tell it to each other for ever
     note_earlier(entry, head, grown_at, now);
     if (head > entry.head) set_head(key, entry, head, grown_at);
     update_holes(key, entry, now);
@@ -61,7 +71,8 @@ void Progress::note_earlier(Entry& entry, std::uint64_t last, Instant published,
     note_joined(now);
     const bool is_first = !entry.first_head;
     if (is_first) entry.first_head = last;
-    if (published >= *joined_at_ && !(is_first && now < *joined_at_ + kJoinTime)) return;
+    // After a restart the first word may be of a neighbour that was stopped too.
+    if (published >= *joined_at_ && !((is_first || has_history_) && was_joining(now))) return;
     std::uint64_t& mark = has_history_ ? entry.offline_to : entry.excused_to;
     mark = std::max(mark, last);
 }
@@ -75,8 +86,7 @@ void Progress::set_head(const StreamKey& key, Entry& entry, std::uint64_t head, 
 }
 
 void Progress::update_holes(const StreamKey& key, Entry& entry, Instant now) {
-    const bool may_live = now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
-    if (!may_live) entry.accounted.add({1, entry.excused_to});
+    if (!may_live(entry, now)) entry.accounted.add({1, entry.excused_to});
     if (entry.first_hole())
         with_holes_.insert(key);
     else
@@ -93,6 +103,7 @@ void Progress::account(const StreamKey& key, wire::NumberRange range) {
 
 void Progress::reopen(Instant now) {
     for (auto& [key, entry] : entries_) {
+        if ((key.epoch & wire::kLetterEpoch) != 0) continue;
         entry.excused_to = entry.reported_to();
         entry.accounted = {};
         update_holes(key, entry, now);

@@ -10,7 +10,7 @@ namespace hearsay::gossip {
 struct StreamKey {
     crypto::NodeId publisher;
     std::uint64_t epoch = 0;
-    auto operator<=>(const StreamKey&) const = default;
+    auto operator<=>(const StreamKey&) const = default;  // NOLINT(modernize-use-nullptr): LLVM 14
 };
 
 // For each stream: its head, the highest number known to exist, and which numbers up to it are
@@ -19,10 +19,11 @@ struct StreamKey {
 // looks into.
 //
 // Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
-// is StreamWindow, which only signatures change. A lie can cause a false gap and nothing else.
+// is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.
 //
 // An entry outlives its Stream: a publisher that resumes after hours must not seem to have lost
 // its earlier messages. Bound: `count_max` entries, the one unchanged for longest leaves.
+// A mere claim evicts none whose messages may still live.
 class Progress {
 public:
     // Higher numbers are not tracked, so that one more than a number never overflows.
@@ -39,6 +40,7 @@ public:
         std::uint64_t excused_to = 0;
         std::uint64_t offline_to = 0;               // published while this host was stopped
         std::optional<std::uint64_t> first_head{};  // that this process heard of
+        Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
 
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
@@ -56,10 +58,12 @@ public:
 
     // A neighbour has begun to tell this host of messages.
     void note_joined(Instant now) { joined_at_ = joined_at_.value_or(now); }
+    bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
     void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
     void account(const StreamKey& key, wire::NumberRange range);
     // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
+    // Letters do not depend on that, and must not be judged again by later tags.
     void reopen(Instant now);
 
     // After a clean stop: whatever is not restored was published while this host was offline.

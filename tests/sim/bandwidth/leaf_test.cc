@@ -118,4 +118,45 @@ TEST_CASE("a wider filter fetches what still lives", "[sim][slow_links][leaf]") 
     CHECK(run.workload.figures(logs, 3).delivered == 1000);
 }
 
+TEST_CASE("leaves whose only hub has died still reach each other", "[sim][slow_links][hubless]") {
+    const std::size_t hosts = GENERATE(6U, 14U);
+    Options options = ethernet(hosts);
+    for (std::size_t node = 1; node < hosts; ++node)
+        make_leaf(options, node, {node % 4 == 1 ? "logs" : "other"});
+    Scenario run(options);
+    run.workload.kill(0, Stop::crash_members_kept);
+    run.network.run_for(10s);
+    run.workload.start({.publisher = 2, .duration = 1s});
+    run.workload.start({.publisher = 3, .duration = 1s, .to = {4, 5}});
+    run.check_no_loss();
+    run.network.restart(0);
+    run.network.run_for(20s);
+    for (std::size_t node = 1; node < hosts; ++node)
+        CHECK(run.network.snapshot(node).delivery.hubs.size() == 1);
+}
+
+TEST_CASE("what only another leaf has after a crash is a gap", "[sim][slow_links][hubless]") {
+    Options options = ethernet(3);
+    for (const std::size_t node : {1U, 2U}) make_leaf(options, node, {"logs"});
+    Scenario run(options);
+    run.network.stop_and_wait(2);
+    run.workload.start({.lifetime = 1h});
+    run.network.run_for(1s);
+    run.workload.kill(0, Stop::crash_members_kept);
+    run.network.restart(0);
+    run.network.run_for(10s);
+    run.network.fabric().block(1, 2);
+    run.network.restart(2);
+    run.network.run_for(20s);
+    CHECK(run.workload.gaps(2).size() == 1);
+}
+
+TEST_CASE("the only other full host is outrun for a fast leaf", "[sim][slow_links][hubless]") {
+    Options options = with_slow_host(3, {128 * kKbit});
+    make_leaf(options, 1, {"logs"});
+    Scenario run(options);
+    run.workload.start(logs_at(60'000, 30s, 10s));
+    CHECK(run.run_and_watch(30s).outrun == std::set<std::size_t>{2});
+}
+
 }  // namespace hearsay::sim

@@ -148,12 +148,11 @@ bool Workload::wants(std::size_t node, const Flow& flow) const {
            std::ranges::any_of(flood.topics, matches);
 }
 
-// Whether `node` can learn that the message existed: from its publisher, or because it or a full
+// Whether others can learn that the message existed: from its publisher, or because some
 // host has seen that number or a higher one. A host that crashes forgets what it knew.
-bool Workload::is_known(std::size_t node, const Message& message) const {
+bool Workload::is_known(const Message& message) const {
     if (hosts_[sources_[message.flow].flow.publisher].crashed_at < message.accepted_at) return true;
     for (std::size_t witness = 0; witness < hosts_.size(); ++witness) {
-        if (witness != node && network_.node(witness).settings.config.flood.leaf) continue;
         const auto& highest = hosts_[witness].highest;
         const auto found = highest.find(message.batch.stream);
         if (found != highest.end() && found->second >= message.batch.seq) return true;
@@ -164,7 +163,7 @@ bool Workload::is_known(std::size_t node, const Message& message) const {
 bool Workload::is_owed(std::size_t node, const Message& message) const {
     return message.accepted_at != Instant::max() && network_.is_running(node) &&
            hosts_[node].joined_at < message.accepted_at &&
-           wants(node, sources_[message.flow].flow) && is_known(node, message);
+           wants(node, sources_[message.flow].flow) && is_known(message);
 }
 
 bool Workload::is_reported(std::size_t node, const Message& message) const {

@@ -111,7 +111,7 @@ private:
     void note_number(std::size_t node, const BatchNumber& number);
     void read_events();
     bool wants(std::size_t node, const Flow& flow) const;
-    bool is_known(std::size_t node, const Message& message) const;
+    bool is_known(const Message& message) const;
     bool is_owed(std::size_t node, const Message& message) const;
     bool is_reported(std::size_t node, const Message& message) const;
     std::string describe(std::size_t node, const Message& message) const;

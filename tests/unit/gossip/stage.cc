@@ -39,7 +39,7 @@ Link& Stage::establish(unsigned number, SessionEnds ends, Now now) {
     Link* link = links.establish(std::move(ends.near), now.monotonic, is_new);
     membership.handle_link_up(node_of(number), link->slot(), place(number), now.monotonic);
     repair.handle_link_up(*link, now.monotonic);
-    inventory.handle_link_up(*link);
+    inventory.handle_link_up(*link, now.monotonic);
     return *link;
 }
 

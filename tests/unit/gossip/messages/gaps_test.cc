@@ -12,14 +12,14 @@ struct Listener : Stage {
     explicit Listener(const config::Gossip& config = {}) : Stage(config) {
         add_tracking_link(2);
         add_tracking_link(3);
-        inventory.handle_heads(link(2), {}, kStart);
+        inventory.handle_heads({}, kStart);
     }
     void receive_number(std::uint64_t seq) {
         const BatchFacts facts{.created_ms = after(elapsed).wall.ms};
         receive_and_check(2, Author(5).message(seq, "x", facts).chunk(), after(elapsed));
     }
     void hear_head(std::uint64_t number, std::uint32_t age_ms = 0) {
-        inventory.handle_heads(link(2), std::array{Head{stream, number, age_ms}}, kStart + elapsed);
+        inventory.handle_heads(std::array{Head{stream, number, age_ms}}, kStart + elapsed);
     }
     // Neighbour 2 has nothing. Neighbour 3 says this of every number, or does not answer.
     void run(Duration time, std::optional<State> state = State::absent) {
@@ -95,6 +95,7 @@ TEST_CASE("a false head hides neither later messages nor later losses", "[gaps]"
     host.hear_head(1'000'001);
     host.run(10s);
     host.receive_number(2);
+    host.hear_head(1'000'001, 10'000);  // from a neighbour that has believed it too
     host.receive_number(4);
     host.run(10s);
     CHECK(host.put.deliveries.size() == 3);
@@ -113,6 +114,46 @@ TEST_CASE("what is older than the start is missed only after a clean stop", "[ga
     host.run(10s);
     CHECK(host.missed() == (is_damaged ? 0 : 4));
     CHECK(host.gaps.losses(kStart + 20s).empty());
+}
+
+TEST_CASE("a released publisher's first numbers are missed only after a partition", "[gaps]") {
+    const bool was_partitioned = GENERATE(false, true);
+    Listener host;
+    host.add_member(5, {}, after(was_partitioned ? 9s : 0s));
+    host.hear_head(5);
+    host.run(10s);
+    CHECK(host.missed() == (was_partitioned ? 5 : 0));
+}
+
+TEST_CASE("after a restart new holes are asked about before old ones", "[gaps]") {
+    config::Gossip config;
+    config.flood.leaf = true;
+    Listener leaf(config);
+    leaf.elapsed = 1s;
+    leaf.streams.progress().note_clean_restart();
+    leaf.streams.progress().restore(leaf.stream, 30'000, 30'000, kStart, kStart);
+    leaf.hear_head(30'000, 60'000);  // of a neighbour that was stopped too
+    leaf.hear_head(30'002);
+    leaf.run(100ms);
+    CHECK(decode_inquiry(leaf.far.at(2).extras().back().second).value().range ==
+          wire::NumberRange{30'001, 30'002});
+    leaf.run(10s);
+    CHECK(leaf.missed() == 2);
+    CHECK(leaf.gaps.losses(kStart + 11s).empty());
+    CHECK(leaf.streams.progress().with_holes().empty());
+}
+
+TEST_CASE("a reader does not wait for what a new leaf no longer wants", "[gaps]") {
+    Listener full;
+    full.receive_number(1);
+    config::Gossip config;
+    config.flood.leaf = true;
+    Listener leaf(config);
+    leaf.deliverer.history().restore(full.deliverer.history().save(after(10s)), true, after(10s));
+    leaf.hear_head(1, 20'000);
+    leaf.run(1s, State::filtered);
+    leaf.deliverer.history().handle_timeout(kStart + 20s);
+    CHECK(leaf.read_store().gap == ReplayGap::none);
 }
 
 TEST_CASE("a leaf believes that a number was filtered only by its present filter", "[gaps]") {

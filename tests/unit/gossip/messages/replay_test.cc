@@ -204,6 +204,8 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
         store.expire(now.monotonic, removed);
     };
     add(1, 1h);  // stays, and must neither be forgotten nor keep the others
+    log.add({0, uid_of(0), DeliveryLog::kNoSlot, 0, 1, {}, after(1h).monotonic},
+            after(1ms).monotonic);
     for (std::uint64_t number = 2; number < 100'000; ++number) {
         add(number, 1s);
         REQUIRE(log.size() <= 2 * (1002 + DeliveryLog::kRemembered));
@@ -213,8 +215,9 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
     CHECK(log.find(uid_of(100'000 - DeliveryLog::kRemembered)) != nullptr);
     CHECK(log.find(uid_of(2)) == nullptr);
     // They lived while a reader that has stalled was there, but not when one begins now.
-    CHECK(log.has_lost(0, after(0s).monotonic));
-    CHECK_FALSE(log.has_lost(0, after(100s).monotonic));
+    CHECK(log.has_lost(3, after(0s).monotonic));
+    CHECK_FALSE(log.has_lost(3, after(100s).monotonic));
+    CHECK(log.has_lost(2, after(100s).monotonic));  // it has gone, and would still live
 }
 
 }  // namespace hearsay::gossip
