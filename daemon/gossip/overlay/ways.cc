@@ -8,9 +8,12 @@ namespace {
 
 // Those of `sorted` that begin with the same `bytes` as `at`.
 auto with_prefix_of(const Endpoint& at, std::size_t bytes, const std::vector<Endpoint>& sorted) {
-    return std::ranges::equal_range(sorted, at, [bytes](const Endpoint& a, const Endpoint& b) {
-        return std::memcmp(a.address.data(), b.address.data(), bytes) < 0;
-    });
+    // Not std::ranges::equal_range: clang 14 cannot compile the subrange of libstdc++ 12.
+    const auto [first, last] = std::equal_range(
+        sorted.begin(), sorted.end(), at, [bytes](const Endpoint& a, const Endpoint& b) {
+            return std::memcmp(a.address.data(), b.address.data(), bytes) < 0;
+        });
+    return std::span(first, last);
 }
 
 // Nobody tells the size of its subnets, so the usual ones are a guess. 0: in a /24 with one of
@@ -45,7 +48,8 @@ void Ways::order(std::vector<Endpoint>& addresses, bool is_counted) {
     const std::vector<Endpoint> named = addresses;
     std::ranges::sort(addresses, {}, [&](const Endpoint& at) {
         const auto own_claims = is_counted ? std::ranges::count(named, at) : 0;
-        const bool is_shared = std::ssize(std::ranges::equal_range(claimed_, at)) > own_claims;
+        const bool is_shared =
+            std::ranges::count(with_prefix_of(at, 16, claimed_), at) > own_claims;
         return std::tuple(is_shared, subnet_distance(at, linked_), subnet_distance(at, reached_),
                           reached_.empty() && is_alone_in_subnet(at, named),
                           std::ranges::find(named, at) - named.begin());
