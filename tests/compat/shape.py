@@ -69,6 +69,8 @@ def broken(table, value):
     for path, text in table.items():
         path = "" if path == "." else path
         promised = set(text.split(" or ")) | ({"number", "null"} if MEASURED.search(path) else set())
+        if path.endswith("findings[].code"):  # every release finds the silent seed of steps.py, given the time
+            promised.add("=seed_silent")
         if path and "object" in seen.get(parent_of(path), ()) and path not in seen:
             if "missing" not in promised:
                 yield f"the field {path} ({text}) is gone"

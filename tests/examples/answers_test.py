@@ -14,10 +14,10 @@ from harness import Case
 # Heading, and the requests whose answers its block shows.
 ANSWERS = {"status": ["status"], "doctor": ["doctor"], "members and links": ["members", "links"]}
 # Of what is null or empty on these hosts: a scan, beacons of others, seeds by name, who was turned
-# away, findings.
+# away, findings, losses, slow hosts.
 NOT_HERE = {"running", "tried", "passes", "ranges", "answered", "next_pass", "alive", "linked",
             "host", "short", "for", "count", "seen_ago", "failures", "code", "severity", "text",
-            "commands"}
+            "commands", "age", "batches", "reported_by", "duration", "outrun"}
 
 
 def shown_keys(block):

@@ -30,7 +30,7 @@ endforeach()
 
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
-  add_test(NAME ${NAME} COMMAND sim_tests --warn NoAssertions "${CASES}")
+  add_test(NAME ${NAME} COMMAND sim_tests "${CASES}")
   set_tests_properties(${NAME} PROPERTIES LABELS "${LABELS}" TIMEOUT 1800)
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()

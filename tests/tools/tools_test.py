@@ -58,7 +58,7 @@ class Runner(InFolder):
                    "    def test_unfit_b(self): self.skipTest('no radio')\n"
                    "unittest.main()\n")
         for command, expected in (("python3 ../cases.py", (0, "1 passed, 0 failed, 2 skipped")),
-                                  ("python3 ../cases.py -k unfit", (0, "0 passed, 0 failed, 2 skipped")),
+                                  ("python3 ../cases.py -k unfit", (1, "0 passed, 0 failed, 2 skipped")),
                                   ("python3 ../cases.py -k typo", (1, "0 passed, 1 failed")),
                                   ("echo skipped: no radio", (0, "1 passed, 0 failed, 1 skipped"))):
             self.assertEqual(self.run_tests(a=("unit", command)), expected, command)
