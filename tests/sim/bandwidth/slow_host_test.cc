@@ -63,7 +63,7 @@ TEST_CASE("a megabyte each second reaches a slow host", "[sim][slow_links][megab
     const std::size_t images = run.workload.start(
         {.topic = "images", .size = 1 << 20, .interval = 1s, .duration = time, .lifetime = time});
     run.check_no_loss();
-    CHECK(run.workload.figures(images).rate >= 625'000 / 4);  // a quarter of the link
+    CHECK(run.workload.figures(images).rate >= 625'000 / 4.0);  // a quarter of the link
 }
 
 TEST_CASE("three publishers share a slow host", "[sim][slow_links][publishers]") {
@@ -73,7 +73,7 @@ TEST_CASE("three publishers share a slow host", "[sim][slow_links][publishers]")
     run.check_no_loss();
     CHECK(run.network.counter_total(gossip::Counter::hosts_outrun) == 0);
     for (std::size_t flow = 0; flow < 3; ++flow)
-        CHECK(run.workload.figures(flow).rate >= gossip::DeliverySnapshot::kRateMin / 3);
+        CHECK(run.workload.figures(flow).rate >= gossip::DeliverySnapshot::kRateMin / 3.0);
 }
 
 }  // namespace hearsay::sim

@@ -152,8 +152,8 @@ bool Workload::wants(std::size_t node, const Flow& flow) const {
 // host has seen that number or a higher one. A host that crashes forgets what it knew.
 bool Workload::is_known(const Message& message) const {
     if (hosts_[sources_[message.flow].flow.publisher].crashed_at < message.accepted_at) return true;
-    for (std::size_t witness = 0; witness < hosts_.size(); ++witness) {
-        const auto& highest = hosts_[witness].highest;
+    for (const Host& witness : hosts_) {
+        const auto& highest = witness.highest;
         const auto found = highest.find(message.batch.stream);
         if (found != highest.end() && found->second >= message.batch.seq) return true;
     }
