@@ -101,10 +101,17 @@ std::size_t Backpressure::queued_for(const Link& link, Lane lane, Instant now) {
 }
 
 void Backpressure::update(Instant now) {
+    // In most turns nothing is near a jam, and room() would look at every link for every link.
+    bool may_be_low = false;
     links_.for_each([&](const Link& link) {
-        std::erase_if(sides_[link.slot()].jammed_since,
+        Side& side = sides_[link.slot()];
+        std::erase_if(side.jammed_since,
                       [&](const auto& jam) { return !is_jammed(link, jam.first); });
+        may_be_low |= link.chunks_queued() > kQueueMax / 2;
+        for (const Told& told : side.credits) may_be_low |= now - told.at < kBelievedFor;
+        for (const Told& told : side.brings) may_be_low |= told.bytes < kFull / 2;
     });
+    if (!may_be_low) return;
     links_.for_each([&](Link& link) {
         for (Told& told : sides_[link.slot()].brings) {
             if (now - told.at >= kRecently) continue;

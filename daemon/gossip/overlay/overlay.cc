@@ -70,6 +70,8 @@ bool Overlay::needs_tending() const {
     if (is_small()) return false;
     if (links_.acts_as_leaf()) return links_.size() != kHubs;
     const auto [chosen, accepted] = counts();
+    // The usual case, without counting twice more: this is asked after every datagram.
+    if (chosen == kChosen && accepted > 0) return accepted > kAccepted;
     return chosen < chosen_wanted() || has_chosen_too_many() || accepted > kAccepted;
 }
 
