@@ -5,6 +5,7 @@ import os
 import pathlib
 import sys
 import threading
+import time
 import unittest
 
 import sanitizer_runtime
@@ -73,6 +74,7 @@ class Asking(Case):
             self.assertLessEqual(question.timeout, 0.5)
             self.assertEqual([answer.status for answer in asked], ["silent"])
             self.assertEqual(asked.missing, ["alpha"])
+            time.sleep(1)  # alpha counts the timeout from the arrival, so it expires after beta
             with self.assertLogs("hearsay") as log:
                 questions.reply(question, "late")
                 asked = hearsay.ask("load", to="alpha", path=self.path(self.beta))

@@ -9,6 +9,7 @@ import time
 import unittest
 import unittest.mock
 
+import sanitizer_runtime
 from harness import BUILD, PATIENCE, Case, eventually
 from python_client_test import hearsay
 
@@ -62,4 +63,5 @@ class HeldPublish(Case):
 
 
 if __name__ == "__main__":
+    sanitizer_runtime.load_into_python()
     unittest.main()

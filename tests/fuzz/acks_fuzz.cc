@@ -45,6 +45,8 @@ using Chunks = std::vector<ChunkRef>;
 class SlowRecovery {
 public:
     void note_sent(const LossRecovery::SentPacket& packet) {
+        if (sent_.empty() && packet.sent_at - probed_at_ > std::chrono::milliseconds(250))
+            probes_ = 0;
         sent_[packet.number] = {packet.sent_at, {packet.chunks.begin(), packet.chunks.end()}};
     }
     void handle_ack(const wire::Ack& ack, const RoundTrip& after, Instant now, Chunks& lost) {
@@ -63,6 +65,7 @@ public:
         const Duration patience = round_trip.probe_timeout() * (1U << std::min(probes_, 6U));
         if (sent_.rbegin()->second.at + patience > now) return;
         ++probes_;
+        probed_at_ = now;
         for (int i = 0; i < 2 && !sent_.empty(); ++i) give_up(sent_.begin()->first, lost);
     }
     Chunks all() const {
@@ -97,6 +100,7 @@ private:
     std::map<std::uint64_t, Packet> sent_;
     std::uint64_t largest_acked_ = 0;
     unsigned probes_ = 0;
+    Instant probed_at_;
 };
 
 class Path {
