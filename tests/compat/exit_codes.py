@@ -61,6 +61,7 @@ def codes_when(state, old, daemons, clients):
             start_programs(host, old, alpha)
         if state == "left":
             gamma.run("leave")
+            alpha.wait_for_links(1)  # a leaving host answers pings until its link is closed
         elif state == "failed":
             gamma.stop(signal.SIGKILL)
         alpha.wait_for(gamma, state)

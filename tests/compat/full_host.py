@@ -82,6 +82,9 @@ class FullHost(contextlib.ExitStack):
         file = self.folder / "names"
         return file.read_text().splitlines() if file.exists() else []
 
+    def wait_for_links(self, count):
+        harness.eventually(lambda: len(self.listed("links")) == count, f"{self.name} to have {count} links")
+
     def wait_for(self, other, state):
         harness.eventually(lambda: self.daemon.members().get(other.name, {}).get("state") == state,
                            f"{other.name} to be {state} on {self.name}")
