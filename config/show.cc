@@ -7,7 +7,9 @@ namespace hearsay::config {
 namespace {
 
 bool is_new(const Key& key) {
-    return key.section == "files" || key.path() == "network.keeper" || key.path() == "flood.rate";
+    const std::string path = key.path();
+    return key.section == "files" || path == "network.keeper" || path == "flood.rate" ||
+           path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag";
 }
 
 std::string show(const Config& config, bool is_for_any) {

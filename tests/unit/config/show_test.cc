@@ -1,5 +1,6 @@
 #include "config/show.h"
 
+#include <algorithm>
 #include <random>
 
 #include "config/keys.h"
@@ -73,6 +74,11 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
 
     CHECK(changed_keys(config, Config{}).size() == keys().size());
     CHECK(reloaded(config) == config);
+}
+
+TEST_CASE("released commands are shown no later key that has its default", "[show]") {
+    // 9dfde4d has 39 keys and refuses any other. A new key belongs in is_new() of show.cc.
+    CHECK(std::ranges::count(show_to_any(Config{}), '=') == 39);
 }
 
 // A value of every key, random within its bound.
