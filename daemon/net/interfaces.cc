@@ -53,6 +53,14 @@ InterfaceFlags flags_of(const std::string& name, unsigned flags) {
             .is_bridge_port = has_entry(name, "brport")};
 }
 
+// IFF_RUNNING follows the carrier up to a second late (Linux, net/core/link_watch.c), while
+// datagrams already pass. Addresses count from the carrier on. Beacons wait for IFF_RUNNING, which
+// also covers 802.1X and Wi-Fi authentication.
+bool has_carrier(unsigned flags) {
+    constexpr unsigned kLowerUp = 1U << 16;  // IFF_LOWER_UP; <net/if.h> lacks it
+    return (flags & IFF_UP) != 0 && (flags & kLowerUp) != 0;
+}
+
 // getifaddrs() gives an IPv4 address's label where it has one: "eth0:1".
 std::string without_label(std::string name) {
     return name.substr(0, name.find(':'));
@@ -66,7 +74,7 @@ std::optional<gossip::Interface> interface_of(const ifaddrs& entry,
     gossip::Interface interface;
     interface.name = without_label(entry.ifa_name);
     const InterfaceFlags flags = flags_of(interface.name, entry.ifa_flags);
-    if (!flags.is_up) return std::nullopt;
+    if (!flags.is_up && !has_carrier(entry.ifa_flags)) return std::nullopt;
     interface.index = if_nametoindex(interface.name.c_str());
     interface.address = endpoint_of(entry.ifa_addr);
     interface.prefix_size = prefix_size(entry.ifa_netmask);

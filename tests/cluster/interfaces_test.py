@@ -113,7 +113,20 @@ def test_one_address_twice(lab):
     stop(lab)
 
 
-TESTS = (test_ipv6_only, test_many_interfaces, test_late_interface, test_one_address_twice)
+def test_carrier_before_running(lab):
+    """The kernel may report RUNNING a second after the carrier. Dormant mode makes that state last."""
+    lab.add_bridge("brd")
+    place = lab.add_place("dormant", "brd", "10.77.0.1/24")
+    for change in ("down", "mode dormant", "up", "state dormant"):
+        run("ip", "-n", place, "link", "set", "eth0", *change.split())
+    host, = start(lab, place)
+    addresses = host.ask(op="members")["members"][0]["addresses"]
+    assert addresses == ["10.77.0.1:4327"], addresses
+    stop(lab)
+
+
+TESTS = (test_carrier_before_running, test_ipv6_only, test_many_interfaces, test_late_interface,
+         test_one_address_twice)
 
 
 def test():
