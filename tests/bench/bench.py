@@ -15,8 +15,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("HEARSAY_BUILD", str(ROOT / "build/release"))
-sys.path[:0] = [str(ROOT / name) for name in ("tests/cluster", "tests/web", "tests/bench/asking",
-                                          "tests/bench/days", "tests/bench/peers")]
+sys.path[:0] = [str(ROOT / "tests" / name) for name in ("web", "bench/asking", "bench/days", "bench/peers")]
 import ask  # noqa: E402
 import at_once  # noqa: E402
 import before_after  # noqa: E402
@@ -55,7 +54,8 @@ import small_machine  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
 import values  # noqa: E402
-from lab import Lab, Skip, end_on_signals  # noqa: E402
+from support.lab import Lab, Skip, end_on_signals
+from support.waiting import WaitTimeout
 from systems import Serf, version_of  # noqa: E402
 
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
@@ -154,7 +154,7 @@ def main():
         print(f"\n{name}: {BENCHMARKS[name].__doc__.splitlines()[0].split(': ', 1)[1]}", flush=True)
         try:
             rows = run_one(name)
-        except (RuntimeError, OSError, subprocess.SubprocessError) as failure:
+        except (RuntimeError, WaitTimeout, OSError, subprocess.SubprocessError) as failure:
             print(f"  FAILED: {failure}")
             failures += 1
             continue

@@ -5,7 +5,7 @@ import time
 
 import flood_quiet
 import micro
-from host import BUILD
+from support.host import BUILD
 from systems import Hearsay
 
 GOALS_NS = {"encode_chunk": 1000, "decode_chunk": 300}

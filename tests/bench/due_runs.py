@@ -7,9 +7,9 @@ import random
 import subprocess
 import time
 
-from host import COMMAND
-from lab import wait_until
-from serving import lines_of, machines_on_a_lan, wait_for_each_other
+from support.host import COMMAND
+from support.serving import lines_of, machines_on_a_lan, wait_for_each_other
+from support.waiting import eventually
 
 HOSTS = 10
 RUNS = 1000
@@ -47,7 +47,7 @@ def run(lab, _):
         wait_for_each_other(machines)
         restart_at = time.monotonic() + 3
         for number in range(RUNS):
-            wait_until(lambda: sum(map(open_calls, machines)) < OPEN_MAX, 120, "earlier calls end")
+            eventually(lambda: sum(map(open_calls, machines)) < OPEN_MAX, "earlier calls end", 120)
             next_at = time.monotonic() + PAUSE
             for machine in random.sample(machines, HOSTS):
                 call(machine, number, notes)

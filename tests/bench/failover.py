@@ -6,7 +6,7 @@ import shutil
 import signal
 import time
 
-from serving import lines_of, machines_on_a_lan, until
+from support.serving import lines_of, machines_on_a_lan, until
 
 HOSTS = 5
 KILLS = 20

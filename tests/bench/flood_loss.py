@@ -7,8 +7,8 @@ import random
 import threading
 import time
 
-from lab import run as command
 from load import load, times
+from support.lab import run as command
 from systems import Hearsay
 
 NODES = 16

@@ -11,9 +11,9 @@ the daemon has that key."""
 import subprocess
 import time
 
-from host import COMMAND
 from load import is_whole, load, medians, memory_mb, times
 from rivals import present
+from support.host import COMMAND
 from systems import Hearsay
 
 NODES = 16

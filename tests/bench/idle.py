@@ -2,7 +2,8 @@
 import os
 import time
 
-from systems import Hearsay, wait_until
+from systems import Hearsay
+from support.waiting import WaitTimeout, eventually
 
 NODES = 16
 SECONDS = 20
@@ -34,8 +35,8 @@ def run(lab, namespace, seconds=SECONDS):
         for number in range(1, NODES):  # a large network would not link it to all by itself
             first.ask(op="connect", address=f"127.0.0.{number + 1}")
         try:
-            wait_until(lambda: link_count(first) == NODES - 1, 15, "15 neighbours")
-        except RuntimeError:
+            eventually(lambda: link_count(first) == NODES - 1, "15 neighbours", 15)
+        except WaitTimeout:
             pass  # the row says how many there were
         time.sleep(3)
         pid = first.process.pid

@@ -4,9 +4,9 @@ Three things on one LAN: 30 hosts started at once; a host that joins 16; a host 
 its key at another address."""
 import time
 
-from api import Api
 from lan import Lan, Watch, alive_at, form, middle, row, seconds_until
-from lab import run as command
+from support.api import Api
+from support.lab import run as command
 
 AT_ONCE = 30
 MEMBERS = 16

@@ -7,8 +7,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from host import Host
-from lab import Lab, run as run_command
+from support.host import Host
+from support.lab import Lab, run as run_command
 
 HOSTS = 64
 LOSS_PERCENT = 10

@@ -3,8 +3,8 @@ find each other by beacon alone."""
 import contextlib
 import time
 
-from api import Listener, pump
-from lab import run
+from support.api import Listener, pump
+from support.lab import run
 
 FORM_SECONDS = 60
 

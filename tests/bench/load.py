@@ -5,7 +5,7 @@ import pathlib
 import statistics
 import subprocess
 
-from host import BUILD
+from support.host import BUILD
 
 PROGRAM = BUILD / "tests/bench/hearsay_load"
 

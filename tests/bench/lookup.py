@@ -3,7 +3,7 @@ import signal
 import sys
 import time
 
-from serving import ZONE, lines_of, machines_on_a_lan, until
+from support.serving import ZONE, lines_of, machines_on_a_lan, until
 
 TIMING = """import socket, sys, time
 took = []

@@ -2,7 +2,7 @@
 import json
 import subprocess
 
-from host import BUILD
+from support.host import BUILD
 
 MIN_SECONDS = 0.3
 GOALS_NS = {"codec: encode_chunk": 1000, "codec: decode_chunk": 1000, "session: seal": 2000,

@@ -7,7 +7,7 @@ does in the same run: single messages cannot be faster than that."""
 import json
 import subprocess
 
-from host import BUILD
+from support.host import BUILD
 
 PROGRAM = BUILD / "tests/bench/hearsay_relay"
 

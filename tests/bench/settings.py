@@ -4,9 +4,9 @@ import contextlib
 import pathlib
 import time
 
-import host
 from flood_max import throughput_sections
 from load import medians, times
+from support import host
 from systems import Hearsay
 
 BRIDGE, CLIENTS_BRIDGE = "br-cables", "br-clients"

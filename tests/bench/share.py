@@ -21,10 +21,11 @@ import threading
 import time
 
 import flood_quiet
-from file_hosts import FileHosts
-from lab import run as run_program
 from load import times
-from systems import Hearsay, wait_until
+from support.file_hosts import FileHosts
+from support.lab import run as run_program
+from support.waiting import eventually
+from systems import Hearsay
 
 MBIT = times("MBIT", 20)
 SIZE = times("MB", 24) * 10**6
@@ -40,7 +41,7 @@ def finish(process):
 
 
 def wait_for_port(lan, number, port):
-    wait_until(lambda: f":{port} " in run_program(*lan.hosts[number].inside(["ss", "-lntu"])), 30, f"port {port}")
+    eventually(lambda: f":{port} " in run_program(*lan.hosts[number].inside(["ss", "-lntu"])), f"port {port}", 30)
 
 
 # Each of these makes ready, yields, does what is timed, and yields the hosts that have the file.
@@ -68,7 +69,7 @@ def hearsay_one_slow(lan, file):
     lan.set_cable(1, MBIT / 10)
     yield
     command = lan.share(file)
-    wait_until(lambda: all(lan.has(number, file) for number in OTHERS[1:]), PATIENCE, "the fast ones")
+    eventually(lambda: all(lan.has(number, file) for number in OTHERS[1:]), "the fast ones", PATIENCE)
     yield OTHERS[1:]
     lan.set_cable(1, MBIT)
     finish(command)
@@ -146,7 +147,7 @@ def aria2(lan, file):
     lan.spawn(0, *words, "--bt-seed-unverified", f"--dir={file.parent}")
     for number in OTHERS:
         lan.spawn(number, *words, f"--on-bt-download-complete={hook}", f"--dir={lan.folder(number)}")
-    wait_until(lambda: all(lan.has(number, file.with_suffix(".whole")) for number in OTHERS), PATIENCE, "aria2")
+    eventually(lambda: all(lan.has(number, file.with_suffix(".whole")) for number in OTHERS), "aria2", PATIENCE)
     yield OTHERS
     tracker.shutdown()
     tracker.server_close()

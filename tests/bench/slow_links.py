@@ -1,6 +1,6 @@
 """slow_links: delivery over slow links, to leaves, between sites and to hosts that return.
 
-The scenarios are those of tests/cluster/delivery.py. A requirement is reached when it holds in every run.
+The scenarios are those of tests/support/delivery.py. A requirement is reached when it holds in every run.
 HEARSAY_BENCH_ROUNDS: the number of runs (5). HEARSAY_BENCH_CASES: rows or single cases, as 1,2-leaf,7 (all).
 HEARSAY_BENCH_JOBS: at most so many run side by side (10; fewer of those that need the processor)."""
 import dataclasses
@@ -10,12 +10,12 @@ import os
 import time
 from collections.abc import Callable
 
-import delivery
-from lab import Lab
 from load import times
 from nats_pair import nats_pair_beside_slow_host
-from topologies import diagnosis
-from traffic import is_exactly_once
+from support import delivery
+from support.lab import Lab
+from support.topologies import diagnosis
+from support.traffic import is_exactly_once
 
 DELAY_MS = 20  # in each direction
 OFFERED_KB_PER_S = 1000

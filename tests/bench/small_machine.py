@@ -10,11 +10,11 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/e2e"))
-import harness  # noqa: E402
-import handlers_test  # noqa: E402
-from sharing import FileHost  # noqa: E402
+from support import harness
+from support.handlers import Handlers
+from support.host import ROOT
+from support.sharing import FileHost
+from support.waiting import eventually
 
 HEARSAYD = harness.BUILD / "daemon/hearsayd"
 RATE, COUNTED_SECONDS, NEIGHBOURS = 50, 6, 8
@@ -24,7 +24,7 @@ GOALS = {"million_instructions_a_second": 100, "peak_mb": 256, "kb_written_a_day
 
 @contextlib.contextmanager
 def hosts():
-    harness.HEARSAYD, handlers_test.PROGRAM = HEARSAYD, harness.BUILD / "handlers/hearsay-handlers"
+    harness.HEARSAYD = HEARSAYD
     case = harness.Case()
     case.setUp()
     try:
@@ -39,7 +39,7 @@ def hosts():
 def join(small, others):
     small.call("network.join", token=others[0].call("network.token")["token"],
                seeds=[other.address() for other in others])
-    harness.eventually(lambda: len(harness.alive(small)) == len(others) + 1, "all to meet")
+    eventually(lambda: len(harness.alive(small)) == len(others) + 1, "all to meet")
 
 
 def by_callgrind(folder):
@@ -81,7 +81,7 @@ def instructions(counter):
         small = case.daemon("small")
         words, count = counter(small.folder)
         small.process = subprocess.Popen([*words, "--config", small.config_file], stderr=subprocess.DEVNULL)
-        harness.eventually(small.answers, "the counted daemon", 120)
+        eventually(small.answers, "the counted daemon", 120)
         join(small, others)
         with small.api() as subscriber:
             subscriber.call("subscribe", topics=["t"])
@@ -129,7 +129,7 @@ def writes(seconds=IDLE_SECONDS):
 
         small.write_config()
         join(small.start(), others)
-        handlers, files = handlers_test.Handlers(small), FileHost(small)
+        handlers, files = Handlers(small), FileHost(small)
         handlers.write("note", "true")
         case.addCleanup(handlers.start().process.kill)
         files.configure()

@@ -7,8 +7,8 @@ import random
 import signal
 import time
 
-from lab import run as command
 from lan import Lan, Watch, form, row, seconds_until
+from support.lab import run as command
 
 LOSS_NODES = 16
 LOSS_PERCENT = 10

@@ -9,18 +9,16 @@
   pids(), close()
 """
 import json
-import pathlib
 import re
 import shutil
 import socket
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from api import Api, connect  # noqa: E402
-from host import end_with_parent  # noqa: E402
-from msgpack_lite import Incomplete, Unpacker, pack  # noqa: E402
+from msgpack_lite import Incomplete, Unpacker, pack
+from support.api import connect
+from support.host import end_with_parent
+from support.waiting import eventually
 
 FORM_SECONDS = 60
 
@@ -89,14 +87,6 @@ class Watcher:
         self.sock.close()
 
 
-def wait_until(is_true, seconds, what):
-    deadline = time.monotonic() + seconds
-    while not is_true():
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"not within {seconds} s: {what}")
-        time.sleep(0.1)
-
-
 def on_loopback(namespace, nodes):
     """Places, as settings.py has them."""
     return [(namespace, f"127.0.0.{number + 1}", f"127.0.0.{number + 1}") for number in range(nodes)]
@@ -123,8 +113,8 @@ class Hearsay:
 
     def start(self):
         self.lab.start_all()
-        wait_until(lambda: all(h.ask(op="status")["members"]["alive"] == len(self.hosts)
-                               for h in self.hosts), FORM_SECONDS, "all members known to all")
+        eventually(lambda: all(h.ask(op="status")["members"]["alive"] == len(self.hosts)
+                               for h in self.hosts), "all members known to all", FORM_SECONDS)
 
     def endpoints(self):
         """For hearsay_load."""
@@ -184,8 +174,8 @@ class Hearsay:
     def revive(self, number):
         self.hosts[number].process.wait(10)
         self.hosts[number].start()
-        wait_until(lambda: all(host.ask(op="status")["members"]["alive"] == self.nodes
-                               for host in self.hosts), FORM_SECONDS, "the killed node is back")
+        eventually(lambda: all(host.ask(op="status")["members"]["alive"] == self.nodes
+                               for host in self.hosts), "the killed node is back", FORM_SECONDS)
         return True
 
     def pids(self):
@@ -228,8 +218,8 @@ class Serf:
                 self.processes.append(subprocess.Popen(
                     prefix + arguments, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                     preexec_fn=end_with_parent))
-        wait_until(lambda: all(self.alive_count(i) == self.nodes for i in range(self.nodes)),
-                   FORM_SECONDS, "all serf members known to all")
+        eventually(lambda: all(self.alive_count(i) == self.nodes for i in range(self.nodes)),
+                   "all serf members known to all", FORM_SECONDS)
 
     def alive_count(self, number):
         try:

@@ -3,8 +3,9 @@
 `members`, the hosts file and the inventory lead each name to its host, linked or not."""
 import sys
 
-from host import ROOT
-from lab import Lab, main_of, run, wait_until
+from support.host import ROOT
+from support.lab import Lab, main_of, run
+from support.waiting import eventually
 
 sys.path.insert(0, str(ROOT / "client/python"))
 import ansible_inventory  # noqa: E402
@@ -33,7 +34,7 @@ def test():
         lab.start_all()
         unlinked = 0
         for host in lab.hosts.values():
-            wait_until(lambda: list(host.states().values()) == ["alive"] * HOSTS, 60, f"all on {host.name}")
+            eventually(lambda: list(host.states().values()) == ["alive"] * HOSTS, f"all on {host.name}", 60)
             members = host.ask(op="members")["members"]
             unlinked += sum(not member["linked"] for member in members[1:])
             in_file = {line.split()[1].split(".")[0]: line.split()[0] for line in keep_hosts.lines_of(members)}

@@ -9,9 +9,9 @@ import os
 import random
 import time
 
-from lab import Lab, main_of
-from network_token import beacon, hello
-from raw import Spoofer, Tap
+from support.lab import Lab, main_of
+from support.network_token import beacon, hello
+from support.raw import Spoofer, Tap
 
 PORT = 4327
 NODES = 5

@@ -2,52 +2,21 @@
 """9 hosts in 3 subnets behind a router: they find each other by beacons inside a subnet and by one
 seed across, deliver 200 messages from all hosts once everywhere, notice a kill -9, and the killed
 host catches up on what it missed."""
-import collections
 import time
 
-from api import Listener, pump
-from lab import Lab, main_of, three_subnets, wait_until
+from support.api import Listener, pump
+from support.broadcast import alive_count, bodies, publish_round, require_once_everywhere
+from support.lab import Lab, main_of, three_subnets
+from support.waiting import time_until
 
 MESSAGES = 200
 MISSED = 40
 
 
-def alive_count(host):
-    return sum(state == "alive" for state in host.states().values())
-
-
-def bodies(listener):
-    return collections.Counter(payload for _, payload in listener.messages)
-
-
-def require_once_everywhere(listeners, expected, timeout):
-    started = time.monotonic()
-    done = pump(listeners, lambda: all(expected <= bodies(l).keys() for l in listeners), timeout)
-    for listener in listeners:
-        missing = expected - bodies(listener).keys()
-        assert not missing, f"{listener.name} misses {len(missing)} of {len(expected)} messages"
-    assert done
-    took = time.monotonic() - started
-    pump(listeners, lambda: False, 2)  # whatever comes twice comes now
-    for listener in listeners:
-        twice = [body for body, count in bodies(listener).items() if count != 1]
-        assert not twice, f"{listener.name} got {twice[:3]} more than once"
-        assert bodies(listener).keys() <= expected, f"{listener.name} got what nobody published"
-    return took
-
-
-def publish_round(hosts, texts):
-    apis = [host.api() for host in hosts]
-    for number, text in enumerate(texts):
-        apis[number % len(apis)].publish("cluster", text)
-    for api in apis:
-        api.close()
-
-
 def test_everyone_meets(lab):
     lab.start_all()
-    took = wait_until(lambda: all(alive_count(host) == 9 for host in lab.hosts.values()), 30,
-                      "all 9 hosts know all 9")
+    took = time_until(lambda: all(alive_count(host) == 9 for host in lab.hosts.values()),
+                      "all 9 hosts know all 9", 30)
     print(f"all 9 know all 9 after {took:.1f} s")
     shown = lab.hosts["c3"].command("members")
     assert shown.returncode == 0, shown.stderr
@@ -70,8 +39,8 @@ def test_failure(lab):
     victim = lab.hosts["c3"]
     others = [host for host in lab.hosts.values() if host is not victim]
     victim.kill()
-    took = wait_until(lambda: all(h.states().get("c3") == "failed" for h in others), 10,
-                      "c3, killed, is failed to all others")
+    took = time_until(lambda: all(h.states().get("c3") == "failed" for h in others),
+                      "c3, killed, is failed to all others", 10)
     print(f"c3 killed; all 8 others report it failed within {took:.1f} s")
     return others
 
@@ -97,8 +66,8 @@ def test_catching_up(lab, others):
         # What it had delivered before the crash may come again, once, and must say so.
         assert payload in expected or event["repeat"], f"{payload} repeated without saying so"
     listener.close()
-    took = wait_until(lambda: all(alive_count(host) == 9 for host in lab.hosts.values()), 20,
-                      "all 9 are alive to all again")
+    took = time_until(lambda: all(alive_count(host) == 9 for host in lab.hosts.values()),
+                      "all 9 are alive to all again", 20)
     print(f"all 9 alive to all again after {took:.1f} s more")
 
 

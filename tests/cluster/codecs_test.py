@@ -4,10 +4,11 @@ b1-b3 prefer FlatBuffers and read both, and `odd` reads Protocol Buffers only. A
 everywhere, once; who shares no codec is not linked, and says so on both sides."""
 import sys
 
-from api import Listener
-from cluster_test import alive_count, publish_round, require_once_everywhere
-from host import BUILD
-from lab import Lab, main_of, wait_until
+from support.api import Listener
+from support.broadcast import alive_count, publish_round, require_once_everywhere
+from support.host import BUILD
+from support.lab import Lab, main_of
+from support.waiting import eventually, time_until
 
 PLUGIN = BUILD.absolute() / "wire/protobuf/codec-protobuf.so"
 MESSAGES = 100
@@ -67,11 +68,11 @@ def tells(host, addresses, theirs, ours):
 
 def test_refusal(lab):
     f1, odd = lab.hosts["f1"], lab.hosts["odd"]
-    wait_until(lambda: tells(odd, [f"10.78.0.{n}" for n in (1, 2, 3)], "flatbuffers",
-                             "protobuf"), 10,
-               "odd says that it shares no codec with f1, f2 or f3")
-    wait_until(lambda: tells(f1, ["10.78.0.10"], "protobuf", "flatbuffers"), 10,
-               "f1 says that it shares no codec with odd")
+    eventually(lambda: tells(odd, [f"10.78.0.{n}" for n in (1, 2, 3)], "flatbuffers",
+                             "protobuf"),
+               "odd says that it shares no codec with f1, f2 or f3", 10)
+    eventually(lambda: tells(f1, ["10.78.0.10"], "protobuf", "flatbuffers"),
+               "f1 says that it shares no codec with odd", 10)
     for host in (f1, odd):
         assert host.ask(op="status")["counters"]["refused_no_common_codec"] > 0, host.name
     line = next(line for line in odd.command("status").stdout.splitlines() if "no link" in line)
@@ -87,8 +88,8 @@ def test():
             make_hosts(lab)
             lab.start_all()
             hosts = list(lab.hosts.values())
-            took = wait_until(lambda: all(alive_count(host) == len(hosts) for host in hosts), 15,
-                              "all 10 hosts know all 10")
+            took = time_until(lambda: all(alive_count(host) == len(hosts) for host in hosts),
+                              "all 10 hosts know all 10", 15)
             print(f"all 10 know all 10 after {took:.1f} s")
             listeners = [Listener(host.name, host.socket, ["cluster"]) for host in hosts]
             texts = [f"message {number}".encode() for number in range(MESSAGES)]

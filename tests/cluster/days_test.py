@@ -7,11 +7,12 @@ import shutil
 import sys
 import time
 
-from api import Listener
-from cluster_test import publish_round, require_once_everywhere
-from discovery_test import ALONE, BEACONS, SMALL_BUFFERS, names_of
-from lab import Lab, main_of, run, wait_until
-from network_token import Network
+from support.api import Listener
+from support.broadcast import publish_round, require_once_everywhere
+from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, names_of
+from support.lab import Lab, main_of, run
+from support.network_token import Network
+from support.waiting import eventually, time_until
 
 NAMES = "abcd"
 ROUNDS = itertools.count()
@@ -53,7 +54,7 @@ def alive_at(host):
 
 def require_alive(*hosts, timeout=20, what="all know all"):
     names = sorted(host.name for host in hosts)
-    took = wait_until(lambda: all(alive_at(host) == names for host in hosts), timeout, what)
+    took = time_until(lambda: all(alive_at(host) == names for host in hosts), what, timeout)
     print(f"{what}: after {took:.1f} s", flush=True)
 
 
@@ -104,7 +105,7 @@ def test_renamed(ground):
     file = b.folder / "hearsay.toml"
     file.write_text(file.read_text().replace('name = "b"', 'name = "bert"'))
     start(b)
-    wait_until(lambda: a.states() == {"a": "alive", "bert": "alive"}, 10, "b has its new name only")
+    eventually(lambda: a.states() == {"a": "alive", "bert": "alive"}, "b has its new name only", 10)
 
 
 def test_cloned(ground):
@@ -114,8 +115,8 @@ def test_cloned(ground):
     require_alive(a, b, c)
     shutil.copy(c.folder / "state/identity", d.folder / "state/identity")
     start(d)
-    wait_until(lambda: any("uses this host's identity" in health_of(host) for host in (c, d)), 20,
-               "one of the two finds its twin")
+    eventually(lambda: any("uses this host's identity" in health_of(host) for host in (c, d)),
+               "one of the two finds its twin", 20)
     require_messages(a, b)
     assert d.stop() == 0
     (d.folder / "state/identity").unlink()
@@ -149,8 +150,8 @@ def test_seed_gone(ground):
     assert (b.stop(), c.stop()) == (0, 0)
     start(b, c)
     require_alive(b, c, what="without their seed")
-    wait_until(lambda: "the seed 10.90.0.1:4327 does not answer" in b.command("doctor").stdout, 60,
-               "the doctor names the seed")
+    eventually(lambda: "the seed 10.90.0.1:4327 does not answer" in b.command("doctor").stdout,
+               "the doctor names the seed", 60)
 
 
 def test_two_networks(ground):

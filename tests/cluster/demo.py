@@ -14,9 +14,10 @@ import sys
 import textwrap
 import time
 
-from api import Listener, pump
-from host import COMMAND
-from lab import Lab, Skip, end_on_signals, three_subnets
+from support.api import Listener, pump
+from support.host import COMMAND
+from support.lab import Lab, Skip, end_on_signals, three_subnets
+from support.waiting import eventually
 
 NODES = 5
 NAMES = ["alice", "bob", "carol", "dave", "erin"]
@@ -41,10 +42,7 @@ class Demo:
         assert done.returncode == 0, f"hearsay {arguments[0]} failed: {done.stderr.strip()}"
 
     def wait(self, is_true, seconds, what):
-        deadline = time.monotonic() + seconds
-        while not is_true():
-            assert time.monotonic() < deadline, f"{what} did not happen within {seconds} s"
-            time.sleep(0.05)
+        eventually(is_true, what, seconds, slack=1)
 
     def all_alive(self, count):
         return all(list(host.states().values()).count("alive") == count

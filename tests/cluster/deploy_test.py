@@ -9,8 +9,9 @@ import subprocess
 import sys
 import threading
 
-from host import BUILD, end_with_parent
-from lab import Lab, main_of, wait_until
+from support.host import BUILD, end_with_parent
+from support.lab import Lab, main_of
+from support.waiting import eventually
 
 HOSTS = 8
 WEB = 6
@@ -46,8 +47,8 @@ class Web:
                                   folder / "runs", "--run", folder / "run", "--socket",
                                   self.host.socket]),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=end_with_parent)
-        wait_until(lambda: self.host.ask(op="status")["api"]["subscribers"] > 0, 10,
-                   f"the handlers of {self.host.name} listen")
+        eventually(lambda: self.host.ask(op="status")["api"]["subscribers"] > 0,
+                   f"the handlers of {self.host.name} listen", 10)
 
     def kill(self):
         self.host.kill()
@@ -86,7 +87,7 @@ def test():
             lab.start_all()
             hosts = list(lab.hosts.values())
             webs = [Web(host) for host in hosts[-WEB:]]
-            wait_until(lambda: all(len(host.states()) == HOSTS for host in hosts), 20, "all know all")
+            eventually(lambda: all(len(host.states()) == HOSTS for host in hosts), "all know all", 20)
             for web in webs:
                 web.start()
             run(hosts, webs)
@@ -102,7 +103,7 @@ def run(hosts, webs):
     first = hosts[0]
     names = [web.host.name for web in webs]
     deploy(first, "v1")
-    wait_until(lambda: all(web.runs() == ["v1"] for web in webs), 10, "v1 is in place")
+    eventually(lambda: all(web.runs() == ["v1"] for web in webs), "v1 is in place", 10)
     answers, code, said = ask(first, "version", "--to", "role=web")
     assert answers == dict.fromkeys(names, "v1") and code == 0, (answers, code, said)
     assert not (hosts[1].folder / "installed").exists(), "it was not for this host"
@@ -111,7 +112,7 @@ def run(hosts, webs):
     # It hangs when it is asked, and dies.
     lost.write("version", "sleep 20", "answer = true")
     deploy(first, "v2")
-    wait_until(lambda: all(web.runs() == ["v1", "v2"] for web in webs), 10, "v2 is in place")
+    eventually(lambda: all(web.runs() == ["v1", "v2"] for web in webs), "v2 is in place", 10)
     killer = threading.Timer(0.3, lost.kill)
     killer.start()
     answers, code, said = ask(first, "version", "--to", "role=web", "--timeout", "15s")
@@ -120,16 +121,16 @@ def run(hosts, webs):
     assert code == 1 and names[-1] in said, (code, said)
 
     deploy(first, "v3")
-    wait_until(lambda: all(web.runs()[-1:] == ["v3"] for web in webs[:-1]), 10, "v3 is in place")
+    eventually(lambda: all(web.runs()[-1:] == ["v3"] for web in webs[:-1]), "v3 is in place", 10)
     lost.write("version", f"cat {lost.version}", "answer = true")
     lost.host.start()
     lost.host.wait_ready()
     lost.start()
-    wait_until(lambda: lost.runs()[-1:] == ["v3"], 20, "who comes back catches up")
+    eventually(lambda: lost.runs()[-1:] == ["v3"], "who comes back catches up", 20)
     assert lost.runs() == ["v1", "v2", "v3"], lost.runs()
     # A message may be there before the value that was set before it: they come on ways of their own.
-    wait_until(lambda: '"value":"v3"' in lost.host.command("get", "release", "--json").stdout, 5,
-               "who comes back knows the value")
+    eventually(lambda: '"value":"v3"' in lost.host.command("get", "release", "--json").stdout,
+               "who comes back knows the value", 5)
     answers, code, said = ask(first, "version", "--to", "role=web")
     assert answers == dict.fromkeys(names, "v3") and code == 0, (answers, code, said)
 

@@ -2,19 +2,11 @@
 """Each way to be found is enough by itself: a seed by address, a seed by name, beacons, remembered
 members, another member's news, a subnet scan, `hearsay connect`. And beacons follow interfaces that
 come and go. One network of namespaces, fresh daemons for each way."""
-import contextlib
 import json
-import pathlib
-import shutil
-import time
 
-from cluster_test import wait_until
-from lab import Lab, main_of, run
-
-# No way in but the one under test.
-ALONE = {"beacon": False, "remember": False}
-BEACONS = {"beacon": True, "remember": False, "beacon_interval": "1s"}
-SMALL_BUFFERS = {"receive_buffer": "128KiB", "send_buffer": "128KiB"}
+from support.discovery import ALONE, BEACONS, SMALL_BUFFERS, are_linked, names_of, require_none
+from support.lab import Lab, main_of, run
+from support.waiting import eventually, time_until
 
 
 class Ground:
@@ -46,24 +38,9 @@ class Ground:
             host.stop()
 
 
-def are_linked(*hosts):
-    """Every one of them with every other."""
-    names = {host.name for host in hosts}
-    return all({link["name"] for link in host.ask(op="links")["links"]} >= names - {host.name}
-               for host in hosts)
-
-
 def require_link(what, *hosts, timeout=15):
-    took = wait_until(lambda: are_linked(*hosts), timeout, f"a link by {what}")
+    took = time_until(lambda: are_linked(*hosts), f"a link by {what}", timeout)
     print(f"{what}: linked after {took:.1f} s", flush=True)
-
-
-def require_none(seconds, *hosts):
-    """The test itself must be able to fail: without the way under test they do not meet."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        assert all(not host.ask(op="links")["links"] for host in hosts), "linked by another way"
-        time.sleep(0.2)
 
 
 def test_nothing(ground):
@@ -73,20 +50,6 @@ def test_nothing(ground):
 
 def test_seed_by_address(ground):
     require_link("a seed's address", *ground.start(a=ALONE, b={**ALONE, "seeds": ["10.88.0.1"]}))
-
-
-@contextlib.contextmanager
-def names_of(namespace, text):
-    """What `ip netns exec` shows as /etc/hosts within the namespace."""
-    folder = pathlib.Path("/etc/netns") / namespace
-    folder.mkdir(parents=True)
-    try:
-        (folder / "hosts").write_text(text)
-        yield
-    finally:
-        shutil.rmtree(folder)
-        with contextlib.suppress(OSError):
-            folder.parent.rmdir()  # ours if nobody else has one
 
 
 def test_seed_by_name(ground):
@@ -117,7 +80,7 @@ def test_news_of_a_third(ground):
                            c={**ALONE, "seeds": ["10.88.0.1"]})
     require_link("a third member's news", a, b, c)
     a.kill()
-    wait_until(lambda: b.states().get(a.name) == "failed", 10, "a, killed, is failed")
+    eventually(lambda: b.states().get(a.name) == "failed", "a, killed, is failed", 10)
     assert are_linked(b, c), "b and c were linked through a only"
 
 
@@ -127,13 +90,13 @@ def scan_of(host):
 
 def test_scan(ground):
     (b,) = ground.start(b={**ALONE, "scan": ["10.88.0.0/24"]})
-    wait_until(lambda: scan_of(b)["running"], 5, "the scan begins")
+    eventually(lambda: scan_of(b)["running"], "the scan begins", 5)
     shown = b.command("status").stdout
     assert "10.88.0.0/24: " in shown and " of 254 addresses tried" in shown, shown
     ground.stop()
     a, b = ground.start(a=ALONE, b={**ALONE, "scan": ["10.88.0.0/24"]})
     require_link("a subnet scan", a, b)
-    wait_until(lambda: scan_of(b)["passes"] == 1, 10, "the pass ends")
+    eventually(lambda: scan_of(b)["passes"] == 1, "the pass ends", 10)
     scan = scan_of(b)
     assert scan["tried"] == scan["addresses"] == 254 and scan["answered"] <= 1, scan
     assert scan["next_pass"] is None and not scan["running"], scan
@@ -170,16 +133,16 @@ def test_interfaces(ground):
     lab.plug(where, "eth1", "br", "p-b1", "10.88.0.12/24")
     require_link("an interface that appeared", a, b)
     run("ip", "-n", where, "link", "set", "eth1", "down")
-    wait_until(lambda: not b.ask(op="links")["links"], 10, "the link dies with its interface")
+    eventually(lambda: not b.ask(op="links")["links"], "the link dies with its interface", 10)
     run("ip", "-n", where, "link", "set", "eth1", "up")
     require_link("an interface that is up again", a, b)
     run("ip", "-n", where, "link", "del", "eth1")
-    wait_until(lambda: not b.ask(op="links")["links"], 10, "the link dies with its interface")
+    eventually(lambda: not b.ask(op="links")["links"], "the link dies with its interface", 10)
     # Another address than before: nothing that was remembered leads there.
     lab.plug(where, "eth1", "br", "p-b1", "10.88.0.13/24")
     require_link("an interface that came back", a, b)
-    took = wait_until(lambda: "10.88.0.13:4327" in json.dumps(a.ask(op="members")), 5,
-                      "the new address is told")
+    took = time_until(lambda: "10.88.0.13:4327" in json.dumps(a.ask(op="members")),
+                      "the new address is told", 5)
     print(f"its new address was known elsewhere {took:.1f} s later")
 
 

@@ -8,10 +8,10 @@ import subprocess
 import sys
 import time
 
-from cluster_test import wait_until
-from host import DAEMON
-from lab import Lab, main_of, run
-from network_token import Network, beacon, hello
+from support.host import DAEMON
+from support.lab import Lab, main_of, run
+from support.network_token import Network, beacon, hello
+from support.waiting import eventually, time_until
 
 BEACONS = {"beacon": True, "remember": False, "beacon_interval": "1s"}
 SMALL_BUFFERS = {"receive_buffer": "128KiB", "send_buffer": "128KiB"}
@@ -110,7 +110,7 @@ def require(host, code, *words, command, timeout=20):
         return finding and finding["text"].rsplit(" ", 1)[0] in shown.stdout
 
     try:
-        took = wait_until(is_found, timeout, f"doctor finds {code} {words}")
+        took = time_until(is_found, f"doctor finds {code} {words}", timeout)
     except AssertionError as failure:
         raise AssertionError(f"{host.name}: {failure}; found {findings(host)}") from None
     assert command in "\n".join(finding["commands"]), f"{command!r} is not in {finding['commands']}"
@@ -131,7 +131,7 @@ def are_linked(*hosts):
 
 
 def link(*hosts):
-    wait_until(lambda: are_linked(*hosts), 10, "the hosts are linked")
+    eventually(lambda: are_linked(*hosts), "the hosts are linked", 10)
 
 
 # ---- healthy
@@ -168,8 +168,8 @@ def test_duplicate_identity(ground):
     shutil.copy(a.folder / "state/identity", clone.folder / "state/identity")
     clone.start()
     clone.wait_ready()
-    wait_until(lambda: any(find(host, "duplicate_identity") for host in (a, clone)), 20,
-               "one of the two finds its twin")
+    eventually(lambda: any(find(host, "duplicate_identity") for host in (a, clone)),
+               "one of the two finds its twin", 20)
     host = a if find(a, "duplicate_identity") else clone
     require(host, "duplicate_identity", "uses this host's identity",
             command=f"rm {host.folder / 'state'}/identity")
@@ -187,7 +187,7 @@ def test_interface_down(ground):
     run("ip", "-n", ground.places["a"], "link", "set", "eth0", "down")
     require(host, "interface_down", "eth0 is down", command="ip link set dev eth0 up")
     run("ip", "-n", ground.places["a"], "link", "set", "eth0", "up")
-    wait_until(lambda: not find(host, "interface_down"), 10, "the remedy mends it")
+    eventually(lambda: not find(host, "interface_down"), "the remedy mends it", 10)
 
 
 def test_no_carrier(ground):
@@ -203,7 +203,7 @@ def test_no_multicast_flag(ground):
     (host,) = ground.start("a")
     require(host, "no_multicast", "eth0", command="ip link set dev eth0 multicast on")
     run("ip", "-n", place, "link", "set", "dev", "eth0", "multicast", "on")
-    wait_until(lambda: not find(host, "no_multicast"), 10, "the remedy mends it")
+    eventually(lambda: not find(host, "no_multicast"), "the remedy mends it", 10)
 
 
 def test_small_mtu(ground):
@@ -237,8 +237,8 @@ def test_port_blocked(ground):
     require(other, "port_blocked", "10.89.0.1:4327 are heard, but it does not answer",
             command="sudo hearsay doctor", timeout=25)
     run("ip", "netns", "exec", a, "nft", "insert rule inet filter input udp dport 4327 accept")
-    wait_until(lambda: are_linked(blocked, other), 15, "the remedy mends it")
-    wait_until(lambda: not findings(blocked) and not findings(other), 15, "both are healthy")
+    eventually(lambda: are_linked(blocked, other), "the remedy mends it", 15)
+    eventually(lambda: not findings(blocked) and not findings(other), "both are healthy", 15)
     forget_filter(a, b)
 
 
@@ -273,7 +273,7 @@ def test_multicast_blocked(ground):
     require(hosts[1], "multicast_blocked", "10.89.0.1:4327", "eth0",
             command="tcpdump -ni eth0 udp port 4327 and multicast", timeout=25)
     forget_filter(*places)
-    wait_until(lambda: not find(hosts[1], "multicast_blocked"), 10, "multicast passes again")
+    eventually(lambda: not find(hosts[1], "multicast_blocked"), "multicast passes again", 10)
 
 
 def test_nobody_there(ground):

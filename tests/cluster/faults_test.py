@@ -6,7 +6,8 @@ import os
 import signal
 import time
 
-from lab import Lab, main_of, run, wait_until
+from support.lab import Lab, main_of, run
+from support.waiting import eventually, time_until
 
 SUBNETS = "abcd"
 HOSTS_PER_SUBNET = 5
@@ -59,12 +60,12 @@ def wait_for_links(hosts):
         return all(LINKS_MIN <= count <= LINKS_MAX for count in counts)
 
     # Who had no room for another link is asked again after 20 s.
-    wait_until(fits, 30, f"every host has {LINKS_MIN} to {LINKS_MAX} links")
+    eventually(fits, f"every host has {LINKS_MIN} to {LINKS_MAX} links", 30)
 
 
 def test_start(lab):
     lab.start_all()
-    took = wait_until(lambda: all_alive(lab), 20, f"all {HOSTS} know all")
+    took = time_until(lambda: all_alive(lab), f"all {HOSTS} know all", 20)
     wait_for_links(lab.hosts.values())
     print(f"all {HOSTS} hosts of 4 subnets know all {took:.1f} s after the last was started")
 
@@ -74,15 +75,15 @@ def test_halves(lab):
     nft(lab, "add table ip split; add chain ip split forward { type filter hook forward priority 0; };"
              "add rule ip split forward ip saddr 10.79.1.0-10.79.2.255 ip daddr 10.79.3.0-10.79.4.255 drop;"
              "add rule ip split forward ip daddr 10.79.1.0-10.79.2.255 ip saddr 10.79.3.0-10.79.4.255 drop")
-    took = wait_until(
+    took = time_until(
         lambda: all(sees(h, [o.name for o in other], "failed")
                     for half, other in (halves, reversed(halves)) for h in half),
-        10, "each half takes the other for failed")
+        "each half takes the other for failed", 10)
     assert all(all_alive(lab, half) for half in halves), "a half lost one of its own"
     print(f"split 10 from 10: each half lists the other as failed after {took:.1f} s")
     time.sleep(5)
     nft(lab, "delete table ip split")
-    took = wait_until(lambda: all_alive(lab), 10, "all are alive to all after the split")
+    took = time_until(lambda: all_alive(lab), "all are alive to all after the split", 10)
     wait_for_links(lab.hosts.values())
     print(f"healed: all alive to all after {took:.1f} s")
 
@@ -92,9 +93,9 @@ def test_one_direction(lab):
     nft(lab, "add table ip oneway; add chain ip oneway forward { type filter hook forward priority 0; };"
              "add rule ip oneway forward ip daddr 10.79.4.5 drop")
     time.sleep(6)
-    wait_until(lambda: all_alive(lab), 5, "all are alive with one direction lost")
+    eventually(lambda: all_alive(lab), "all are alive with one direction lost", 5)
     nft(lab, "delete table ip oneway")
-    wait_until(lambda: all_alive(lab), 5, "all are alive afterwards")
+    eventually(lambda: all_alive(lab), "all are alive afterwards", 5)
     print("one direction to d5 lost for 6 s: all alive to all")
 
 
@@ -102,11 +103,11 @@ def test_kill(lab):
     victim = lab.hosts["b3"]
     others = [host for host in lab.hosts.values() if host is not victim]
     victim.kill()
-    took = wait_until(lambda: all(sees(h, ["b3"], "failed") for h in others), 8, "b3 is failed")
+    took = time_until(lambda: all(sees(h, ["b3"], "failed") for h in others), "b3 is failed", 8)
     assert all_alive(lab, others)
     victim.start()
     victim.wait_ready()
-    back = wait_until(lambda: all_alive(lab), 5, "b3 is back")
+    back = time_until(lambda: all_alive(lab), "b3 is back", 5)
     print(f"b3 killed: failed to all after {took:.1f} s; restarted: alive to all after {back:.1f} s")
 
 
@@ -115,11 +116,11 @@ def test_pause(lab):
     others = [host for host in lab.hosts.values() if host is not victim]
     os.kill(victim.process.pid, signal.SIGSTOP)
     try:
-        took = wait_until(lambda: all(sees(h, ["c2"], "failed") for h in others), 8, "c2 is failed")
+        took = time_until(lambda: all(sees(h, ["c2"], "failed") for h in others), "c2 is failed", 8)
         stay_alive(lab, others, 5)
     finally:
         os.kill(victim.process.pid, signal.SIGCONT)
-    back = wait_until(lambda: all_alive(lab), 5, "c2 is back")
+    back = time_until(lambda: all_alive(lab), "c2 is back", 5)
     stay_alive(lab, list(lab.hosts.values()), 4)
     print(f"c2 stopped: failed to all after {took:.1f} s; continued: alive to all after {back:.1f} s")
 
@@ -138,8 +139,8 @@ def test_address(lab):
                     return False
         return True
 
-    took = wait_until(is_known, 10, "the new address of a4 is known to all")
-    back = wait_until(lambda: all_alive(lab), 5, "a4 is alive to all")
+    took = time_until(is_known, "the new address of a4 is known to all", 10)
+    back = time_until(lambda: all_alive(lab), "a4 is alive to all", 5)
     print(f"a4 has another address: known to all after {took:.1f} s, alive after {back:.1f} s")
 
 
@@ -147,12 +148,12 @@ def test_interface(lab):
     host = lab.hosts["d2"]
     others = [other for other in lab.hosts.values() if other is not host]
     run("ip", "-n", host.namespace, "link", "set", "eth0", "down")
-    took = wait_until(lambda: all(sees(h, ["d2"], "failed") for h in others), 8, "d2 is failed")
-    wait_until(lambda: sees(host, [h.name for h in others], "failed"), 15,
-               "d2 knows that it is alone")
+    took = time_until(lambda: all(sees(h, ["d2"], "failed") for h in others), "d2 is failed", 8)
+    eventually(lambda: sees(host, [h.name for h in others], "failed"),
+               "d2 knows that it is alone", 15)
     run("ip", "-n", host.namespace, "link", "set", "eth0", "up")
     run("ip", "-n", host.namespace, "route", "replace", "default", "via", "10.79.4.254")
-    back = wait_until(lambda: all_alive(lab), 8, "d2 is back")
+    back = time_until(lambda: all_alive(lab), "d2 is back", 8)
     print(f"d2's interface down: failed to all after {took:.1f} s; up: alive after {back:.1f} s")
 
 

@@ -7,7 +7,7 @@ import random
 import select
 import socket
 
-from lab import Lab, Skip, main_of, run
+from support.lab import Lab, Skip, main_of, run
 
 SEED = int(os.environ.get("HEARSAY_SEED", "1"))
 CONDITIONS = [["-i eth0", "! -i eth0", "-i eth+", "-i lo"], ["-s 10.89.0.0/16", "! -s 10.0.0.0/8", "-d 10.89.0.1"],

@@ -3,8 +3,8 @@
 import signal
 import time
 
-from hold_test import IN_ORDER, Holding
-from serving import lines_of, main, until
+from support.holding import IN_ORDER, Holding
+from support.serving import lines_of, main, until
 
 
 class Frozen(Holding):

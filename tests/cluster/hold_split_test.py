@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """`hearsay hold` when the network is split."""
-from hold_test import IN_ORDER, Holding
-from serving import lines_of, main, until
+from support.holding import IN_ORDER, Holding
+from support.serving import lines_of, main, until
 
 
 class Split(Holding):

@@ -3,8 +3,9 @@
 containers, with an interface that comes late or comes back, with one address on two interfaces."""
 import time
 
-from discovery_test import BEACONS, SMALL_BUFFERS, are_linked, require_none
-from lab import Lab, main_of, run, wait_until
+from support.discovery import BEACONS, SMALL_BUFFERS, are_linked, require_none
+from support.lab import Lab, main_of, run
+from support.waiting import eventually, time_until
 
 CONTAINERS = 40
 
@@ -27,7 +28,7 @@ def stop(lab):
 
 
 def require_link(what, *hosts):
-    took = wait_until(lambda: are_linked(*hosts), 15, f"a link {what}")
+    took = time_until(lambda: are_linked(*hosts), f"a link {what}", 15)
     print(f"{what}: linked after {took:.1f} s", flush=True)
 
 
@@ -87,8 +88,8 @@ def test_late_interface(lab):
     require_link("by an interface that came late", a, b)
     run("sh", "-c", f"ip -n {places[1]} -batch - <<E\nlink del eth0\n{add % 3}E\n{attach}")
     groups = f"ip -n {places[1]} -4 maddr show dev eth0"
-    wait_until(lambda: "239.255.43.27" in run("sh", "-c", groups), 5,
-               "the interface that replaced another is joined")
+    eventually(lambda: "239.255.43.27" in run("sh", "-c", groups),
+               "the interface that replaced another is joined", 5)
     stop(lab)
 
 

@@ -4,8 +4,9 @@ back by themselves, halves that decided apart agree, and nothing that is allowed
 import threading
 import time
 
-from api import Listener, pump
-from lab import Lab, main_of, wait_until
+from support.api import Listener, pump
+from support.lab import Lab, main_of
+from support.waiting import eventually, time_until
 
 HOSTS = 20
 PERIOD = 0.005  # between two messages: 200 a second
@@ -70,7 +71,7 @@ def test_thieves(lab, hosts, token):
     stolen.namespace = copy  # the same disk in another machine
     stolen.start()
     stolen.wait_ready()
-    wait_until(lambda: links(stolen) >= 4 and links(stranger) >= 4, 10, "both thieves are in")
+    eventually(lambda: links(stolen) >= 4 and links(stranger) >= 4, "both thieves are in", 10)
 
     listeners = [Listener(host.name, host.socket, ["ticks"]) for host in honest[1:6]]
     listeners += [Listener(host.name, host.socket, ["ticks"]) for host in (stranger, stolen)]
@@ -79,8 +80,8 @@ def test_thieves(lab, hosts, token):
     pump(listeners, lambda: all(listener.messages for listener in listeners), 5)
     for name, thief in (("stranger", stranger), ("h20", stolen)):
         do(keeper, "ban", name)
-        took = wait_until(lambda n=name, t=thief: are(honest, n, "out") and links(t) == 0, 1,
-                          f"{name} is out everywhere")
+        took = time_until(lambda n=name, t=thief: are(honest, n, "out") and links(t) == 0,
+                          f"{name} is out everywhere", 1)
         print(f"{name} was out on all {len(honest)} hosts after {took:.2f} s")
     pump(listeners, lambda: False, 0.5)  # what came before waits to be read
     heard = [len(listener.messages) for listener in listeners[-2:]]
@@ -126,11 +127,11 @@ def test_away(lab, hosts):
     do(keeper, "ban", "h19")
     do(keeper, "token", "--new")
     others = [host for host in hosts[:18] if host is not away]
-    wait_until(lambda: are(others, "h19", "out"), 2, "the others know")
+    eventually(lambda: are(others, "h19", "out"), "the others know", 2)
     away.start()
     away.wait_ready()
-    took = wait_until(lambda: are([away], "h19", "out") and are([away], "h20", "in") and
-                      links(away) >= 4, 5, "it is back and knows all")
+    took = time_until(lambda: are([away], "h19", "out") and are([away], "h20", "in") and
+                      links(away) >= 4, "it is back and knows all", 5)
     print(f"back after three changes in {took:.2f} s")
 
 
@@ -142,16 +143,16 @@ def test_halves(lab, hosts):
     halves = hosts[:9], hosts[9:18]
     for host in halves[1]:
         lab.replug(host.name, "br2")
-    wait_until(lambda: all(all(state == "failed" for name, state in halves[0][1].states().items()
-                               if name == host.name) for host in halves[1]), 15, "they are apart")
+    eventually(lambda: all(all(state == "failed" for name, state in halves[0][1].states().items()
+                               if name == host.name) for host in halves[1]), "they are apart", 15)
     do(one, "ban", "h18")
     do(other, "ban", "h9")
     do(other, "role", "ops", "h18")  # gives a role, and no way back in
     for host in halves[1]:
         lab.replug(host.name, "br")
     rest = hosts[:8] + hosts[9:17]
-    took = wait_until(lambda: are(rest, "h9", "out") and are(rest, "h18", "out"), 30,
-                      "both halves agree")
+    took = time_until(lambda: are(rest, "h9", "out") and are(rest, "h18", "out"),
+                      "both halves agree", 30)
     print(f"halves that decided apart agreed {took:.1f} s after they met")
 
 
@@ -164,7 +165,7 @@ def test():
             token = do(hosts[0], "create", "office")
             for host in hosts[1:]:
                 host.ask(op="network.join", token=token)
-            wait_until(lambda: all(len(host.states()) == HOSTS for host in hosts), 20, "all know all")
+            eventually(lambda: all(len(host.states()) == HOSTS for host in hosts), "all know all", 20)
             test_thieves(lab, hosts, token)
             test_away(lab, hosts)
             test_halves(lab, hosts)

@@ -1,8 +1,8 @@
 """Leaves in a busy network."""
-import delivery
-from lab import wait_until
-from topologies import add_fast_hosts, add_lan_host, counter, leaf, neighbours, run_tests, start
-from traffic import Publisher, Reader, account, is_exactly_once
+from support import delivery
+from support.topologies import add_fast_hosts, add_lan_host, counter, leaf, neighbours, run_tests, start
+from support.traffic import Publisher, Reader, account, is_exactly_once
+from support.waiting import eventually
 
 
 def a_slow_leaf_gets_its_alarms_and_no_logs(lab):
@@ -21,7 +21,7 @@ def leaves_lose_nothing_when_their_hub_is_killed(lab):
     full = add_fast_hosts(lab, 3)
     leaves = [add_lan_host(lab, f"leaf{number}", flood=leaf("wanted/*")) for number in range(2)]
     start(lab)
-    wait_until(lambda: all(len(neighbours(host)) == 2 for host in leaves), 30, "each leaf has two hubs")
+    eventually(lambda: all(len(neighbours(host)) == 2 for host in leaves), "each leaf has two hubs", 30)
     hub = lab.hosts[min(neighbours(leaves[0]) & neighbours(leaves[1]))]
     source, other = (host for host in full if host is not hub)
     # Both hubs send a short batch, but only one of them a long one.
@@ -29,12 +29,12 @@ def leaves_lose_nothing_when_their_hub_is_killed(lab):
     upward = Publisher(leaves[0], "wanted/upward", 20)
     flows = [(each, [Reader(host, each.topic) for host in (*leaves, other)]) for each in (short, long, upward)]
     with short, long, upward, Publisher(source, "logs", 50):
-        wait_until(lambda: all(reader.count() >= 30 for _, readers in flows for reader in readers), 30, "messages flow")
+        eventually(lambda: all(reader.count() >= 30 for _, readers in flows for reader in readers), "messages flow", 30)
         hub.kill()
-        wait_until(lambda: all(neighbours(host) == {source.name, other.name} for host in leaves), 30,
-                   "the leaves have replaced the hub")
+        eventually(lambda: all(neighbours(host) == {source.name, other.name} for host in leaves),
+                   "the leaves have replaced the hub", 30)
         offered = long.offered
-        wait_until(lambda: long.offered >= offered + 20, 30, "publishing goes on")
+        eventually(lambda: long.offered >= offered + 20, "publishing goes on", 30)
     found = account(*flows)
     assert is_exactly_once(found), found
 

@@ -2,9 +2,9 @@
 import getpass
 import json
 
-from host import BUILD, COMMAND, SLACK
-from lab import wait_until
-from topologies import add_fast_hosts, add_lan_host, leaf, neighbours, run_tests, start
+from support.host import BUILD, COMMAND
+from support.topologies import add_fast_hosts, add_lan_host, leaf, neighbours, run_tests, start
+from support.waiting import SLACK, eventually
 
 
 def hearsay(host, *words):
@@ -25,7 +25,7 @@ def check_run(lab, asker, target):
         f'[[run]]\nfrom = ["{asker.ask(op="key")["node"]}"]\nuser = "{getpass.getuser()}"\n')
     lab.start_program(target.namespace, BUILD / "handlers/hearsay-handlers", "--handlers", handlers, "--state", state,
                       "--run", runtime, "--socket", target.socket)
-    wait_until(lambda: target.ask(op="status")["api"]["subscribers"], 10, "hearsay-handlers is connected")
+    eventually(lambda: target.ask(op="status")["api"]["subscribers"], "hearsay-handlers is connected", 10)
     result = json.loads(hearsay(asker, "run", "--json", "--to", target.name, "seq", "3000").splitlines()[0])
     assert result["output"].split() == [str(number) for number in range(1, 3001)], result
 
@@ -33,15 +33,15 @@ def check_run(lab, asker, target):
 def check_ask(lab, asker, target):
     topic = f"load/{target.name}"
     start_hearsay(lab, target, "answer", topic, "--exec", "echo", "nearly idle")
-    wait_until(lambda: "nearly idle" in target.command("ask", topic, "--to", target.name).stdout, 10, "it answers")
+    eventually(lambda: "nearly idle" in target.command("ask", topic, "--to", target.name).stdout, "it answers", 10)
     assert "nearly idle" in hearsay(asker, "ask", topic, "--to", target.name), "no answer to an addressed question"
     assert "nearly idle" in asker.command("ask", topic).stdout, "no answer to a question for all"
 
 
 def check_value(setter, getter):
     hearsay(setter, "set", f"mode/{setter.name}", "night")
-    wait_until(lambda: getter.command("get", "--raw", f"mode/{setter.name}").stdout.strip() == "night", 10,
-               f"{getter.name} has the value")
+    eventually(lambda: getter.command("get", "--raw", f"mode/{setter.name}").stdout.strip() == "night",
+               f"{getter.name} has the value", 10)
 
 
 def since(host, topic, count):
@@ -55,7 +55,7 @@ def check_reading(lab, server, laptop):
 
     def follows(*payloads):
         expected.extend(payloads)
-        wait_until(lambda: set(printed.read_text().split()) >= set(expected), 20, f"--follow prints {payloads}")
+        eventually(lambda: set(printed.read_text().split()) >= set(expected), f"--follow prints {payloads}", 20)
         assert sorted(printed.read_text().split()) == sorted(expected), printed.read_text()
 
     def publish(topic, payload, lifetime="10m"):
@@ -92,7 +92,7 @@ def commands_work_on_a_leaf_behind_nat(lab):
     full = add_fast_hosts(lab, 3)
     laptop = add_lan_host(lab, "laptop", is_behind_nat=True, flood=leaf("alarm/*"))
     start(lab)
-    wait_until(lambda: len(neighbours(laptop)) == 2, 30, "the leaf has two hubs")
+    eventually(lambda: len(neighbours(laptop)) == 2, "the leaf has two hubs", 30)
     hubs = neighbours(laptop)
     server = next(host for host in full if host.name not in hubs)  # so that everything is relayed
     for one, other in ((server, laptop), (laptop, server)):

@@ -1,6 +1,6 @@
 """A message with an hour to live reaches a host that was offline, however much was published after it."""
-import delivery
-from topologies import run_tests
+from support import delivery
+from support.topologies import run_tests
 
 
 def more_batches_than_the_window_do_not_end_it(lab):

@@ -13,9 +13,10 @@ import socket
 import subprocess
 import time
 
-from api import connect
-from host import end_with_parent
-from lab import SLACK, Lab, Skip, main_of, run, wait_until
+from support.api import connect
+from support.host import end_with_parent
+from support.lab import Lab, Skip, main_of, run
+from support.waiting import SLACK, eventually
 
 F_SETPIPE_SZ = 1031
 NOBODY = pwd.getpwnam("nobody")
@@ -77,7 +78,7 @@ def test_few_descriptors(lab):
     assert not any("inotify" in each for each in opened), opened
     with host.api() as first:
         others = [connect(host.socket, 5) for _ in range(100)]
-        wait_until(lambda: "Too many open files" in host.log_tail(), 5, "the log says what is short")
+        eventually(lambda: "Too many open files" in host.log_tail(), "the log says what is short", 5)
         before = processor_time(host.process)
         time.sleep(1)
         assert processor_time(host.process) - before < 0.3, "it spins"
@@ -151,7 +152,7 @@ def test_greedy_user(lab):
     host.socket.chmod(0o666)
     with greedy_nobody(host.socket) as held:
         assert held >= 40, held
-        wait_until(lambda: "from the user nobody" in health_of(host), 5, "status names the user")
+        eventually(lambda: "from the user nobody" in health_of(host), "status names the user", 5)
         shown = host.command("status")
         assert "from the user nobody" in shown.stdout, shown
         assert "of the user nobody was refused" in host.log_tail()
@@ -244,7 +245,7 @@ def test_removed_socket(lab):
     host.socket.unlink()
     told = host.command("status")
     assert told.returncode == 0 or "somebody has removed its socket" in told.stderr, told.stderr
-    wait_until(host.socket.exists, 5, "the socket is back")
+    eventually(host.socket.exists, "the socket is back", 5)
     assert host.command("status").returncode == 0
     assert host.stop() == 0
     assert "hearsayd is not running" in host.command("status").stderr
@@ -266,9 +267,9 @@ def test_late_name(lab):
         assert host.ask(op="reload")["changed"] == ["node.name"]
         event = json.loads(events.file.readline())
         assert (event["event"], event["name"]) == ("member_updated", "web-1"), event
-    wait_until(lambda: list(host.states()) == ["web-1"], 2, "its members know the new name")
+    eventually(lambda: list(host.states()) == ["web-1"], "its members know the new name", 2)
     run("nsenter", "-t", str(host.process.pid), "-u", "hostname", "web-2")
-    wait_until(lambda: list(host.states()) == ["web-2"], 8, "a name is followed without a reload")
+    eventually(lambda: list(host.states()) == ["web-2"], "a name is followed without a reload", 8)
     assert host.stop() == 0
 
 

@@ -3,9 +3,10 @@
 path carries, and one whose interface comes to carry less loses nothing by it."""
 import itertools
 
-from api import Listener
-from cluster_test import alive_count, publish_round, require_once_everywhere
-from lab import Lab, main_of, run, wait_until
+from support.api import Listener
+from support.broadcast import alive_count, publish_round, require_once_everywhere
+from support.lab import Lab, main_of, run
+from support.waiting import eventually
 
 JUMBO, ETHERNET = 9000, 1500
 MTU = {"jumbo1": JUMBO, "jumbo2": JUMBO, "plain": ETHERNET}
@@ -50,8 +51,8 @@ def test():
             make_hosts(lab)
             lab.start_all()
             hosts = list(lab.hosts.values())
-            wait_until(lambda: all(alive_count(host) == len(hosts) for host in hosts), 10,
-                       "all hosts know all")
+            eventually(lambda: all(alive_count(host) == len(hosts) for host in hosts),
+                       "all hosts know all", 10)
             expected = {(a, b): 8192 if MTU[a] == MTU[b] else 1452
                         for a in MTU for b in MTU if a != b and MTU[a] <= MTU[b]}
             rounds = itertools.count()
@@ -60,7 +61,7 @@ def test():
                 publish(lab, f"first {next(rounds)}")
                 return sizes(lab) == expected
 
-            wait_until(have_grown, 15, f"datagrams: {expected}")
+            eventually(have_grown, f"datagrams: {expected}", 15)
             # Its own interface refuses what is too large: no error, and nothing to wait for.
             sockets = lab.hosts["plain"].ask(op="status")["sockets"]
             assert sockets["send_too_large"] > 0, sockets
@@ -69,7 +70,7 @@ def test():
             publish(lab, "second")
             set_mtu(lab.hosts["jumbo2"].namespace, "eth0", ETHERNET)
             publish(lab, "third")
-            wait_until(lambda: sizes(lab)["jumbo2", "jumbo1"] <= 1452, 10, "smaller datagrams")
+            eventually(lambda: sizes(lab)["jumbo2", "jumbo1"] <= 1452, "smaller datagrams", 10)
             counters = lab.hosts["jumbo2"].ask(op="status")["counters"]
             assert counters["paths_narrowed"] > 0 and counters["links_lost"] == 0, counters
             print(f"all messages once everywhere, also when the MTU fell to {ETHERNET}")

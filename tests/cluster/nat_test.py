@@ -1,9 +1,9 @@
 """Full hosts that nobody can dial."""
 import time
 
-from lab import wait_until
-from topologies import add_fast_hosts, add_lan_host, counter, neighbours, run_tests, start
-from traffic import Publisher, Reader, account, is_exactly_once
+from support.topologies import add_fast_hosts, add_lan_host, counter, neighbours, run_tests, start
+from support.traffic import Publisher, Reader, account, is_exactly_once
+from support.waiting import eventually
 
 QUIET_SECONDS = 10
 
@@ -19,7 +19,7 @@ def ten_hosts_behind_nat_keep_their_links_at_rest(lab):
         return all(map(neighbours, hidden)) and [counter(host, "links_lost") for host in hidden] == before
 
     # A busy machine may cost a link now and then. Churn leaves no quiet period at all.
-    wait_until(keep_their_links, 1.5 * QUIET_SECONDS, f"no link is lost for {QUIET_SECONDS} s")
+    eventually(keep_their_links, f"no link is lost for {QUIET_SECONDS} s", 1.5 * QUIET_SECONDS)
     news = Publisher(hidden[0], "news", rate=0)
     news.offer(1)
     found = account((news, [Reader(host, "news") for host in hidden[1:]]))

@@ -2,8 +2,8 @@
 """`once` for events and handlers: one mail, not one of each host."""
 import json
 
-from host import BUILD
-from serving import Served, lines_of, main, until
+from support.host import BUILD
+from support.serving import Served, lines_of, main, until
 
 
 class OnceForAll(Served):

@@ -1,14 +1,10 @@
 #!/usr/bin/env python3
 """`hearsay once` on every host, as cron would call it."""
 import os
-import sys
 import unittest.mock
 
-from host import ROOT
-from serving import Served, lines_of, main, until, wait_for_each_other
-
-sys.path.append(str(ROOT / "tests/e2e"))
-from bad_days import clock_shim  # noqa: E402
+from support.bad_days import clock_shim
+from support.serving import Served, lines_of, main, until, wait_for_each_other
 
 
 class Once(Served):

@@ -4,8 +4,8 @@ import random
 import subprocess
 import sys
 
-from host import COMMAND
-from serving import Served, is_running, lines_of, main, until
+from support.host import COMMAND
+from support.serving import Served, is_running, lines_of, main, until
 
 
 class Checks(Served):

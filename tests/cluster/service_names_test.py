@@ -6,8 +6,8 @@ import socket
 import sys
 import time
 
-from lab import run
-from serving import ZONE, Served, main, needs, until
+from support.lab import run
+from support.serving import ZONE, Served, main, needs, until
 
 RESOLVED = os.environ.get("HEARSAY_RESOLVED", "/lib/systemd/systemd-resolved")
 WEB = f"web.{ZONE}"

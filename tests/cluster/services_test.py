@@ -4,7 +4,7 @@ import json
 import signal
 import time
 
-from serving import Served, lines_of, main, until
+from support.serving import Served, lines_of, main, until
 
 
 class Services(Served):

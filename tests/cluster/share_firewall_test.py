@@ -1,6 +1,6 @@
 """Files where the TCP port is closed."""
-from file_hosts import FileHosts
-from lab import Lab, main_of, run
+from support.file_hosts import FileHosts
+from support.lab import Lab, main_of, run
 
 
 def close_port(lan, number):

@@ -5,8 +5,9 @@ import shutil
 import signal
 import time
 
-from file_hosts import FileHosts
-from lab import Lab, Skip, main_of, wait_until
+from support.file_hosts import FileHosts
+from support.lab import Lab, Skip, main_of
+from support.waiting import eventually
 
 HOSTS = 16
 SIZE = int(os.environ.get("HEARSAY_SHARE_MB", "2000")) * 10**6
@@ -28,10 +29,10 @@ def test():
             others = range(1, HOSTS)
             assert lan.share(image, "--no-wait").wait(PATIENCE) == 0, lab.logs()
             for step, number in enumerate(sorted(KILLED + ASLEEP), 1):
-                wait_until(lambda: lan.bytes_here(number) >= step * SIZE / 20 or time.sleep(0.3), PATIENCE, "pieces")
+                eventually(lambda: lan.bytes_here(number) >= step * SIZE / 20 or time.sleep(0.3), "pieces", PATIENCE)
                 send(lan, number, signal.SIGKILL if number in KILLED else signal.SIGSTOP)
                 assert not lan.has(number, image), f"host {number} was stopped too late"
-            wait_until(lambda: any(lan.has(number, image) for number in others), PATIENCE, "a first copy")
+            eventually(lambda: any(lan.has(number, image) for number in others), "a first copy", PATIENCE)
             send(lan, 0, signal.SIGKILL)
             print(f"the publisher is gone and has sent {lan.bytes_on_cable(0) / SIZE:.2f} copies", flush=True)
             for number in KILLED:
@@ -39,7 +40,7 @@ def test():
                 lan.start_service(number)
             for number in ASLEEP:
                 send(lan, number, signal.SIGCONT)
-            wait_until(lambda: all(lan.has(number, image) for number in others), PATIENCE, "all copies")
+            eventually(lambda: all(lan.has(number, image) for number in others), "all copies", PATIENCE)
             lan.check(others, image)
             print(f"all have the right bytes; memory at most {lan.memory_mb():.1f} MB")
             assert lan.memory_mb() < 32

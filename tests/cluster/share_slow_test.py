@@ -1,6 +1,7 @@
 """Files over a cable that is slow."""
-from file_hosts import FileHosts
-from lab import Lab, main_of, wait_until
+from support.file_hosts import FileHosts
+from support.lab import Lab, main_of
+from support.waiting import eventually
 
 
 def a_slow_host_at_the_head_of_the_line_is_passed(lan):
@@ -9,13 +10,13 @@ def a_slow_host_at_the_head_of_the_line_is_passed(lan):
     for number in (2, 3):
         lan.services[number].kill()
     assert lan.share(image, "--no-wait").wait(60) == 0
-    wait_until(lambda: lan.bytes_here(1) > 0, 30, "the slow one to be first")
+    eventually(lambda: lan.bytes_here(1) > 0, "the slow one to be first", 30)
     for number in (2, 3):
         lan.start_service(number)
-    wait_until(lambda: lan.has(2, image) and lan.has(3, image), 80, "the fast ones")
+    eventually(lambda: lan.has(2, image) and lan.has(3, image), "the fast ones", 80)
     assert not lan.has(1, image)
     lan.set_cable(1, 1000)
-    wait_until(lambda: lan.has(1, image), 60, "the slow one")
+    eventually(lambda: lan.has(1, image), "the slow one", 60)
     lan.check((1, 2, 3), image)
 
 

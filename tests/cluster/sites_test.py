@@ -1,7 +1,7 @@
 """Two sites with a narrow link between them."""
-import delivery
-from topologies import run_tests
-from traffic import is_exactly_once
+from support import delivery
+from support.topologies import run_tests
+from support.traffic import is_exactly_once
 
 
 def a_publisher_waits_for_a_link_that_only_its_relays_see(lab):

@@ -1,8 +1,8 @@
 """A full host behind 2 Mbit/s."""
-import delivery
-from lab import wait_until
-from topologies import has_finding, lan_with_slow_host, run_tests
-from traffic import Publisher, Reader, account, is_exactly_once
+from support import delivery
+from support.topologies import has_finding, lan_with_slow_host, run_tests
+from support.traffic import Publisher, Reader, account, is_exactly_once
+from support.waiting import eventually
 
 
 def it_gets_all_logs_and_alarms_and_is_named_as_the_limit(lab):
@@ -10,7 +10,7 @@ def it_gets_all_logs_and_alarms_and_is_named_as_the_limit(lab):
     log_readers, alarm_reader = [Reader(sink, "logs"), Reader(slow, "logs")], Reader(slow, "alarm/*")
     with Publisher(source, "logs", delivery.LOG_RATE) as logs, \
             Publisher(source, "alarm/fire", delivery.ALARM_RATE, burst=1) as alarms:
-        wait_until(lambda: has_finding(source, "slow_host", slow.name, "flood.leaf"), 30, "a finding names it")
+        eventually(lambda: has_finding(source, "slow_host", slow.name, "flood.leaf"), "a finding names it", 30)
     found = account((logs, log_readers), (alarms, [alarm_reader]))
     assert is_exactly_once(found) and not alarms.refused(), found
 

@@ -11,8 +11,9 @@ import subprocess
 import threading
 import time
 
-from host import BUILD, DAEMON, end_with_parent
-from lab import Lab, main_of, wait_until
+from support.host import BUILD, DAEMON, end_with_parent
+from support.lab import Lab, main_of
+from support.waiting import eventually
 
 HANDLERS = pathlib.Path(os.environ.get("HEARSAY_HANDLERS", BUILD / "handlers/hearsay-handlers"))
 RATE = 200
@@ -88,7 +89,7 @@ def numbers(path):
 
 
 def check_once(path, count, what):
-    wait_until(lambda: set(range(count)) <= set(numbers(path)), 90, f"{what}: all {count}")
+    eventually(lambda: set(range(count)) <= set(numbers(path)), f"{what}: all {count}", 90)
     time.sleep(1)  # for what comes twice
     twice = [number for number, times in collections.Counter(numbers(path)).items() if times > 1]
     assert not twice, f"{what} twice: {twice[:20]}"
@@ -102,16 +103,16 @@ def upgrade(lab):
             upgraded.inside([BUILD / "client/hearsay", "--socket", upgraded.socket, "subscribe", "t",
                              "--raw", "--follow"]), stdout=out, preexec_fn=end_with_parent)
     handlers = start_handlers(upgraded)
-    wait_until(lambda: upgraded.ask(op="status")["api"]["subscribers"] == 2, 10, "both subscribe")
+    eventually(lambda: upgraded.ask(op="status")["api"]["subscribers"] == 2, "both subscribe", 10)
     publisher = Publisher(publishing)
     for number in range(UPGRADES):
-        wait_until(lambda least=(number + 1) * RATE: publisher.count > least, 30, "messages")
+        eventually(lambda least=(number + 1) * RATE: publisher.count > least, "messages", 30)
         install(upgraded)
         assert upgraded.stop() == 0
         upgraded.start()
         upgraded.wait_ready()
-        wait_until(lambda runs=number + 1: len(handlers.codes) >= runs, 30,
-                   "hearsay-handlers to be started anew")
+        eventually(lambda runs=number + 1: len(handlers.codes) >= runs,
+                   "hearsay-handlers to be started anew", 30)
     count = publisher.stop()
     check_once(shown, count, "shown")
     check_once(upgraded.folder / "handled", count, "handled")
@@ -131,8 +132,8 @@ def test():
         host.daemon_arguments = lambda: host.inside(
             [host.folder / DAEMON.name, "--config", host.folder / "hearsay.toml"])
         lab.start_all()
-        wait_until(lambda: all(set(each.states().values()) == {"alive"} and len(each.states()) == 3
-                               for each in lab.hosts.values()), 20, "all know all")
+        eventually(lambda: all(set(each.states().values()) == {"alive"} and len(each.states()) == 3
+                               for each in lab.hosts.values()), "all know all", 20)
         try:
             upgrade(lab)
         except BaseException:

@@ -7,7 +7,7 @@ from conversation import broken_answers
 from golden import Promises
 
 
-class Api(Promises):
+class LocalApi(Promises):
     def test_every_answer_has_what_it_had(self):
         for release in self.releases():
             recorded = json.loads((release / "api.json").read_text())

@@ -4,10 +4,10 @@ import getpass
 import subprocess
 from collections.abc import Iterator
 
-from api import Listener
-from lab import wait_until
 from mixed import BuiltHost, join_all, lan, meet
 from release import Build
+from support.api import Listener
+from support.waiting import eventually
 from upgrade import module_of, replace_daemon
 
 NO_KEEPERS = "nothing to show: the release knows no keeper"
@@ -22,24 +22,24 @@ def decided_at(host: BuiltHost) -> tuple[object, ...]:
 
 
 def agree(hosts: list[BuiltHost]) -> None:
-    wait_until(lambda: all(decided_at(host) == decided_at(hosts[0]) for host in hosts), PATIENCE,
-               "all hold the same decisions")
+    eventually(lambda: all(decided_at(host) == decided_at(hosts[0]) for host in hosts),
+               "all hold the same decisions", PATIENCE)
 
 
 def require_roles(hosts: list[BuiltHost], name: str, roles: list[str]) -> None:
-    wait_until(lambda: all(any(each["name"] == name and each["roles"] == roles
+    eventually(lambda: all(any(each["name"] == name and each["roles"] == roles
                                for each in host.ask(op="network.rules")["hosts"]) for host in hosts),
-               PATIENCE, f"{name} has {roles} for all")
+               f"{name} has {roles} for all", PATIENCE)
 
 
 def let_in(host: BuiltHost, token: str, at: BuiltHost) -> None:
     """25bfaef may show its pass too early, and does it again only when it is given the token again."""
     host.run("network", "join", input=token)
-    wait_until(lambda: host.name in at.states(), PATIENCE, f"{host.name} is known")
+    eventually(lambda: host.name in at.states(), f"{host.name} is known", PATIENCE)
     if host.build.commit == "25bfaef":
         host.run("network", "join", input=token)
-    wait_until(lambda: any(each["name"] == host.name and each["standing"] == "in"
-                           for each in at.ask(op="network.rules")["hosts"]), PATIENCE, f"{host.name} is in")
+    eventually(lambda: any(each["name"] == host.name and each["standing"] == "in"
+                           for each in at.ask(op="network.rules")["hosts"]), f"{host.name} is in", PATIENCE)
 
 
 def require_heard(hosts: list[BuiltHost], allowed: set[str]) -> None:
@@ -51,7 +51,7 @@ def require_heard(hosts: list[BuiltHost], allowed: set[str]) -> None:
     def has_all(listener: Listener) -> bool:
         listener.receive()
         return {payload.decode() for _, payload in listener.messages} == allowed
-    wait_until(lambda: all(map(has_all, listeners)), PATIENCE, f"all hear {allowed}")
+    eventually(lambda: all(map(has_all, listeners)), f"all hear {allowed}", PATIENCE)
 
 
 def restart(*hosts: BuiltHost) -> None:
@@ -121,8 +121,8 @@ def secret_over_the_network(old: Build, new: Build) -> str:
                 before = rotating.run("network", "token")
                 token = rotating.run("network", "rotate")
                 assert token != before
-                wait_until(lambda: all(host.run("network", "token") == token for host in hosts), PATIENCE,
-                           "all have the new secret")
+                eventually(lambda: all(host.run("network", "token") == token for host in hosts),
+                           "all have the new secret", PATIENCE)
             require_heard(hosts, {host.name for host in hosts})
             return "a keeper of either build replaced the secret on all hosts"
         first = keeper.command("network", "rotate", "--wait", "1s")
@@ -151,7 +151,7 @@ def handlers_at(host: BuiltHost) -> Iterator[None]:
                            "--socket", host.socket], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                           stderr=subprocess.DEVNULL) as process:
         try:
-            wait_until(lambda: host.ask(op="status")["api"]["subscribers"] > 0, PATIENCE, "handlers listen")
+            eventually(lambda: host.ask(op="status")["api"]["subscribers"] > 0, "handlers listen", PATIENCE)
             yield
         finally:
             process.terminate()
@@ -159,7 +159,7 @@ def handlers_at(host: BuiltHost) -> Iterator[None]:
 
 def require_runs(host: BuiltHost, *texts: str) -> None:
     ran = host.folder / "ran"
-    wait_until(lambda: texts[-1] in ran.read_text().split(), PATIENCE, f"the handler runs for {texts[-1]}")
+    eventually(lambda: texts[-1] in ran.read_text().split(), f"the handler runs for {texts[-1]}", PATIENCE)
     assert tuple(ran.read_text().split()) == texts, ran.read_text()
 
 
@@ -182,8 +182,8 @@ def places_and_journal(old: Build, new: Build) -> str:
         with handlers_at(host):
             other.run("publish", "job", "second")
             require_runs(host, "first", "second")
-            wait_until(lambda: (host.folder / "runs/runs").read_text().count("end ") == 2,
-                       PATIENCE, "the journal has both runs")
+            eventually(lambda: (host.folder / "runs/runs").read_text().count("end ") == 2,
+                       "the journal has both runs", PATIENCE)
         host.stop()
         readers.write_bytes(places)
         other.run("publish", "job", "third")
@@ -226,7 +226,7 @@ def kept_state(old: Build, new: Build) -> str:
         late.run("network", "role", "ops", "keeper", "--remove")
         agree(members)
         require_heard(members, {"invited", "late"})
-        wait_until(lambda: [each["value"] for each in late.ask(op="get")["values"]] == ["v"], PATIENCE, "the value")
+        eventually(lambda: [each["value"] for each in late.ask(op="get")["values"]] == ["v"], "the value", PATIENCE)
         before = decided_at(keeper)
         for host in (invited, late):
             host.stop()

@@ -2,8 +2,8 @@
 import unittest
 
 from golden import Promises
-from harness import HEARSAY, HEARSAYD
 from record_command import WAITS, run
+from support.harness import HEARSAY, HEARSAYD
 
 PROGRAMS = {"hearsay": HEARSAY, "hearsayd": HEARSAYD}
 

@@ -6,18 +6,14 @@ names choose among them. Ends with 1 when a promise is broken, with 77 where no 
 be made.
 """
 import os
-import pathlib
 import sys
 import time
 import traceback
 from collections.abc import Callable
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "e2e")]
-
-from lab import SKIPPED, Skip  # noqa: E402
-from release import GOLDEN, Build, release, this_tree  # noqa: E402
-from scenarios import SCENARIOS  # noqa: E402
+from release import GOLDEN, Build, release, this_tree
+from scenarios import SCENARIOS
+from support.lab import SKIPPED, Skip
 
 Scenario = Callable[[Build, Build], str]
 

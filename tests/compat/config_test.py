@@ -4,7 +4,7 @@ import json
 import unittest
 
 from golden import Promises, output_of
-from harness import HEARSAY
+from support.harness import HEARSAY
 
 
 def changes(file, old, new):

@@ -23,14 +23,11 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-
-import harness  # noqa: E402
-from shape import broken  # noqa: E402
+from shape import broken
+from support import harness
 
 PATIENCE = 15.0  # seconds for any one step
 

@@ -6,7 +6,8 @@ import os
 import signal
 import subprocess
 
-import harness
+from support import harness
+from support.waiting import eventually
 
 
 class FullHost(contextlib.ExitStack):
@@ -59,7 +60,7 @@ class FullHost(contextlib.ExitStack):
             with self.daemon.api() as api:
                 api.call("ask", b"", topic=topic, to=[self.name])
                 return api.next_event("answer")[0]["status"] != "nobody"
-        harness.eventually(answers, f"{self.name} to answer {topic}")
+        eventually(answers, f"{self.name} to answer {topic}")
 
     def start_runs(self, *keys):
         (self.folder / "handlers.d/run.toml").write_text(
@@ -83,11 +84,11 @@ class FullHost(contextlib.ExitStack):
         return file.read_text().splitlines() if file.exists() else []
 
     def wait_for_links(self, count):
-        harness.eventually(lambda: len(self.listed("links")) == count, f"{self.name} to have {count} links")
+        eventually(lambda: len(self.listed("links")) == count, f"{self.name} to have {count} links")
 
     def wait_for(self, other, state):
-        harness.eventually(lambda: self.daemon.members().get(other.name, {}).get("state") == state,
-                           f"{other.name} to be {state} on {self.name}")
+        eventually(lambda: self.daemon.members().get(other.name, {}).get("state") == state,
+                   f"{other.name} to be {state} on {self.name}")
 
 
 @contextlib.contextmanager

@@ -3,14 +3,12 @@ its commit; every later tree must keep what any of them promises."""
 import os
 import pathlib
 import subprocess
-import sys
+
+from support.harness import Case
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 RELEASES = sorted(path for path in (HERE / "released").iterdir() if path.is_dir())
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-from harness import Case  # noqa: E402
 
 
 class Promises(Case):

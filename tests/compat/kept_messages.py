@@ -1,11 +1,11 @@
 """Messages that live for days, in one network with hosts of a release."""
 import json
 
-from api import Listener
-from lab import wait_until
 from later_kinds import losses
 from mixed import BuiltHost, join_all, lan, meet
 from release import Build
+from support.api import Listener
+from support.waiting import eventually
 
 
 def delivered(host: BuiltHost) -> int:
@@ -18,19 +18,19 @@ def handed_on(ends: Build, between: Build) -> None:
         join_all(hosts)
         publisher, relay, off = hosts
         off.stop()
-        wait_until(lambda: publisher.states()["off"] == "left", 15, "one has left")
+        eventually(lambda: publisher.states()["off"] == "left", "one has left", 15)
         sent = json.loads(publisher.run("publish", "deploy", "x" * 60_000, "--lifetime", "7d", "--json"))
         assert (sent["hosts"], sent["too_old"], sent["away"]) == (2, [], ["off"]), sent
-        wait_until(lambda: publisher.ask(op="kept")["kept"][0]["waiting"] == ["off"], 15, "the receipt")
+        eventually(lambda: publisher.ask(op="kept")["kept"][0]["waiting"] == ["off"], "the receipt", 15)
         publisher.stop()
         off.start()
         off.wait_ready()
-        wait_until(lambda: [one["bytes"] for one in off.ask(op="kept")["kept"]] == [60_000], 20, "it is handed on")
+        eventually(lambda: [one["bytes"] for one in off.ask(op="kept")["kept"]] == [60_000], "it is handed on", 20)
         publisher.build = between
         publisher.start()
         publisher.wait_ready()
         publisher.ask(op="withdraw", message=sent["message"])
-        wait_until(lambda: not any(host.ask(op="kept")["kept"] for host in (relay, off)), 20, "it is withdrawn")
+        eventually(lambda: not any(host.ask(op="kept")["kept"] for host in (relay, off)), "it is withdrawn", 20)
 
 
 def kept_messages(old: Build, new: Build) -> str:
@@ -42,14 +42,14 @@ def kept_messages(old: Build, new: Build) -> str:
         join_all(hosts)
         publisher, old1, new2, old2, off = hosts
         off.stop()
-        wait_until(lambda: all(host.ask(op="status")["links"] == 3 for host in hosts[:4]), 15, "new3 is gone")
+        eventually(lambda: all(host.ask(op="status")["links"] == 3 for host in hosts[:4]), "new3 is gone", 15)
         listener = Listener(old1.name, old1.socket, ["*"])
         before = losses(old1), losses(old2)
         sent = json.loads(publisher.run("publish", "deploy", "x" * 60_000, "--lifetime", "7d", "--json"))
         assert (sent["hosts"], sent["too_old"], sent["away"]) == (2, ["old1", "old2"], ["new3"]), sent
-        wait_until(lambda: "  new3; too old: old1, old2" in publisher.run("kept"), 10, "new2 has got it")
+        eventually(lambda: "  new3; too old: old1, old2" in publisher.run("kept"), "new2 has got it", 10)
         publisher.run("publish", "deploy", "brief")
-        wait_until(lambda: delivered(old1) and delivered(old2), 10, "the old hosts hear what is not kept")
+        eventually(lambda: delivered(old1) and delivered(old2), "the old hosts hear what is not kept", 10)
         listener.receive()
         assert [payload for _, payload in listener.messages] == [b"brief"], listener.messages
         assert (losses(old1), losses(old2)) == before, (losses(old1), losses(old2))
@@ -59,5 +59,5 @@ def kept_messages(old: Build, new: Build) -> str:
             host.start()
             host.wait_ready()
         meet(hosts)
-        wait_until(lambda: new2.run("kept").endswith("nobody; too old: old1\n"), 20, "new3 and old2 have got it")
+        eventually(lambda: new2.run("kept").endswith("nobody; too old: old1\n"), "new3 and old2 have got it", 20)
         return "the old hosts were named and saw nothing of it; one that was off got it, and one that was upgraded"

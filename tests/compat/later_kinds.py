@@ -4,10 +4,11 @@ import pathlib
 import sys
 import time
 
-from api import Api, Listener
-from lab import Lab, wait_until
 from mixed import BuiltHost, join_all, lan
 from release import Build
+from support.api import Api, Listener
+from support.lab import Lab
+from support.waiting import eventually, time_until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
 
@@ -72,13 +73,13 @@ def kept_network(old: Build, new: Build) -> str:
         join_all(hosts)
         listeners = [Listener(host.name, host.socket, ["t", "deploy*"]) for host in hosts[:4]]
         kept[0].run("network", "ban", "d")
-        took = wait_until(lambda: all(standing(host, "d") == "out" for host in hosts[:4]), 1,
-                          "the ban is in force")
+        took = time_until(lambda: all(standing(host, "d") == "out" for host in hosts[:4]),
+                          "the ban is in force", 1)
         # It tries some links yet, on which it is told nothing but the ban.
-        wait_until(lambda: neighbours(out) <= {"old"}, 5, "d has no links with the others")
+        eventually(lambda: neighbours(out) <= {"old"}, "d has no links with the others", 5)
         kept[0].run("network", "allow", "deploy*", "ops")
-        wait_until(lambda: all(host.ask(op="network.rules")["topics"] for host in kept), 2,
-                   "all know the rule")
+        eventually(lambda: all(host.ask(op="network.rules")["topics"] for host in kept),
+                   "all know the rule", 2)
         kept[1].run("publish", "t", "inside")
         released.run("publish", "t", "from a released host")
         released.run("publish", "deploy", "against the rule, of which it knows nothing")
@@ -94,10 +95,10 @@ def kept_network(old: Build, new: Build) -> str:
             host.stop()
             host.start()
             host.wait_ready()
-        wait_until(lambda: len(neighbours(kept[0])) >= 3, 10, "they are linked again")
-        wait_until(lambda: neighbours(out) <= {"old"}, 5, "d is out after a restart")
+        eventually(lambda: len(neighbours(kept[0])) >= 3, "they are linked again", 10)
+        eventually(lambda: neighbours(out) <= {"old"}, "d is out after a restart", 5)
         kept[0].run("network", "unban", "d")
-        wait_until(lambda: neighbours(out) >= {"a", "b", "c"}, 30, "d is back")
+        eventually(lambda: neighbours(out) >= {"a", "b", "c"}, "d is back", 30)
         return (f"a host was out everywhere in {took:.1f} s, stayed out over restarts and was let in "
                 "again; a released host stays in, and nobody hears what a rule keeps from it")
 
@@ -131,8 +132,8 @@ def questions(old: Build, new: Build) -> str:
                 missing = last_event(api)["missing"]
                 assert missing == [], missing
             assert api.ask(op="set", key="k", value="v")["ok"]
-        wait_until(lambda: all(host.ask(op="get")["values"] for host in others
-                               if host.build.knows_keepers), 5, "the others know the value")
+        eventually(lambda: all(host.ask(op="get")["values"] for host in others
+                               if host.build.knows_keepers), "the others know the value", 5)
         time.sleep(1)
         for listener in listeners:
             listener.receive()

@@ -2,11 +2,11 @@
 import contextlib
 import time
 
-from lab import wait_until
 from mixed import BuiltHost, join_all, lan, meet
 from release import Build
-from topologies import counter, has_finding, neighbours
-from traffic import Publisher, Reader, account, is_exactly_once
+from support.topologies import counter, has_finding, neighbours
+from support.traffic import Publisher, Reader, account, is_exactly_once
+from support.waiting import eventually
 
 
 def exchange(hosts: list[BuiltHost], topic: str, meanwhile=lambda: None) -> None:
@@ -31,8 +31,8 @@ def leaf_host(old: Build, new: Build) -> str:
         old1, old2, leaf, hub = hosts
 
         def wait_for_hub():
-            wait_until(lambda: neighbours(leaf) == {"hub"} and not has_finding(leaf, "no_hub"), 30,
-                       "the leaf has its hub and no other link")
+            eventually(lambda: neighbours(leaf) == {"hub"} and not has_finding(leaf, "no_hub"),
+                       "the leaf has its hub and no other link", 30)
 
         def add_hub():
             hub.run("network", "join", input=old1.run("network", "token").split()[-1])
@@ -41,7 +41,7 @@ def leaf_host(old: Build, new: Build) -> str:
 
         def kill_hub():
             hub.kill()
-            wait_until(lambda: neighbours(leaf) == {"old1", "old2"}, 30, "the leaf falls back on the old hosts")
+            eventually(lambda: neighbours(leaf) == {"old1", "old2"}, "the leaf falls back on the old hosts", 30)
 
         leaf.stop()
         with (leaf.folder / "hearsay.toml").open("a") as config:
@@ -50,7 +50,7 @@ def leaf_host(old: Build, new: Build) -> str:
         leaf.wait_ready()
         join_all(hosts[:3])
         exchange(hosts[:3], "alarm/no-hub")
-        wait_until(lambda: has_finding(leaf, "no_hub"), 60, "the leaf says that it has no hub")
+        eventually(lambda: has_finding(leaf, "no_hub"), "the leaf says that it has no hub", 60)
         exchange(hosts[:3], "alarm/hub-joins", add_hub)
 
         wait_for_hub()

@@ -59,7 +59,6 @@ def main() -> None:
     build = release(commit)
     # What talks to daemons looks these up when it is imported.
     os.environ.update(HEARSAYD=str(build.daemon), HEARSAY=str(build.command))
-    sys.path.insert(0, str(HERE.parent / "e2e"))
     from record_command import record_command
     from record_config import record_config
     from record_library import record_library

@@ -1,11 +1,12 @@
-"""Networks of hosts that run different builds: tests/cluster/lab.py with a build for each host."""
+"""Networks of hosts that run different builds: tests/support/lab.py with a build for each host."""
 import contextlib
 import subprocess
 from collections.abc import Iterator
 
-from host import Host
-from lab import Lab, wait_until
 from release import Build
+from support.host import Host
+from support.lab import Lab
+from support.waiting import time_until
 
 
 class BuiltHost(Host):
@@ -52,8 +53,8 @@ def join_all(hosts: list[BuiltHost]) -> None:
 
 
 def meet(hosts: list[BuiltHost]) -> float:
-    return wait_until(lambda: all(list(host.states().values()).count("alive") == len(hosts)
-                                  for host in hosts), 30, f"all {len(hosts)} hosts know all")
+    return time_until(lambda: all(list(host.states().values()).count("alive") == len(hosts)
+                                  for host in hosts), f"all {len(hosts)} hosts know all", 30)
 
 
 def members_of(host: BuiltHost) -> dict[str, tuple[object, ...]]:

@@ -4,7 +4,8 @@ import pathlib
 import shutil
 import tempfile
 
-import harness
+from support import harness
+from support.waiting import eventually
 
 
 def joined(folder, name, first, token):
@@ -16,12 +17,12 @@ def joined(folder, name, first, token):
 def use(daemons):
     """Until everybody has what everybody said."""
     for daemon in daemons:
-        harness.eventually(lambda d=daemon: len(harness.alive(d)) == len(daemons), "all members")
+        eventually(lambda d=daemon: len(harness.alive(d)) == len(daemons), "all members")
         for number in range(20):
             daemon.call("publish", b"%d" % number, topic="compat", lifetime=3600)
     for daemon in daemons:
-        harness.eventually(lambda d=daemon: d.call("status")["counters"]["messages_delivered"]
-                           == 20 * len(daemons), "all messages")
+        eventually(lambda d=daemon: d.call("status")["counters"]["messages_delivered"]
+                   == 20 * len(daemons), "all messages")
 
 
 def what_it_holds(daemon, others):
@@ -70,7 +71,7 @@ def record_tokens(file: pathlib.Path) -> None:
                 alpha.call("network.rotate", step="add")
                 note()
             alpha.call("network.leave")
-            harness.eventually(lambda: not alpha.call("network.show")["leaving"], "the goodbye")
+            eventually(lambda: not alpha.call("network.show")["leaving"], "the goodbye")
             alpha.call("network.open", name="fair")
             note()
         finally:

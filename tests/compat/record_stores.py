@@ -7,8 +7,8 @@ import tempfile
 import time
 
 from full_host import network
-from harness import eventually
 from release import run
+from support.waiting import eventually
 
 WEEK = 7 * 86400
 SHARED = {"notes.txt": "one file\n", "site/index.html": "<p>a folder</p>\n", "site/é/empty": ""}

@@ -3,12 +3,12 @@ import getpass
 import subprocess
 import tempfile
 
-from api import Listener
 from full_host import network
-from host import end_with_parent
-from lab import wait_until
 from mixed import BuiltHost, join_all, lan
 from release import Build
+from support.api import Listener
+from support.host import end_with_parent
+from support.waiting import eventually
 
 
 def allow(host: BuiltHost, key: str) -> subprocess.Popen[bytes]:
@@ -40,7 +40,7 @@ def run_command(old: Build, new: Build) -> str:
         listener = Listener(released.name, released.socket, ["*"])
         service = allow(willing, asker.ask(op="key")["node"])
         try:
-            wait_until(lambda: willing.ask(op="status")["api"]["subscribers"], 20, "the service listens")
+            eventually(lambda: willing.ask(op="status")["api"]["subscribers"], "the service listens", 20)
             for options in ([], ["--at-once", "1"], ["--later", "7d"]):
                 done = subprocess.run([new.command, "--socket", asker.socket, "run", *options, "echo", "up"],
                                       capture_output=True, text=True, timeout=60, check=False)

@@ -7,14 +7,10 @@ import pathlib
 import subprocess
 import tempfile
 
-import harness
-from api import Listener
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
-from cluster_test import publish_round, require_once_everywhere
 from conversation import broken_answers
 from exit_codes import exit_codes
 from kept_messages import kept_messages
-from lab import wait_until
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import leaf_host
 from mixed import BuiltHost, join_all, lan, require_agreement
@@ -22,6 +18,10 @@ from release import GOLDEN, Build
 from run_command import run_command
 from services_and_duties import services_and_duties
 from shared_files import shared_files
+from support import harness
+from support.api import Listener
+from support.broadcast import publish_round, require_once_everywhere
+from support.waiting import eventually
 from upgrade import there_and_back, upgrade
 
 LARGE = 300_000  # bytes: a message of many chunks, which neighbours ask each other for
@@ -38,8 +38,8 @@ def one_network(old: Build, new: Build) -> str:
         publish_round(hosts, texts)
         took = require_once_everywhere(listeners, set(texts), 20)
         hosts[1].run("tags", "set", "role=db")
-        wait_until(lambda: all("role" in member_tags(host, hosts[1]) for host in hosts), 5,
-                   "all see a new tag")
+        eventually(lambda: all("role" in member_tags(host, hosts[1]) for host in hosts),
+                   "all see a new tag", 5)
         require_agreement(hosts)
         leave_and_fail(hosts)
         return (f"{len(texts)} messages of 6 hosts came once on each within {took:.1f} s; the lists "
@@ -56,8 +56,8 @@ def leave_and_fail(hosts: list[BuiltHost]) -> None:
     leaving.stop()
     failing.kill()
     for gone, state in ((leaving, "left"), (failing, "failed")):
-        wait_until(lambda: all(host.states()[gone.name] == state for host in others), 15,
-                   f"{gone.name} has {state} for all")
+        eventually(lambda: all(host.states()[gone.name] == state for host in others),
+                   f"{gone.name} has {state} for all", 15)
 
 
 def changing_the_secret(old: Build, new: Build) -> str:
@@ -71,8 +71,8 @@ def changing_the_secret(old: Build, new: Build) -> str:
         hosts[1].stop()
         hosts[1].start()
         hosts[1].wait_ready()
-        wait_until(lambda: all(host.states() == dict.fromkeys(hosts[0].states(), "alive")
-                               for host in hosts), 20, "all are alive with the new secret")
+        eventually(lambda: all(host.states() == dict.fromkeys(hosts[0].states(), "alive")
+                               for host in hosts), "all are alive with the new secret", 20)
         # Name, how one joins and the number of secrets; a later release may say more below.
         shown = {tuple(host.run("network", "show").splitlines()[:3]) for host in hosts}
         assert len(shown) == 1, shown

@@ -6,7 +6,7 @@ from full_host import network
 from mixed import join_all, lan
 from record_stores import offer_service
 from release import Build
-from serving import Machine, lines_of, until
+from support.serving import Machine, lines_of, until
 
 
 def take_turns(first: Build, second: Build) -> None:

@@ -4,7 +4,7 @@ import shutil
 import unittest
 
 from golden import Promises
-from harness import eventually
+from support.waiting import eventually
 
 
 def is_network(daemon, told):

@@ -8,11 +8,11 @@ import unittest
 from unittest.mock import ANY
 
 from golden import ROOT, Promises
-from bad_days import set_clock
 from full_host import FullHost
-from harness import eventually
 from record_stores import offer_service, results_in
 from release import run, this_tree
+from support.bad_days import set_clock
+from support.waiting import eventually
 
 
 class Stores(Promises):

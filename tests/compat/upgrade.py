@@ -6,10 +6,10 @@ import threading
 import time
 from types import ModuleType
 
-from api import Api
-from lab import wait_until
 from mixed import BuiltHost, join_all, lan, meet, members_of
 from release import Build
+from support.api import Api
+from support.waiting import eventually
 
 RATE = 100     # messages a second of each publisher
 BEFORE = 3.0   # seconds of talk before the stop, and after the start
@@ -113,8 +113,8 @@ def upgrade(old: Build, new: Build) -> str:
             publisher.join(20)
         said = {text: at for publisher in publishers for text, at in publisher.said.items()}
         late = {text for text, at in said.items() if at > ended}
-        wait_until(lambda: late <= set(reader.seen), 15, f"all {len(late)} messages said after the "
-                   f"stop; missing: {sorted(late - set(reader.seen))[:5]}")
+        eventually(lambda: late <= set(reader.seen), f"all {len(late)} messages said after the "
+                   f"stop; missing: {sorted(late - set(reader.seen))[:5]}", 15)
         time.sleep(1)  # whatever comes twice comes now
         is_over.set()
         reader.join(5)

@@ -6,7 +6,8 @@ import threading
 import time
 import unittest
 
-from harness import Case, eventually
+from support.harness import Case
+from support.waiting import eventually
 
 
 class Verbs(Case):

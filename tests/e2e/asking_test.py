@@ -2,19 +2,14 @@
 import ctypes
 import logging
 import os
-import pathlib
-import sys
 import threading
 import time
 import unittest
 
-import sanitizer_runtime
-from harness import Case, eventually
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-
-import hearsay
-
+from support import sanitizer_runtime
+from support.harness import Case
+from support.python_client import hearsay
+from support.waiting import eventually
 
 
 class Asking(Case):

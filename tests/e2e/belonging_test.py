@@ -4,7 +4,9 @@ import signal
 import subprocess
 import unittest
 
-from harness import PATIENCE, Case, Refused, alive, eventually
+from support.api import Refused
+from support.harness import Case, alive
+from support.waiting import PATIENCE, eventually
 
 
 def host_at(daemon, name):

@@ -3,8 +3,10 @@ import signal
 import time
 import unittest
 
-from bad_days import HOUR, findings, set_clock
-from harness import Case, Refused, alive, eventually
+from support.api import Refused
+from support.bad_days import HOUR, findings, set_clock
+from support.harness import Case, alive
+from support.waiting import eventually
 
 
 def values(daemon):

@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import unittest
 
-from harness import HEARSAY, PATIENCE, Case
+from support.harness import HEARSAY, Case
+from support.waiting import PATIENCE
 
 COMPLETIONS = pathlib.Path(__file__).resolve().parents[2] / "packaging/completions"
 # Each prints, for each of its arguments, what is offered and a line of dashes.

@@ -2,7 +2,8 @@
 import pathlib
 import unittest
 
-from harness import Case, alive, eventually
+from support.harness import Case, alive
+from support.waiting import eventually
 
 BEACONS_ON_LO = '[discovery]\ninterfaces = ["lo"]\nbeacon_interval = "1s"\n'
 

@@ -2,17 +2,15 @@
 import asyncio
 import inspect
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import threading
 import unittest
 
-from harness import PATIENCE, Case, eventually
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-import hearsay  # noqa: E402
+from support.harness import Case
+from support.python_client import hearsay
+from support.waiting import PATIENCE, eventually
 
 BEYOND_THE_WINDOW = 8500  # the daemon sends 8,192 that are not confirmed
 

@@ -5,20 +5,17 @@ HEARSAY_RESTARTS=20 restarts and kills so often (3 by default).
 """
 import asyncio
 import collections
-import pathlib
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
 
-from harness import SLACK, Case, Refused, eventually
-from restarts_test import RESTARTS, Publisher
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-
-import hearsay
+from support.api import Refused
+from support.harness import Case
+from support.python_client import hearsay
+from support.restarts import RESTARTS, Publisher
+from support.waiting import SLACK, eventually
 
 
 class Follower:

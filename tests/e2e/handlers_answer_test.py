@@ -5,14 +5,11 @@ import time
 import unittest
 import unittest.mock
 
-import handlers_test
-from harness import Case, eventually
-from handlers_test import HandlersCase, sleeping
+from support.handlers import PROGRAM, HandlersCase, sleeping
+from support.waiting import eventually
 
 
-class HandlersThatAnswer(Case):
-    handlers_at = HandlersCase.handlers_at
-
+class HandlersThatAnswer(HandlersCase):
     def setUp(self):
         super().setUp()
         self.a, self.b = self.network_of("alpha", "beta")
@@ -82,9 +79,9 @@ class HandlersThatAnswer(Case):
 
     def test_one_that_is_upgraded_leaves_questions_to_others_while_a_command_runs(self):
         program = self.b.folder / "hearsay-handlers"
-        shutil.copy(shutil.which(handlers_test.PROGRAM), program)
+        shutil.copy(shutil.which(PROGRAM), program)
         self.handlers.write("long", "echo began >> $OUT; sleep 64", topic="long")
-        with unittest.mock.patch.object(handlers_test, "PROGRAM", str(program)):
+        with unittest.mock.patch("support.handlers.PROGRAM", str(program)):
             self.start()
         self.a.call("publish", b"x", topic="long")
         eventually(lambda: self.handlers.lines() == ["began"], "the command to run")
@@ -92,8 +89,6 @@ class HandlersThatAnswer(Case):
         eventually(lambda: self.ask("ready") == ("nobody", b""), "nobody to answer")
         self.assertFalse(self.handlers.is_over())
 
-
-del HandlersCase  # its tests are in a file of their own
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -5,17 +5,14 @@ import signal
 import subprocess
 import unittest
 
-import handlers_test
-from harness import PATIENCE, Case, eventually
+from support.handlers import HandlersCase
+from support.waiting import PATIENCE, eventually
 
 GOOD = '[[on]]\ntopic = "t"\nfrom = ["ci"]\nrun = ["/bin/true"]\nuser = "root"\n'
 UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging/debian/hearsay.hearsay-handlers.service"
 
 
-class Commands(Case):
-    handlers_at = handlers_test.HandlersCase.handlers_at
-    alone = handlers_test.HandlersCase.alone
-
+class Commands(HandlersCase):
     def setUp(self):
         super().setUp()
         self.a, self.handlers = self.alone()

@@ -1,18 +1,16 @@
 """Files of handlers that are written, spoilt, mended and removed while messages come."""
 import unittest
 
-import handlers_test
-from harness import HEARSAY, Case, eventually
-from slow_api import slow_api
+from support.handlers import HandlersCase
+from support.harness import HEARSAY
+from support.slow_api import slow_api
+from support.waiting import eventually
 
 # Runs until the test opens the gate.
 GATED = 'n=$(cat); echo "begin $n" >> $OUT; until [ -e $OUT.gate ]; do sleep 0.1; done; echo "end $n" >> $OUT'
 
 
-class Edits(Case):
-    handlers_at = handlers_test.HandlersCase.handlers_at
-    alone = handlers_test.HandlersCase.alone
-
+class Edits(HandlersCase):
     def setUp(self):
         super().setUp()
         self.a, self.handlers = self.alone()

@@ -1,13 +1,11 @@
 """Handlers that ask for a role, and publishers that the daemon has only just met."""
 import unittest
 
-import handlers_test
-from harness import Case, eventually
+from support.handlers import HandlersCase
+from support.waiting import eventually
 
 
-class Roles(Case):
-    handlers_at = handlers_test.HandlersCase.handlers_at
-
+class Roles(HandlersCase):
     def test_a_host_that_was_not_listed_a_moment_ago_has_its_roles(self):
         alpha, = self.network_of("alpha")
         token = alpha.call("network.invite", roles=["ops"])["token"]

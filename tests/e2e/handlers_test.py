@@ -1,93 +1,16 @@
 """hearsay-handlers with a real daemon: commands that run for messages, as the user who runs this."""
 import getpass
-import json
 import os
-import pathlib
 import signal
-import subprocess
 import time
 import unittest
 
-from harness import Case, eventually
-from restarts_test import RESTARTS, Publisher
-
-PROGRAM = os.environ.get("HEARSAY_HANDLERS", "hearsay-handlers")
-
-
-class Handlers:
-    """The service at one daemon, with its folders below that daemon's."""
-
-    def __init__(self, daemon):
-        self.daemon = daemon
-        self.files = daemon.folder / "handlers.d"
-        self.ran = daemon.folder / "ran"
-        self.socket = f"{daemon.folder}/api"
-        self.process = None
-        for name in ("handlers.d", "runs", "run"):
-            (daemon.folder / name).mkdir()
-
-    def write(self, name, script, more="", topic="t", publisher="*"):
-        """A handler whose script has $OUT."""
-        program = self.daemon.folder / f"{name}.sh"
-        program.write_text(f"#!/bin/sh\nOUT={self.ran}\n{script}\n")
-        program.chmod(0o755)
-        self.write_file(name, f'[[on]]\ntopic = "{topic}"\nfrom = ["{publisher}"]\n'
-                              f'run = ["{program}"]\nuser = "{getpass.getuser()}"\n{more}\n')
-
-    def write_file(self, name, text):
-        """As one change of the folder: a draft inside it would make the service read it too early."""
-        new = self.daemon.folder / f".{name}.new"
-        new.write_text(text)
-        new.replace(self.files / f"{name}.toml")
-
-    def begin(self):
-        with (self.daemon.folder / "handlers.log").open("a") as log:
-            self.process = subprocess.Popen(
-                [PROGRAM, "--handlers", str(self.files), "--state", str(self.daemon.folder / "runs"),
-                 "--run", str(self.daemon.folder / "run"), "--socket", self.socket],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def start(self):
-        self.begin()
-        eventually(lambda: self.daemon.call("status")["api"]["subscribers"] > 0 or self.is_over(),
-                   "hearsay-handlers to subscribe")
-        return self
-
-    def processor_time(self):
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def is_over(self):
-        return self.process.poll() is not None
-
-    def stop(self, number=signal.SIGTERM):
-        if self.process is not None and not self.is_over():
-            self.process.send_signal(number)
-            self.process.wait(20)
-
-    @property
-    def log(self):
-        return (self.daemon.folder / "handlers.log").read_text()
-
-    def lines(self):
-        return self.ran.read_text().splitlines() if self.ran.exists() else []
-
-    def status(self):
-        shown = self.daemon.command("handlers", "--json", "--file", str(self.daemon.folder / "run/status"))
-        return {one["name"]: one for one in json.loads(shown.stdout)["handlers"]}
+from support.handlers import HandlersCase, sleeping
+from support.restarts import RESTARTS, Publisher
+from support.waiting import eventually
 
 
-class HandlersCase(Case):
-    def handlers_at(self, daemon):
-        handlers = Handlers(daemon)
-        self.addCleanup(handlers.stop, signal.SIGKILL)
-        return handlers
-
-    def alone(self):
-        a = self.daemon("alpha").start()
-        a.call("network.create", name="office")
-        return a, self.handlers_at(a)
-
+class Commands(HandlersCase):
     def test_a_command_has_the_payload_and_says_who_and_what(self):
         a, handlers = self.alone()
         handlers.write("job", 'echo "$HEARSAY_TOPIC $HEARSAY_NAME $(cat) $USER $(id -un)" >> $OUT; '
@@ -183,9 +106,9 @@ class HandlersCase(Case):
         handlers.start()
         with a.api() as api:
             for _ in range(70):
-                api.socket.sendall(b'{"op":"publish","topic":"t","sizes":[%s]}\n' %
-                                   b",".join([b"1"] * 100) + b"x" * 100)
-                self.assertTrue(api._read()[0]["ok"])
+                api.sock.sendall(b'{"op":"publish","topic":"t","sizes":[%s]}\n' %
+                                 b",".join([b"1"] * 100) + b"x" * 100)
+                self.assertTrue(api.read()[0]["ok"])
         eventually(lambda: "found no room and were dropped" in handlers.log, "it to be told")
         eventually(lambda: handlers.status()["slow.toml"]["dropped"] >= 100, "the status")
 
@@ -252,17 +175,6 @@ class HandlersCase(Case):
         for topic in ("t", "u"):
             eventually(lambda one=topic: a.call("publish", b"x", topic=one) and
                        {"t": "old", "u": "new"}[one] in handlers.lines(), f"the handler of {topic}")
-
-
-def sleeping(seconds):
-    """Whether a `sleep SECONDS` runs somewhere."""
-    for command in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
-        try:
-            if command.read_bytes() == f"sleep\0{seconds}\0".encode():
-                return True
-        except OSError:
-            pass  # it has ended
-    return False
 
 
 if __name__ == "__main__":

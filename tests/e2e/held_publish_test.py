@@ -9,9 +9,11 @@ import time
 import unittest
 import unittest.mock
 
-import sanitizer_runtime
-from harness import BUILD, PATIENCE, Case, eventually
-from python_client_test import hearsay
+from support import sanitizer_runtime
+from support.harness import Case
+from support.host import BUILD
+from support.python_client import hearsay
+from support.waiting import PATIENCE, eventually
 
 LIBRARY = os.environ.get("HEARSAY_LIBRARY", str(BUILD / "client/libhearsay.so"))
 HELD_FOR = 17  # seconds; the command waits 15 for an answer
@@ -38,8 +40,8 @@ class HeldPublish(Case):
         self.enterContext(unittest.mock.patch.object(hearsay, "ANSWER_TIMEOUT", 2))
         # Two minutes' worth, and a topic keeps its order.
         flood = self.enterContext(a.api())
-        flood.socket.sendall(json.dumps({"op": "publish", "topic": "t", "sizes": [1000] * 1000}).encode()
-                             + b"\n" + bytes(1000 * 1000))
+        flood.sock.sendall(json.dumps({"op": "publish", "topic": "t", "sizes": [1000] * 1000}).encode()
+                           + b"\n" + bytes(1000 * 1000))
         eventually(lambda: a.call("status")["waiting"]["topics"], "the flood to wait")
         commands = [pool.submit(subprocess.run, a.command_line("publish", "t", word), input=b"line\n",
                                 timeout=HELD_FOR + 3 * PATIENCE) for word in ("one", "--lines")]

@@ -8,7 +8,8 @@ import subprocess
 import sys
 import unittest
 
-from harness import Case, eventually
+from support.harness import Case
+from support.waiting import eventually
 
 PYTHON = pathlib.Path(__file__).resolve().parents[2] / "client/python"
 SCRIPT = str(PYTHON / "ansible_inventory.py")

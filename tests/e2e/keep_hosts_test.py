@@ -8,7 +8,8 @@ import sys
 import unittest
 import unittest.mock
 
-from harness import PATIENCE, Case, alive, eventually
+from support.harness import Case, alive
+from support.waiting import PATIENCE, eventually
 
 PYTHON = pathlib.Path(__file__).resolve().parents[2] / "client/python"
 sys.path.insert(0, str(PYTHON))

@@ -5,7 +5,9 @@ import shutil
 import subprocess
 import unittest
 
-from harness import HEARSAY, Case, Refused, eventually
+from support.api import Refused
+from support.harness import HEARSAY, Case
+from support.waiting import eventually
 
 
 class Keeper(Case):

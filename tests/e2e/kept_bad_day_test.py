@@ -3,9 +3,9 @@ import shutil
 import signal
 import unittest
 
-from bad_days import DAY, HOUR, come_back, link, set_clock, switch_off
-from harness import eventually
-from kept_test import KeptCase, holds, keep, kept, read
+from support.bad_days import DAY, HOUR, come_back, link, set_clock, switch_off
+from support.kept import KeptCase, holds, keep, kept, read
+from support.waiting import eventually
 
 
 class BadDays(KeptCase):

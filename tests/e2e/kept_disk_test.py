@@ -4,9 +4,9 @@ import resource
 import signal
 import unittest
 
-from bad_days import DAY, back_up, come_back, findings, restore
-from harness import eventually
-from kept_test import KeptCase, holds, keep, kept, read
+from support.bad_days import DAY, back_up, come_back, findings, restore
+from support.kept import KeptCase, holds, keep, kept, read
+from support.waiting import eventually
 
 
 def limit_files(daemon, size):

@@ -3,10 +3,11 @@ import shutil
 import signal
 import unittest
 
-from bad_days import come_back
-from handlers_test import Handlers
-from harness import Case, eventually
-from kept_test import holds, keep
+from support.bad_days import come_back
+from support.handlers import Handlers
+from support.harness import Case
+from support.kept import holds, keep
+from support.waiting import eventually
 
 
 def runs(handlers):

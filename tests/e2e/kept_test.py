@@ -1,47 +1,12 @@
 """Messages that live for days, as people and programs use them."""
 import json
-import pathlib
 import signal
-import sys
 import unittest
 
-from bad_days import DAY, come_back, switch_off
-from harness import Case, Refused, eventually
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-import hearsay  # noqa: E402
-
-
-def keep(daemon, payload, topic="t", lifetime=14 * DAY, **more):
-    return daemon.call("publish", payload, topic=topic, lifetime=lifetime, **more)["message"]
-
-
-def kept(daemon):
-    return daemon.call("kept")["kept"]
-
-
-def holds(daemon, *ids):
-    eventually(lambda: [one["id"] for one in kept(daemon)] == list(ids), f"{daemon.name} to hold {ids}")
-
-
-def read(daemon, last, confirm=True, **how):
-    """Payloads up to that one: for the reader with a name, unless `how` says otherwise."""
-    with daemon.api() as api:
-        api.call("subscribe", topics=["t"], **(how or {"name": "reader", "since": 30 * DAY}))
-        got = []
-        while last not in got:
-            head, payload = api.next_event("message")
-            got.append(payload)
-        if confirm and not how:
-            api.call("confirm", message=head["id"])
-        return got
-
-
-class KeptCase(Case):
-    def refused(self, code, call, *arguments, **keys):
-        with self.assertRaises(Refused) as caught:
-            call(*arguments, **keys)
-        self.assertEqual(caught.exception.code, code)
+from support.bad_days import DAY, come_back, switch_off
+from support.kept import KeptCase, holds, keep, kept, read
+from support.python_client import hearsay
+from support.waiting import eventually
 
 
 class Kept(KeptCase):

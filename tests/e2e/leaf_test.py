@@ -3,18 +3,18 @@ import json
 import signal
 import unittest
 
-import run_test
-from bad_days import come_back, findings
-from harness import eventually
-from python_client_test import hearsay
-from subscriber import Subscriber
+from support.bad_days import come_back, findings
+from support.python_client import hearsay
+from support.runs import RunCase
+from support.subscriber import Subscriber
+from support.waiting import eventually
 
 
 def leaf_config(*topics):
     return f"[flood]\nleaf = true\ntopics = {json.dumps(topics)}\n"
 
 
-class Leaf(run_test.RunCase):
+class Leaf(RunCase):
     def setUp(self):
         super().setUp()
         self.a, self.b = self.network_of("alpha", "beta")

@@ -6,7 +6,8 @@ import subprocess
 import time
 import unittest
 
-from harness import HEARSAYD, SLACK, Case, alive, eventually
+from support.harness import HEARSAYD, Case, alive
+from support.waiting import SLACK, eventually
 
 
 class Lifecycle(Case):

@@ -4,18 +4,17 @@ import signal
 import time
 import unittest
 
-import handlers_test
-from bad_days import come_back, findings, link, switch_off
-from harness import Case, alive, eventually
-from python_client_test import hearsay
-from subscriber import Subscriber
+from support.bad_days import come_back, findings, link, switch_off
+from support.handlers import HandlersCase
+from support.harness import alive
+from support.python_client import hearsay
+from support.subscriber import Subscriber
+from support.waiting import eventually
 
 LIFETIME = 1
 
 
-class Loss(Case):
-    handlers_at = handlers_test.HandlersCase.handlers_at
-
+class Loss(HandlersCase):
     def setUp(self):
         super().setUp()
         self.a, self.b = self.network_of("alpha", "beta")

@@ -3,7 +3,8 @@ import pathlib
 import re
 import unittest
 
-from harness import Case, eventually
+from support.harness import Case
+from support.waiting import eventually
 
 MIB = 1 << 20
 

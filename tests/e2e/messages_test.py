@@ -1,7 +1,9 @@
 """Two and more daemons shake hands, publish and deliver."""
 import unittest
 
-from harness import Case, Refused, alive, eventually
+from support.api import Refused
+from support.harness import Case, alive
+from support.waiting import eventually
 
 
 class Messages(Case):

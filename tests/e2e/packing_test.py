@@ -10,7 +10,7 @@ import tomllib
 import unittest
 import zipfile
 
-from harness import Case
+from support.harness import Case
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 

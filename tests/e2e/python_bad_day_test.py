@@ -11,11 +11,9 @@ import time
 import traceback
 import unittest
 
-from harness import Case, eventually
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-
-import hearsay
+from support.harness import Case
+from support.python_client import hearsay
+from support.waiting import eventually
 
 
 class OwnDeadline(Exception):

@@ -1,18 +1,13 @@
 """The Python module of client/python against real daemons."""
 import datetime
 import os
-import pathlib
 import socket
-import sys
 import threading
 import unittest
 import unittest.mock
 
-from harness import Case
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-
-import hearsay
+from support.harness import Case
+from support.python_client import hearsay
 
 
 class PythonClient(Case):

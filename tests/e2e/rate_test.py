@@ -3,7 +3,9 @@ import subprocess
 import time
 import unittest
 
-from harness import PATIENCE, Case, Refused, eventually
+from support.api import Refused
+from support.harness import Case
+from support.waiting import PATIENCE, eventually
 
 RATE = 32 << 10
 

@@ -4,41 +4,14 @@ second are published: it misses nothing, and what it gets twice was delivered be
 HEARSAY_RESTARTS=20 restarts and kills so often (3 by default).
 """
 import collections
-import os
 import signal
 import threading
 import time
 import unittest
 
-from harness import Case, eventually
-
-RESTARTS = int(os.environ.get("HEARSAY_RESTARTS", "3"))
-PAUSE = 0.005  # seconds between two messages
-
-
-class Publisher(threading.Thread):
-    """Publishes 0, 1, 2, ... until it is stopped."""
-
-    def __init__(self, daemon, text=b"%d"):
-        super().__init__(daemon=True)
-        self.at = daemon
-        self.text = text
-        self.count = 0
-        self.is_over = False
-        self.start()
-
-    def run(self):
-        due = time.monotonic()
-        with self.at.api() as api:
-            while not self.is_over:
-                api.call("publish", self.text % self.count, topic="t")
-                self.count += 1
-                due += PAUSE
-                time.sleep(max(0, due - time.monotonic()))
-
-    def stop(self):
-        self.is_over = True
-        self.join()
+from support.harness import Case
+from support.restarts import RESTARTS, Publisher
+from support.waiting import eventually
 
 
 class Reader(threading.Thread):
@@ -57,13 +30,13 @@ class Reader(threading.Thread):
     def run(self):
         try:
             while not self.is_over:
-                head, payload = self.api.events.pop(0) if self.api.events else self.api._read()
+                head, payload = self.api.events.pop(0) if self.api.events else self.api.read()
                 if head["event"] == "message":
                     self.got.append((int(payload), head["repeat"]))
                     self.last = head["id"]
                 else:
                     self.gaps.append(head)
-        except (EOFError, ConnectionError):
+        except ConnectionError:
             pass
         self.api.close()
 
@@ -111,7 +84,7 @@ class Restarts(Case):
         with b.api() as api:
             stop = threading.Thread(target=b.stop)
             stop.start()
-            with self.assertRaises((EOFError, ConnectionError)):  # Refused would be an answer
+            with self.assertRaises(ConnectionError):  # Refused would be an answer
                 while True:
                     api.call("publish", b"x", topic="t")
             stop.join()

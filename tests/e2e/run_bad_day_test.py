@@ -4,16 +4,13 @@ import pathlib
 import resource
 import shutil
 import signal
-import sys
 import unittest
 import unittest.mock
 
-import handlers_test
-from harness import PATIENCE, eventually
-from run_test import RunCase
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "client/python"))
-import hearsay  # noqa: E402
+from support.handlers import PROGRAM
+from support.python_client import hearsay
+from support.runs import RunCase
+from support.waiting import PATIENCE, eventually
 
 
 class BadDays(RunCase):
@@ -21,8 +18,8 @@ class BadDays(RunCase):
         return hearsay.run(words, path=f"{self.a.folder}/api", **options)
 
     def test_an_upgrade_of_hearsay_itself_runs_once_and_has_its_result(self):
-        program = pathlib.Path(shutil.copy(shutil.which(handlers_test.PROGRAM), self.folder))
-        with unittest.mock.patch.object(handlers_test, "PROGRAM", str(program)):
+        program = pathlib.Path(shutil.copy(shutil.which(PROGRAM), self.folder))
+        with unittest.mock.patch("support.handlers.PROGRAM", str(program)):
             beta, gamma = self.hosts("beta", "gamma")
         words = self.script("echo $HOST >> $OUT; gate; echo upgraded")
         run = self.begin(*words)

@@ -5,9 +5,9 @@ import signal
 import time
 import unittest
 
-from harness import eventually
-from run_bad_day_test import hearsay
-from run_test import RunCase
+from support.python_client import hearsay
+from support.runs import RunCase
+from support.waiting import eventually
 
 WEEK = 7 * 86400
 

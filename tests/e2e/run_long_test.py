@@ -2,8 +2,8 @@
 import signal
 import unittest
 
-from harness import eventually
-from run_test import RunCase
+from support.runs import RunCase
+from support.waiting import eventually
 
 
 class Lost(RunCase):

@@ -7,7 +7,9 @@ import threading
 import time
 import unittest
 
-from harness import Case, Refused, eventually
+from support.api import Refused
+from support.harness import Case
+from support.waiting import eventually
 
 
 class Scripts(Case):
@@ -153,7 +155,7 @@ class Scripts(Case):
             api = beta.api()
             try:
                 return api.call("ping") and api
-            except (Refused, ConnectionError, EOFError):
+            except (Refused, ConnectionError):
                 api.close()
                 return None
 

@@ -13,8 +13,8 @@ import threading
 import time
 import unittest
 
-from harness import PATIENCE, eventually
-from sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.waiting import PATIENCE, eventually
 
 SLOW = {"rate": "512KiB"}
 

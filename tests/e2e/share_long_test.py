@@ -2,7 +2,7 @@
 import os
 import unittest
 
-from sharing import MIB, SharingCase, noise, overwrite
+from support.sharing import MIB, SharingCase, noise, overwrite
 
 MEMORY_MB = 32
 

@@ -7,8 +7,8 @@ import struct
 import subprocess
 import unittest
 
-from harness import eventually
-from sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.waiting import eventually
 
 SEED = int(os.environ.get("HEARSAY_SEED", "1"))
 FILE, FOLDER, LINK = 0, 2, 3

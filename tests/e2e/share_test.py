@@ -7,8 +7,10 @@ import pty
 import subprocess
 import unittest
 
-from harness import BUILD, PATIENCE, alive, eventually
-from sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.harness import alive
+from support.host import BUILD
+from support.sharing import MIB, PIECE, SharingCase, noise, overwrite
+from support.waiting import PATIENCE, eventually
 
 
 class Share(SharingCase):

@@ -2,7 +2,9 @@
 import json
 import unittest
 
-from harness import Case, Refused, eventually
+from support.api import Refused
+from support.harness import Case
+from support.waiting import eventually
 
 
 def payloads(api, count):
@@ -62,7 +64,7 @@ class Since(Case):
             self.assertEqual(from_time.next_event("gap")[0]["reason"], "restarted")
             self.assertEqual(payloads(from_time, 1), [b"kept"])
             from_id.call("subscribe", topics=["t"], since=lost)  # who has that one missed nothing
-            head, payload = from_id.events.pop(0) if from_id.events else from_id._read()
+            head, payload = from_id.events.pop(0) if from_id.events else from_id.read()
             self.assertEqual((head["event"], payload), ("message", b"kept"))
 
     def test_a_slow_reader_of_what_came_before_loses_nothing(self):
@@ -100,8 +102,8 @@ class Since(Case):
 
     def publish_many(self, api, topic, texts):
         request = {"op": "publish", "topic": topic, "sizes": [len(text) for text in texts]}
-        api.socket.sendall(json.dumps(request).encode() + b"\n" + b"".join(texts))
-        self.assertTrue(api._read()[0]["ok"])
+        api.sock.sendall(json.dumps(request).encode() + b"\n" + b"".join(texts))
+        self.assertTrue(api.read()[0]["ok"])
 
 
 if __name__ == "__main__":

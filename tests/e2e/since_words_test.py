@@ -7,7 +7,8 @@ import subprocess
 import time
 import unittest
 
-from harness import HEARSAY, PATIENCE, Case
+from support.harness import HEARSAY, Case
+from support.waiting import PATIENCE
 
 # A zone in which it is not near midnight, and that is not UTC.
 ZONE = {**os.environ, "TZ": f"HERE{time.gmtime().tm_hour - 12}:30"}

@@ -6,7 +6,9 @@ import subprocess
 import sys
 import unittest
 
-from harness import BUILD, HEARSAY, HEARSAYD, PATIENCE, Case, eventually
+from support.harness import HEARSAY, HEARSAYD, Case
+from support.host import BUILD
+from support.waiting import PATIENCE, eventually
 
 MODULE = pathlib.Path(__file__).resolve().parents[2] / "client/python"
 NO_CAPABILITIES = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"]

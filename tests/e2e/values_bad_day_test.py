@@ -3,8 +3,10 @@ import datetime
 import time
 import unittest
 
-from bad_days import DAY, HOUR, back_up, come_back, findings, link, restore, set_clock
-from harness import Case, Refused, eventually
+from support.api import Refused
+from support.bad_days import DAY, HOUR, back_up, come_back, findings, link, restore, set_clock
+from support.harness import Case
+from support.waiting import eventually
 
 
 def values(daemon):

@@ -10,7 +10,8 @@ import threading
 import time
 import unittest
 
-from harness import SLACK, Case, eventually
+from support.harness import Case
+from support.waiting import SLACK, eventually
 
 
 class Tags(Case):

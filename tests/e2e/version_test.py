@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import unittest
 
-from harness import BUILD, Case
+from support.harness import Case
+from support.host import BUILD
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "config/version.txt").read_text().strip()

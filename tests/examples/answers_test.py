@@ -2,14 +2,11 @@
 """The lines of JSON that docs/API.md shows: a real daemon takes and sends them."""
 import json
 import re
-import sys
 import unittest
 
-from documents import ROOT, printed
+from support.documents import printed
+from support.harness import Case
 
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-from harness import Case
 
 # Heading, and the requests whose answers its block shows.
 ANSWERS = {"status": ["status"], "doctor": ["doctor"], "members and links": ["members", "links"]}
@@ -62,8 +59,8 @@ class Answers(Case):
             lines = printed("docs/API.md", heading).splitlines()
             with self.alpha.api() as api:
                 said = [line[3:] for line in lines if line.startswith("-> ")]
-                api.socket.sendall("\n".join(said).encode() + b"\n" * (len(said) == 1))
-                reply, _ = api._read()
+                api.sock.sendall("\n".join(said).encode() + b"\n" * (len(said) == 1))
+                reply, _ = api.read()
             answer = next(line[3:] for line in lines if line.startswith("<- "))
             self.assertEqual((reply["ok"], set(reply)), (True, set(json.loads(answer))))
 

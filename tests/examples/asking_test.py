@@ -6,13 +6,11 @@ import subprocess
 import sys
 import unittest
 
-from documents import ROOT, printed
-from installed import install
-
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-import sanitizer_runtime
-from harness import Case, eventually
+from support import sanitizer_runtime
+from support.documents import ROOT, printed
+from support.harness import Case
+from support.installed import install
+from support.waiting import eventually
 
 
 class AskingExamples(Case):

@@ -6,8 +6,8 @@ import sys
 import tempfile
 import unittest
 
-from documents import ROOT
-from installed import install
+from support.documents import ROOT
+from support.installed import install
 
 
 class Codec(unittest.TestCase):

@@ -13,12 +13,10 @@ import subprocess
 import sys
 import unittest
 
-from documents import ROOT, printed
-from installed import install
-
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-from harness import Case, eventually
+from support.documents import ROOT, printed
+from support.harness import Case
+from support.installed import install
+from support.waiting import eventually
 
 
 @dataclasses.dataclass
@@ -79,7 +77,7 @@ class Example(Case):
             process = self.begin()
             try:
                 if PROGRAM.publishes:
-                    api.socket.settimeout(90)  # go builds its library first
+                    api.sock.settimeout(90)  # go builds its library first
                     head, payload = api.next_event("message")
                     self.assertEqual((head["topic"], payload), ("deploy", b"v2 is out"))
                 eventually(lambda: self.prints("green"), "the message to be printed")

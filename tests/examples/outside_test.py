@@ -8,15 +8,11 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-from documents import ROOT, printed
-
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-from harness import Case
+from support.documents import ROOT, printed
+from support.harness import Case
 
 HANDED_ON = ("PATH", "CC", "CXX", "QEMU_CPU", "HEARSAY_PYTHON")
 C = r"""

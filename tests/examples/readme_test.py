@@ -5,12 +5,12 @@ import re
 import time
 import unittest
 
-from documents import printed
-from typed import Typed
+from support.documents import printed
+from support.handlers import Handlers
+from support.sharing import FileHost
+from support.typed import Typed
+from support.waiting import eventually
 
-from handlers_test import Handlers
-from harness import eventually
-from sharing import FileHost
 
 # What each command of "Common commands" prints, and which go on until they are stopped.
 EVERYDAY = {

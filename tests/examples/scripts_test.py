@@ -5,10 +5,9 @@ import re
 import time
 import unittest
 
-from documents import printed
-from typed import Typed
-
-from harness import eventually
+from support.documents import printed
+from support.typed import Typed
+from support.waiting import eventually
 
 
 class Scripts(Typed):

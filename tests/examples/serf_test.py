@@ -10,10 +10,10 @@ import subprocess
 import tomllib
 import unittest
 
-from documents import ROOT, printed
-from typed import Typed
+from support.documents import ROOT, printed
+from support.typed import Typed
+from support.waiting import eventually
 
-from harness import eventually
 
 # Says what Serf gave it.
 HANDLER = '#!/bin/sh\necho "$SERF_EVENT $SERF_USER_EVENT: $(cat)"\n'

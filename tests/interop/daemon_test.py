@@ -1,19 +1,16 @@
 #!/usr/bin/python3
 """A real daemon on loopback and the second implementation hold a whole conversation."""
-import pathlib
-import sys
 import unittest
 
 from requirements import require
 
 require("nacl", "flatbuffers")
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "client/python")]
 
-import hearsay
-from harness import Case, eventually
 from protocol.names import Identity, Network, base32
 from protocol.peer import Peer
+from support.harness import Case
+from support.python_client import hearsay
+from support.waiting import eventually
 
 SECONDS = 10  # for any one thing to happen
 

@@ -13,12 +13,12 @@ RELEASE = sys.argv[1]
 UNPACKED = ROOT / f"build/mixed-{RELEASE}"
 os.environ.update(HEARSAY_DAEMON=f"{UNPACKED}/amd64/usr/sbin/hearsayd",
                   HEARSAY_COMMAND=f"{UNPACKED}/amd64/usr/bin/hearsay", HEARSAY_SLACK="5")
-sys.path.insert(0, str(ROOT / "tests/cluster"))
+sys.path.insert(0, str(ROOT / "tests/cluster"))  # for demo
 
 import demo
-from api import Listener, pump
-from host import Host
-from lab import Lab
+from support.api import Listener, pump
+from support.host import Host
+from support.lab import Lab
 
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu", "armhf": "arm-linux-gnueabihf"}
 # Of each of the demo's hosts. No emulated PC: qemu 7.2 gives its signal handlers a misaligned stack.

@@ -16,8 +16,8 @@ newest=$(dpkg-deb --field "$4" Version) arch=$(dpkg-deb --field "$4" Architectur
 
 configuration=/etc/hearsay/hearsay.toml
 # The lines of INSTALLATION.md: the first ones name the repository, the last installs from it.
-lines=$(PYTHONPATH=tests/examples python3 -c '
-from documents import printed
+lines=$(PYTHONPATH=tests python3 -c '
+from support.documents import printed
 print(printed("docs/INSTALLATION.md", "Your own apt repository", "sh").strip())')
 lines=set\ -e$'\n'${lines//https:\/\/packages.example.org\/hearsay/http:\/\/127.0.0.1:8000}
 [ "$arch" = "$(dpkg --print-architecture)" ] || lines+=:$arch

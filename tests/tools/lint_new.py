@@ -1,9 +1,14 @@
 #!/usr/bin/env python3
-"""The linters on every file that release 25bfaef did not have; mypy on those that are no tests."""
+"""The linters on every file that release 25bfaef did not have; mypy on those that are no tests.
+
+Also refuses, in old files too, any import of a test file.
+"""
+import ast
 import pathlib
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 
 EXEMPT = "25bfaef"
 GOLDEN = "tests/compat/released/"
@@ -37,7 +42,20 @@ def added_since(commit: str) -> list[str]:
             if not name.startswith(GOLDEN) and pathlib.Path(name).is_file()]
 
 
+def imports_of_test_files() -> Iterator[str]:
+    paths = sorted(pathlib.Path("tests").rglob("*.py"))
+    tests = {path.stem for path in paths if path.stem.endswith("_test")}
+    for path in paths:
+        for node in ast.walk(ast.parse(path.read_bytes(), str(path))):
+            if isinstance(node, (ast.Import, ast.ImportFrom)):
+                for name in sorted(tests.intersection(re.findall(r"\w+", ast.unparse(node)))):
+                    yield f"{path}:{node.lineno}: imports {name}.py; move the shared code to tests/support"
+
+
 def main(exempt: str = EXEMPT) -> int:
+    if imports := list(imports_of_test_files()):
+        print(*imports, sep="\n")
+        return 1
     if not has_commit(exempt):
         print(f"skipped: without commit {exempt} new files cannot be told from old ones (git fetch --unshallow)")
         return 77

@@ -110,6 +110,15 @@ class Linters(InFolder):
         self.assertEqual((code, said.splitlines()[-1]), (1, "not clean: cppcheck, flake8, mypy, shellcheck"))
         self.assertNotRegex(said, r"old\.py|untyped\.py")
 
+    def test_a_test_file_cannot_be_imported(self):
+        self.write("tests/a_test.py", "")
+        for text, is_refused in (("import os, a_test as a", True), ("from a_test import Case", True),
+                                 ("def late():\n    from e2e import a_test", True), ("import e2e.a_test", True),
+                                 ("from support import run_test  # import a_test", False)):
+            self.write("tests/b_test.py", text)
+            code, said = self.call(sys.executable, TOOLS / "lint_new.py")
+            self.assertEqual((code, "imports a_test.py" in said), (1 if is_refused else 77, is_refused), text)
+
     @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
     def test_clang_tidy_fails_on_new_sources_and_headers_alone(self):
         def tidy(exempt="HEAD"):

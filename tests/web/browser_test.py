@@ -5,9 +5,10 @@ import signal
 import sys
 import unittest
 
-from browser import Browser, Keys
-from crowd import Crowd, links
-from viewed import Viewed, eventually
+from support.browser import Browser, Keys
+from support.crowd import Crowd, links
+from support.viewed import Viewed
+from support.waiting import eventually
 
 WIDTHS = (1280, 390)
 SCRIPT = "<script>document.title='taken'</script><img src=x onerror=\"document.title='taken'\">"

@@ -44,8 +44,8 @@ def scrape_ms(site):
 
 
 def measure(case):
-    from browser import Browser
-    from crowd import Crowd
+    from support.browser import Browser
+    from support.crowd import Crowd
     from idle import cpu_seconds, rss_mb
 
     alpha, _ = case.network_of("alpha", "beta")
@@ -68,7 +68,7 @@ def measure(case):
 def run(*_):
     os.environ.update(HEARSAYD=str(BUILD / "daemon/hearsayd"), HEARSAY=str(BUILD / "client/hearsay"),
                       HEARSAY_WEB=str(BUILD / "web/hearsay-web"))
-    from viewed import Viewed
+    from support.viewed import Viewed
 
     rows = []
 

@@ -14,10 +14,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/dev"
 os.environ.update(HEARSAYD=str(BUILD / "daemon/hearsayd"), HEARSAY=str(BUILD / "client/hearsay"),
                   HEARSAY_WEB=str(BUILD / "web/hearsay-web"))
-from PIL import Image  # noqa: E402
+from PIL import Image
 
-from browser import Browser  # noqa: E402
-from viewed import Viewed, eventually  # noqa: E402
+from support.browser import Browser
+from support.viewed import Viewed
+from support.waiting import eventually
 
 HOSTS = [f"{role}-{number}" for role, count in (("web", 8), ("db", 4), ("cache", 4), ("build", 8))
          for number in range(1, count + 1)]

@@ -11,8 +11,9 @@ import threading
 import time
 import unittest
 
-from crowd import Crowd
-from viewed import Viewed, eventually
+from support.crowd import Crowd
+from support.viewed import Viewed
+from support.waiting import eventually
 
 
 def names(metrics):

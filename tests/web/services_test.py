@@ -5,9 +5,10 @@ import pathlib
 import subprocess
 import unittest
 
-from browser import Browser
-from prometheus_test import Prometheus
-from viewed import Viewed, eventually
+from support.browser import Browser
+from support.prometheus import Prometheus
+from support.viewed import Viewed
+from support.waiting import eventually
 
 MARKUP = "<img src=x onerror=\"document.title='taken'\">"
 

@@ -10,8 +10,8 @@ import selectors
 import signal
 import time
 
-from api import connect
 from msgpack_lite import Incomplete, Unpacker, pack
+from support.api import connect
 from systems import Hearsay, Serf
 
 NODES = 16

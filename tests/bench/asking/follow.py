@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from host import COMMAND, ROOT
+from support.host import COMMAND, ROOT
 
 LINES = 60_000
 TURNS = 5

@@ -9,7 +9,7 @@ import re
 import subprocess
 import time
 
-from host import BUILD, end_with_parent
+from support.host import BUILD, end_with_parent
 
 RATE = 20
 MESSAGES = 1000

@@ -7,8 +7,9 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from api import Api
-from systems import Hearsay, wait_until
+from support.api import Api
+from support.waiting import eventually
+from systems import Hearsay
 
 NODES = 8
 MESSAGES = 1000
@@ -36,11 +37,11 @@ def seconds_to_catch_up(publisher: Any, others: list[Any], away: Any) -> float:
     with Api(publisher.socket) as api:
         for _ in range(MESSAGES):
             api.ask(PAYLOAD, op="publish", topic="deploy", size=len(PAYLOAD), lifetime=86400)
-    wait_until(lambda: all(counted(host, "messages_delivered") == wanted for host in others), 60, "all have them")
+    eventually(lambda: all(counted(host, "messages_delivered") == wanted for host in others), "all have them", 60)
     begun = time.monotonic()
     away.start()
     away.wait_ready()
-    wait_until(lambda: counted(away, "messages_delivered") == MESSAGES, 60, "it has caught up")
+    eventually(lambda: counted(away, "messages_delivered") == MESSAGES, "it has caught up", 60)
     return time.monotonic() - begun
 
 

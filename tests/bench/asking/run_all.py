@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from handler_start import start_handlers
-from host import BUILD, end_with_parent
-from lab import wait_until
+from support.host import BUILD, end_with_parent
+from support.waiting import eventually
 from systems import Hearsay
 
 NODES = int(os.environ.get("HEARSAY_RUN_NODES", "100"))
@@ -46,7 +46,7 @@ def start_sshd(host: Any) -> subprocess.Popen[bytes]:
     server = subprocess.Popen(
         host.inside(["unshare", "-m", "sh", "-c", 'mount -t tmpfs run /run && mkdir /run/sshd && exec "$0" -D -f "$1"',
                      SSHD, config]), preexec_fn=end_with_parent)
-    wait_until(key.with_suffix(".pid").exists, 10, "sshd listens")
+    eventually(key.with_suffix(".pid").exists, "sshd listens", 10)
     return server
 
 

@@ -1,8 +1,9 @@
 """values: 40 nodes set 250 keys each; until all nodes know all 10,000, and the memory that costs one."""
 import time
 
-from api import Api
-from systems import FORM_SECONDS, Hearsay, wait_until
+from support.api import Api
+from support.waiting import eventually
+from systems import FORM_SECONDS, Hearsay
 
 NODES = 40
 KEYS = 250
@@ -26,8 +27,8 @@ def run(lab, namespace):
                 for key in range(KEYS):
                     api.ask(op="set", key=f"service/{key}", value=f"{TEXT} {number}")
         told = time.monotonic()
-        wait_until(lambda: all(len(host.ask(op="get")["values"]) == NODES * KEYS
-                               for host in system.hosts), FORM_SECONDS, "all nodes know all values")
+        eventually(lambda: all(len(host.ask(op="get")["values"]) == NODES * KEYS
+                               for host in system.hosts), "all nodes know all values", FORM_SECONDS)
         known = time.monotonic()
         time.sleep(10)
         grown = [after - mb for after, mb in zip(map(memory_mb, system.pids()), before)]

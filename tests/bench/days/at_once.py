@@ -5,8 +5,8 @@ at both of its ends."""
 import pathlib
 import time
 
-from lab import Skip
 from lan import Lan, row, seconds_until
+from support.lab import Skip
 
 HOSTS = 150
 START_SECONDS = 10

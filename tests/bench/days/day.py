@@ -9,9 +9,9 @@ import json
 import time
 import types
 
-from lab import run as command
 from load import load, median
 from settings import Setting, daemons_in_turn
+from support.lab import run as command
 from systems import Hearsay
 
 SETTING = "30@100"

@@ -7,8 +7,8 @@ import collections
 import threading
 import time
 
-from api import Api
 from lan import Lan, form, row
+from support.api import Api
 
 RESTARTED = 60
 RATE = 200

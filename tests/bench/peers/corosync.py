@@ -3,10 +3,11 @@ daemon by a name that a network namespace has once, so each node has its own, on
 import shutil
 import subprocess
 
-from host import end_with_parent
-from lab import run
 from load import speaks
-from systems import FORM_SECONDS, wait_until
+from support.host import end_with_parent
+from support.lab import run
+from support.waiting import eventually
+from systems import FORM_SECONDS
 
 BRIDGE = "br-cpg"
 MTU = 9000  # with 1,500 and netmtu's default it carries less
@@ -64,7 +65,7 @@ class Corosync:
         # One by one: of many that start at once some end with a failed assertion.
         for number in range(self.nodes):
             self.processes.append(self.start_node(number))
-            wait_until(self.all_agree, FORM_SECONDS, f"{number + 1} corosync members are one ring")
+            eventually(self.all_agree, f"{number + 1} corosync members are one ring", FORM_SECONDS)
 
     def folder(self, number):
         return self.lab.folder / f"cpg{number}"

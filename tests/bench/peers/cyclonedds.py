@@ -1,7 +1,7 @@
 """Cyclone DDS, reliable multicast without daemons, for comparison: its nodes live in hearsay_load
 itself, each a domain with sockets and threads of its own."""
-from lab import run
 from load import speaks
+from support.lab import run
 
 
 class CycloneDds:

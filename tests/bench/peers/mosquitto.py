@@ -3,8 +3,8 @@ import shutil
 import socket
 import subprocess
 
-from host import end_with_parent
-from systems import wait_until
+from support.host import end_with_parent
+from support.waiting import eventually
 
 PORT = 11883  # not the one that an installed broker of this machine has
 
@@ -33,7 +33,7 @@ class Mosquitto:
             self.process = subprocess.Popen(
                 prefix + ["mosquitto", "-c", str(config)], stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, preexec_fn=end_with_parent)
-        wait_until(self.listens, 20, "mosquitto listens")
+        eventually(self.listens, "mosquitto listens", 20)
 
     def listens(self):
         try:

@@ -4,7 +4,7 @@ import socket
 import subprocess
 import time
 
-from host import end_with_parent
+from support.host import end_with_parent
 from systems import on_loopback
 
 FORM_SECONDS = 60

@@ -3,10 +3,10 @@ import contextlib
 import socket
 import time
 
-from delivery import LOG_RATE, SLOW_MBIT, pair_figures
-from lab import wait_until
 from nats_mesh import NatsMesh
-from traffic import Publisher, Reader
+from support.delivery import LOG_RATE, SLOW_MBIT, pair_figures
+from support.traffic import Publisher, Reader
+from support.waiting import eventually
 
 
 class NatsClient:
@@ -61,7 +61,7 @@ def nats_pair_beside_slow_host(lab, seconds=30):
         time.sleep(2)  # servers dial each other every second, and then close duplicate routes
         reader, probes = NatsReader(client_of(1), "logs"), [NatsReader(client_of(number), "probe") for number in (1, 2)]
         with NatsPublisher(client_of(0), "probe", 10):
-            wait_until(lambda: all(probe.count() for probe in probes), 30, "the servers have routes")
+            eventually(lambda: all(probe.count() for probe in probes), "the servers have routes", 30)
         with NatsPublisher(client_of(0), "logs", LOG_RATE) as logs:
             time.sleep(seconds)
         return pair_figures(logs, reader)

@@ -1,19 +1,21 @@
 """Talks to a daemon as docs/API.md says, with the standard library alone."""
 import json
+import select
 import selectors
 import socket
 import time
 
 
-class ApiError(Exception):
-    """The daemon refused; `code` is the stable word for it."""
+class Refused(Exception):
+    """A reply with ok = false."""
 
     def __init__(self, error):
-        super().__init__(error.get("message", ""))
-        self.code = error.get("code", "")
+        super().__init__(f"{error['code']}: {error['message']}")
+        self.code = error["code"]
+        self.message = error["message"]
 
 
-def connect(path, timeout):
+def connect(path, timeout, retry=True):
     """A connection to the daemon's socket, which may take up to `timeout` seconds to be there."""
     deadline = time.monotonic() + timeout
     while True:
@@ -24,28 +26,49 @@ def connect(path, timeout):
             return sock
         except OSError:
             sock.close()
-            if time.monotonic() >= deadline:
+            if not retry or time.monotonic() >= deadline:
                 raise
             time.sleep(0.005)
 
 
 class Api:
-    """Requests and their replies, one at a time."""
+    """Requests and their replies, one at a time. Events that arrive before a reply wait in `events`."""
 
-    def __init__(self, path, timeout=5.0):
-        self.sock = connect(path, timeout)
+    def __init__(self, path, timeout=5.0, retry=True):
+        self.sock = connect(path, timeout, retry)
         self.sock.settimeout(timeout)
         self.file = self.sock.makefile("rb")
+        self.events = []
+        self.last_id = 0
+
+    def read(self):
+        """The next line as (object, payload)."""
+        line = self.file.readline()
+        if line.endswith(b"\n"):
+            head = json.loads(line)
+            payload = self.file.read(size := head.get("size", 0))
+            if len(payload) == size:
+                return head, payload
+        raise ConnectionError("the daemon closed the connection")
 
     def ask(self, payload=b"", **request):
+        """Sends exactly this request."""
         self.sock.sendall(json.dumps(request).encode() + b"\n" + payload)
-        line = self.file.readline()
-        if not line:
-            raise ConnectionError("the daemon closed the connection")
-        reply = json.loads(line)
-        if not reply["ok"]:
-            raise ApiError(reply["error"])
-        return reply
+        while True:
+            reply, data = self.read()
+            if "event" in reply:
+                self.events.append((reply, data))
+            elif reply.get("id") == request.get("id"):
+                if not reply["ok"]:
+                    raise Refused(reply["error"])
+                return reply
+
+    def call(self, op, payload=None, **keys):
+        """ask() with the id and the size filled in."""
+        self.last_id += 1
+        if payload is not None:
+            keys["size"] = len(payload)
+        return self.ask(payload or b"", op=op, id=self.last_id, **keys)
 
     def publish(self, topic, payload, **options):
         reply = self.ask(payload, op="publish", topic=topic, size=len(payload), **options)
@@ -54,12 +77,31 @@ class Api:
     def read_event(self):
         """The next event and its payload; None when the daemon has ended."""
         try:
-            line = self.file.readline()
-            event = json.loads(line) if line else {}
-            payload = self.file.read(event.get("size", 0))
+            return self.events.pop(0) if self.events else self.read()
         except ConnectionError:
             return None
-        return (event, payload) if event else None
+
+    def next_event(self, kind):
+        """The next event of that kind; others before it are dropped."""
+        while True:
+            head, data = self.events.pop(0) if self.events else self.read()
+            if head.get("event") == kind:
+                return head, data
+
+    def is_silent(self, seconds):
+        """Whether nothing at all comes for so long."""
+        timeout = self.sock.gettimeout()
+        self.sock.setblocking(False)  # a timeout would leave `file` unusable
+        try:
+            if self.events or self.file.peek():
+                return False
+            if not select.select([self.sock], [], [], seconds)[0]:
+                return True
+            if not self.file.peek():
+                raise ConnectionError("the daemon closed the connection")
+            return False
+        finally:
+            self.sock.settimeout(timeout)
 
     def close(self):
         self.file.close()
@@ -129,7 +171,7 @@ class Listener:
         kind = line.get("event")
         if kind is None:
             if not line["ok"]:
-                raise ApiError(line["error"])
+                raise Refused(line["error"])
             self.awaited -= 1
         elif kind == "message":
             self.messages.append((line, payload))

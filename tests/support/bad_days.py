@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import alive, eventually
+from support.harness import alive
+from support.waiting import eventually
 
 HOUR = 3600
 DAY = 24 * HOUR

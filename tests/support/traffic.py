@@ -10,6 +10,8 @@ import struct
 import threading
 import time
 
+from support.waiting import becomes_true
+
 STAMP = struct.Struct("QQ")  # a payload starts with its number and the time at which it was offered
 TICK = 0.01
 MESSAGES_PER_REQUEST_MAX = 1024  # the API's limit
@@ -127,15 +129,6 @@ class Reader:
     def latency_ms(self, quantile):
         ordered = sorted(self.latencies_ms)
         return ordered[min(int(quantile * len(ordered)), len(ordered) - 1)] if ordered else None
-
-
-def becomes_true(is_true, seconds):
-    deadline = time.monotonic() + seconds
-    while not is_true():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.1)
-    return True
 
 
 def account(*flows, seconds=65):

@@ -7,13 +7,13 @@ import signal
 import subprocess
 import time
 
-from api import Api
+from support.api import Api
+from support.waiting import SLACK
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("HEARSAY_BUILD", ROOT / "build/dev"))
 DAEMON = pathlib.Path(os.environ.get("HEARSAY_DAEMON", BUILD / "daemon/hearsayd"))
 COMMAND = pathlib.Path(os.environ.get("HEARSAY_COMMAND", BUILD / "client/hearsay"))
-SLACK = float(os.environ.get("HEARSAY_SLACK", "1"))  # beside other tests all may take so many times as long
 PR_SET_PDEATHSIG = 1
 
 

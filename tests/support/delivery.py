@@ -6,10 +6,11 @@ import json
 import re
 import time
 
-from host import SLACK
-from lab import run, wait_until
-from topologies import add_fast_hosts, counter, has_finding, lan_with_slow_host, leaf, neighbours, start, two_sites
-from traffic import Publisher, Reader, account, becomes_true
+from support.lab import run
+from support.topologies import (add_fast_hosts, counter, has_finding, lan_with_slow_host, leaf, neighbours, start,
+                                two_sites)
+from support.traffic import Publisher, Reader, account
+from support.waiting import SLACK, becomes_true, eventually
 
 LOG_RATE = 5000  # lines of 200 bytes: 1 MB/s
 ALARM_RATE = 8
@@ -133,14 +134,14 @@ def bytes_to_bystander(lab, is_leaf, megabytes=10):
     def logs():
         reader = Reader(others[0], "logs")
         with Publisher(source, "logs", LOG_RATE) as publisher:
-            wait_until(lambda: reader.count() >= megabytes * LOG_RATE, 30 + megabytes, "the logs arrive")
+            eventually(lambda: reader.count() >= megabytes * LOG_RATE, "the logs arrive", 30 + megabytes)
         return len(publisher.accepted) * publisher.size
 
     def letter():
         reader = Reader(others[0], "image")
         with source.api() as api:
             api.publish("image", bytes(1 << 20), to=[others[0].name])
-        wait_until(reader.count, 30, "the addressed message arrives")
+        eventually(reader.count, "the addressed message arrives", 30)
         return 1 << 20
 
     def answers():
@@ -171,7 +172,7 @@ def copies_between_sites(lab, has_site_tag, seconds=20):
     readers = [Reader(host, "events") for host in others]
     nft = ("ip", "netns", "exec", router, "nft")
     with Publisher(source, "events", 40, size, burst=1) as events:
-        wait_until(lambda: events.offered >= 120, 30, "the first messages have built the tree")
+        eventually(lambda: events.offered >= 120, "the first messages have built the tree", 30)
         run(*nft, "add table ip copies; add chain ip copies count { type filter hook forward priority 0; };"
             f"add rule ip copies count udp length > {size} counter")
         first, bytes_before = len(events.accepted), lab.bytes_sent(router, "eth1")

@@ -6,8 +6,9 @@ import pathlib
 import re
 import subprocess
 
-from host import BUILD, COMMAND, end_with_parent
-from lab import run, wait_until
+from support.host import BUILD, COMMAND, end_with_parent
+from support.lab import run
+from support.waiting import eventually
 
 
 class FileHosts:
@@ -27,8 +28,8 @@ class FileHosts:
         self.lab.start_all()
         for number in range(len(self.hosts)):
             self.start_service(number)
-        wait_until(lambda: all(len(host.ask(op="get", keys=["hearsay/files"])["values"]) == len(self.hosts)
-                               for host in self.hosts), 120, "all services known to all")
+        eventually(lambda: all(len(host.ask(op="get", keys=["hearsay/files"])["values"]) == len(self.hosts)
+                               for host in self.hosts), "all services known to all", 120)
         return self
 
     def __exit__(self, *_):

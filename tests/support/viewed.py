@@ -5,12 +5,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from harness import Case, eventually  # noqa: E402
+from support.harness import Case
+from support.host import BUILD
+from support.waiting import eventually
 
-HEARSAY_WEB = os.environ.get("HEARSAY_WEB", "hearsay-web")
+HEARSAY_WEB = os.environ.get("HEARSAY_WEB", str(BUILD / "web/hearsay-web"))
 
 
 class Web:

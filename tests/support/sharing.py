@@ -8,7 +8,9 @@ import socket
 import struct
 import subprocess
 
-from harness import BUILD, PATIENCE, Case, eventually
+from support.harness import Case
+from support.host import BUILD
+from support.waiting import PATIENCE, eventually
 
 PIECE = 128 << 10
 MIB = 1 << 20

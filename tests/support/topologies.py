@@ -3,7 +3,8 @@ import json
 import sys
 import time
 
-from lab import Lab, main_of, run, wait_until
+from support.lab import Lab, main_of, run
+from support.waiting import eventually
 
 BRIDGE = "br"
 SEED = "10.83.0.1"
@@ -30,8 +31,8 @@ def add_fast_hosts(lab, count, **sections):
 
 def start(lab):
     lab.start_all()
-    wait_until(lambda: all(host.ask(op="status")["members"]["alive"] == len(lab.hosts) for host in lab.hosts.values()),
-               60, "all hosts know each other")
+    eventually(lambda: all(host.ask(op="status")["members"]["alive"] == len(lab.hosts) for host in lab.hosts.values()),
+               "all hosts know each other", 60)
     time.sleep(2)  # the overlay closes surplus links after a second
 
 

@@ -3,103 +3,20 @@
 Every daemon listens on 127.0.0.1 at a port of its own choice and sends no beacons, so nothing
 leaves this machine. Every wait is bounded.
 """
-import json
 import os
 import pathlib
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
-BUILD = pathlib.Path(os.environ.get("HEARSAY_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build/dev"))
-HEARSAYD = os.environ.get("HEARSAYD", "hearsayd")
-HEARSAY = os.environ.get("HEARSAY", "hearsay")
-SLACK = float(os.environ.get("HEARSAY_SLACK", "1"))  # beside other tests all may take so many times as long
-PATIENCE = float(os.environ.get("HEARSAY_E2E_PATIENCE", "20"))  # seconds, for any one wait
+from support.api import Api
+from support.host import BUILD
+from support.waiting import PATIENCE, eventually
 
-
-class Refused(Exception):
-    """A reply with ok = false."""
-
-    def __init__(self, error):
-        super().__init__(f"{error['code']}: {error['message']}")
-        self.code = error["code"]
-        self.message = error["message"]
-
-
-class Api:
-    """One connection to a daemon's socket (docs/API.md)."""
-
-    def __init__(self, path):
-        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self.socket.settimeout(PATIENCE)
-        try:
-            self.socket.connect(str(path))
-        except OSError:
-            self.socket.close()
-            raise
-        self.buffer = b""
-        self.events = []
-        self.last_id = 0
-
-    def close(self):
-        self.socket.close()
-
-    def _more(self):
-        data = self.socket.recv(65536)
-        if not data:
-            raise EOFError("the daemon closed the connection")
-        self.buffer += data
-
-    def _read(self):
-        """The next line as (object, payload)."""
-        while b"\n" not in self.buffer:
-            self._more()
-        line, self.buffer = self.buffer.split(b"\n", 1)
-        head = json.loads(line)
-        size = head.get("size", 0)
-        while len(self.buffer) < size:
-            self._more()
-        payload, self.buffer = self.buffer[:size], self.buffer[size:]
-        return head, payload
-
-    def call(self, op, payload=None, **keys):
-        self.last_id += 1
-        request = {"op": op, "id": self.last_id, **keys}
-        if payload is not None:
-            request["size"] = len(payload)
-        self.socket.sendall(json.dumps(request).encode() + b"\n" + (payload or b""))
-        while True:
-            head, data = self._read()
-            if "event" in head:
-                self.events.append((head, data))
-            elif head.get("id") == self.last_id:
-                if not head["ok"]:
-                    raise Refused(head["error"])
-                return head
-
-    def next_event(self, kind):
-        """The next event of that kind; others before it are dropped."""
-        while True:
-            head, data = self.events.pop(0) if self.events else self._read()
-            if head.get("event") == kind:
-                return head, data
-
-    def is_silent(self, seconds):
-        """Whether nothing at all comes for so long."""
-        if self.events or self.buffer:
-            return False
-        self.socket.settimeout(seconds)
-        try:
-            self._more()
-            return False
-        except TimeoutError:
-            return True
-        finally:
-            self.socket.settimeout(PATIENCE)
+HEARSAYD = os.environ.get("HEARSAYD", str(BUILD / "daemon/hearsayd"))
+HEARSAY = os.environ.get("HEARSAY", str(BUILD / "client/hearsay"))
 
 
 class Daemon:
@@ -145,9 +62,9 @@ class Daemon:
 
     def answers(self):
         try:
-            with Session(self) as api:
+            with self.api() as api:
                 return api.call("ping")["ok"]
-        except (FileNotFoundError, ConnectionError, EOFError):
+        except (FileNotFoundError, ConnectionError):
             return False
 
     def run_to_end(self):
@@ -158,10 +75,10 @@ class Daemon:
         return result.returncode, result.stderr.splitlines()
 
     def api(self):
-        return Session(self)
+        return Api(self.folder / "api", PATIENCE, retry=False)
 
     def call(self, op, payload=None, **keys):
-        with Session(self) as api:
+        with self.api() as api:
             return api.call(op, payload, **keys)
 
     def command_line(self, *words):
@@ -190,30 +107,6 @@ class Daemon:
         code = self.process.wait(PATIENCE)
         self.process = None
         return code
-
-
-class Session(Api):
-    def __init__(self, daemon):
-        super().__init__(daemon.folder / "api")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
-
-def eventually(claim, what, seconds=PATIENCE):
-    """Waits until the claim holds, looking often."""
-    seconds *= SLACK
-    deadline = time.monotonic() + seconds
-    while True:
-        result = claim()
-        if result:
-            return result
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited {seconds} s for {what}")
-        time.sleep(0.02)
 
 
 class Case(unittest.TestCase):

@@ -13,10 +13,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 
-from host import COMMAND, DAEMON, SLACK, Host, end_with_parent
-from network_token import Network
+from support.host import COMMAND, DAEMON, Host, end_with_parent
+from support.network_token import Network
+from support.waiting import SLACK, eventually
 
 CLONE_NEWNET = 0x40000000
 SKIPPED = 77
@@ -32,16 +32,6 @@ def run(*arguments, timeout=20):
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(map(str, arguments))}: {done.stderr.strip()}")
     return done.stdout
-
-
-def wait_until(is_true, timeout, what):
-    """Returns the seconds it took."""
-    timeout *= SLACK
-    started = time.monotonic()
-    while not is_true():
-        assert time.monotonic() - started < timeout, f"not within {timeout} s: {what}"
-        time.sleep(0.05)
-    return time.monotonic() - started
 
 
 def end_on_signals():
@@ -177,7 +167,7 @@ class Lab:
             hub = self.folder / f"hub-{port}"
             # Both programs end when their standard input does.
             self.start_program(self.switch, "vde_switch", "--hub", "--tap", near, "--sock", hub, stdin=subprocess.PIPE)
-            wait_until((hub / "ctl").exists, 10, "vde_switch listens")
+            eventually((hub / "ctl").exists, "vde_switch listens", 10)
             self.start_program(self.switch, "wirefilter", "-v", f"{hub}:tap://{far}", "-d", milliseconds,
                                stdin=subprocess.PIPE)
         self.add_bridge(own_bridge)

@@ -7,8 +7,9 @@ import subprocess
 import sys
 import unittest
 
-from host import BUILD, COMMAND, end_with_parent
-from lab import SKIPPED, Lab, Skip, wait_until
+from support.host import BUILD, COMMAND, end_with_parent
+from support.lab import SKIPPED, Lab, Skip
+from support.waiting import eventually
 
 PROGRAMS = BUILD / "services"
 ZONE = "service.hearsay.internal"
@@ -20,7 +21,7 @@ HOLDER = """trap 'sleep 0.2; echo "-$0" >>"$1"; exit' TERM; echo "+$0" >>"$1"; s
 
 
 def until(claim, what):
-    return wait_until(claim, 30, what)
+    return eventually(claim, what, 30)
 
 
 def needs(*programs):

@@ -3,13 +3,8 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 
-from documents import ROOT
-
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-
-from harness import HEARSAY, Case
+from support.harness import HEARSAY, Case
 
 
 class Typed(Case):

@@ -3,7 +3,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from harness import eventually
+from support.waiting import eventually
 
 
 class Subscriber:

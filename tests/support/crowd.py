@@ -5,18 +5,17 @@ What the daemon answers goes through as it is, but the members it knows come man
 other names, some of them without a link and some of them gone, and each says whom it is linked with.
 So pages and times for hundreds of hosts can be tried on one.
 
-    crowd.py SOCKET_OF_THE_DAEMON NEW_SOCKET MEMBERS
+    PYTHONPATH=tests python3 -m support.crowd SOCKET_OF_THE_DAEMON NEW_SOCKET MEMBERS
 """
 import json
-import pathlib
 import random
 import socketserver
 import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
-from harness import Api  # noqa: E402
+from support.api import Api
+from support.waiting import PATIENCE
 
 LINKS = 11
 ROLES = ("web", "db", "cache", "build")
@@ -63,7 +62,7 @@ class Crowd:
 
         class Handler(socketserver.StreamRequestHandler):
             def handle(self):
-                behind = Api(crowd.daemon)
+                behind = Api(crowd.daemon, PATIENCE, retry=False)
                 try:
                     for line in self.rfile:
                         for reply, payload in crowd.answer(behind, json.loads(line)):
@@ -80,7 +79,7 @@ class Crowd:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def known(self):
-        behind = Api(self.daemon)
+        behind = Api(self.daemon, PATIENCE, retry=False)
         try:
             return many(behind.call("members")["members"], self.members)
         finally:

@@ -1,0 +1,99 @@
+"""hearsay-handlers beside a daemon on loopback."""
+import getpass
+import json
+import os
+import pathlib
+import signal
+import subprocess
+
+from support.harness import Case
+from support.host import BUILD
+from support.waiting import eventually
+
+PROGRAM = os.environ.get("HEARSAY_HANDLERS", str(BUILD / "handlers/hearsay-handlers"))
+
+
+class Handlers:
+    """The service at one daemon, with its folders below that daemon's."""
+
+    def __init__(self, daemon):
+        self.daemon = daemon
+        self.files = daemon.folder / "handlers.d"
+        self.ran = daemon.folder / "ran"
+        self.socket = f"{daemon.folder}/api"
+        self.process = None
+        for name in ("handlers.d", "runs", "run"):
+            (daemon.folder / name).mkdir()
+
+    def write(self, name, script, more="", topic="t", publisher="*"):
+        """A handler whose script has $OUT."""
+        program = self.daemon.folder / f"{name}.sh"
+        program.write_text(f"#!/bin/sh\nOUT={self.ran}\n{script}\n")
+        program.chmod(0o755)
+        self.write_file(name, f'[[on]]\ntopic = "{topic}"\nfrom = ["{publisher}"]\n'
+                              f'run = ["{program}"]\nuser = "{getpass.getuser()}"\n{more}\n')
+
+    def write_file(self, name, text):
+        """As one change of the folder: a draft inside it would make the service read it too early."""
+        new = self.daemon.folder / f".{name}.new"
+        new.write_text(text)
+        new.replace(self.files / f"{name}.toml")
+
+    def begin(self):
+        with (self.daemon.folder / "handlers.log").open("a") as log:
+            self.process = subprocess.Popen(
+                [PROGRAM, "--handlers", str(self.files), "--state", str(self.daemon.folder / "runs"),
+                 "--run", str(self.daemon.folder / "run"), "--socket", self.socket],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self):
+        self.begin()
+        eventually(lambda: self.daemon.call("status")["api"]["subscribers"] > 0 or self.is_over(),
+                   "hearsay-handlers to subscribe")
+        return self
+
+    def processor_time(self):
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def is_over(self):
+        return self.process.poll() is not None
+
+    def stop(self, number=signal.SIGTERM):
+        if self.process is not None and not self.is_over():
+            self.process.send_signal(number)
+            self.process.wait(20)
+
+    @property
+    def log(self):
+        return (self.daemon.folder / "handlers.log").read_text()
+
+    def lines(self):
+        return self.ran.read_text().splitlines() if self.ran.exists() else []
+
+    def status(self):
+        shown = self.daemon.command("handlers", "--json", "--file", str(self.daemon.folder / "run/status"))
+        return {one["name"]: one for one in json.loads(shown.stdout)["handlers"]}
+
+
+class HandlersCase(Case):
+    def handlers_at(self, daemon):
+        handlers = Handlers(daemon)
+        self.addCleanup(handlers.stop, signal.SIGKILL)
+        return handlers
+
+    def alone(self):
+        a = self.daemon("alpha").start()
+        a.call("network.create", name="office")
+        return a, self.handlers_at(a)
+
+
+def sleeping(seconds):
+    """Whether a `sleep SECONDS` runs somewhere."""
+    for command in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        try:
+            if command.read_bytes() == f"sleep\0{seconds}\0".encode():
+                return True
+        except OSError:
+            pass  # it has ended
+    return False
