@@ -273,3 +273,4 @@ def main_of(test):
     except (AssertionError, RuntimeError, OSError, subprocess.SubprocessError) as failure:
         print(f"FAILED: {failure}", flush=True)
         sys.exit(1)
+    print("passed")  # the runner takes a silent script for one that ran nothing

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The linters on every file that release 25bfaef did not have; mypy on those that are no tests.
 
-Also refuses, in old files too, any import of a test file.
+Also refuses, in old files too, any import of a test file and a test file that does not end with its main block.
 """
 import ast
 import pathlib
@@ -12,6 +12,7 @@ from collections.abc import Iterator
 
 EXEMPT = "25bfaef"
 GOLDEN = "tests/compat/released/"
+MAIN_BLOCK = "if __name__ == '__main__':"
 C_SUFFIXES = (".h", ".hpp", ".c", ".cc", ".cpp")
 MYPY = ["mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports",
         "--scripts-are-modules", "--no-error-summary", "--cache-dir=build/mypy"]
@@ -42,19 +43,23 @@ def added_since(commit: str) -> list[str]:
             if not name.startswith(GOLDEN) and pathlib.Path(name).is_file()]
 
 
-def imports_of_test_files() -> Iterator[str]:
+def test_file_faults() -> Iterator[str]:
     paths = sorted(pathlib.Path("tests").rglob("*.py"))
     tests = {path.stem for path in paths if path.stem.endswith("_test")}
     for path in paths:
-        for node in ast.walk(ast.parse(path.read_bytes(), str(path))):
+        tree = ast.parse(path.read_bytes(), str(path))
+        # Cases defined below the main block never run.
+        if path.stem in tests and not (tree.body and ast.unparse(tree.body[-1]).startswith(MAIN_BLOCK)):
+            yield f"{path}: must end with the block `{MAIN_BLOCK}` that runs its cases"
+        for node in ast.walk(tree):
             if isinstance(node, (ast.Import, ast.ImportFrom)):
                 for name in sorted(tests.intersection(re.findall(r"\w+", ast.unparse(node)))):
                     yield f"{path}:{node.lineno}: imports {name}.py; move the shared code to tests/support"
 
 
 def main(exempt: str = EXEMPT) -> int:
-    if imports := list(imports_of_test_files()):
-        print(*imports, sep="\n")
+    if faults := list(test_file_faults()):
+        print(*faults, sep="\n")
         return 1
     if not has_commit(exempt):
         print(f"skipped: without commit {exempt} new files cannot be told from old ones (git fetch --unshallow)")

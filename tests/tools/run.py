@@ -101,6 +101,14 @@ def judge(exit_code: int, output: str) -> tuple[str, int]:
     return "FAILED" if exit_code else "ok", skipped
 
 
+def has_run_nothing(job: Job, output: str) -> bool:
+    """A Python test that never starts its cases exits with 0 too: silently, or without unittest's summary."""
+    scripts = [pathlib.Path(job.folder, word) for word in job.command[:2] if word.endswith("_test.py")]
+    if any(re.search(r"^ +(async )?def test\w*\(self", script.read_text(), re.MULTILINE) for script in scripts):
+        return not count_in(output, r"^Ran (\d+) tests? in ")
+    return bool(scripts) and not output.strip()
+
+
 def minutes(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
@@ -196,6 +204,9 @@ class Run:
         job.processor_seconds = sum(os.times()[2:4]) - sum(before[2:4])
         output = self.output_of(job)
         job.verdict, job.skipped = judge(1 if is_late else process.returncode, output)
+        if job.verdict == "ok" and has_run_nothing(job, output):
+            job.verdict, output = "FAILED", f"{output}no case was run: does the script call its main function?\n"
+            self.log_of(job).write_text(output)
         if reports := self.sanitizers.take(job.name):
             job.verdict, job.has_sanitizer_report = "FAILED", True
             self.log_of(job).write_text(output + reports)

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 TOOLS = pathlib.Path(__file__).resolve().parent
+MAIN = '\nif __name__ == "__main__":\n    unittest.main()\n'
 
 
 class InFolder(unittest.TestCase):
@@ -63,6 +64,15 @@ class Runner(InFolder):
                                   ("echo skipped: no radio", (0, "1 passed, 0 failed, 1 skipped"))):
             self.assertEqual(self.run_tests(a=("unit", command)), expected, command)
 
+    def test_a_script_that_starts_no_case_fails(self):
+        cases = "import unittest\nclass Cases(unittest.TestCase):\n    def test_runs(self): pass\n"
+        plain = "def test(): print('checked')\n"
+        for text, failed in ((cases + MAIN, 0), (cases, 1), (cases + "print('imported')", 1), (plain, 1),
+                             (cases.replace("test_runs", "runs") + MAIN, 1), (plain + "test()", 0)):
+            self.write("a_test.py", text)
+            self.assertEqual(self.run_tests(cmake="add_test(NAME a COMMAND python3 ../a_test.py)"),
+                             (failed, f"{1 - failed} passed, {failed} failed"), text)
+
     def test_a_sanitizer_report_fails_though_the_test_ignores_the_process(self):
         self.write("faulty.c", """#include <stdlib.h>
             int main(int count, char** words) {
@@ -111,13 +121,20 @@ class Linters(InFolder):
         self.assertNotRegex(said, r"old\.py|untyped\.py")
 
     def test_a_test_file_cannot_be_imported(self):
-        self.write("tests/a_test.py", "")
+        self.write("tests/a_test.py", MAIN)
         for text, is_refused in (("import os, a_test as a", True), ("from a_test import Case", True),
                                  ("def late():\n    from e2e import a_test", True), ("import e2e.a_test", True),
                                  ("from support import run_test  # import a_test", False)):
-            self.write("tests/b_test.py", text)
+            self.write("tests/b_test.py", text + MAIN)
             code, said = self.call(sys.executable, TOOLS / "lint_new.py")
             self.assertEqual((code, "imports a_test.py" in said), (1 if is_refused else 77, is_refused), text)
+
+    def test_a_test_file_ends_with_its_main_block(self):
+        for text in ("", "class Cases: pass", MAIN + "class Late: pass"):
+            self.write("tests/a_test.py", text)
+            code, said = self.call(sys.executable, TOOLS / "lint_new.py")
+            self.assertEqual(code, 1)
+            self.assertIn("a_test.py: must end with", said)
 
     @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
     def test_clang_tidy_fails_on_new_sources_and_headers_alone(self):
