@@ -13,13 +13,19 @@ changed() {
     { git diff --name-only --diff-filter=d "$base"; git ls-files --others --exclude-standard; } | sort -u
 }
 
+if [ "$*" != --all ]; then
+    for file in "$@"; do
+        [ -f "$file" ] || { echo "lint: '$file' is not a file; give paths from $PWD, or --all alone" >&2; exit 1; }
+    done
+fi
+
 case ${1:-} in
     --all) mapfile -t files < <(git ls-files --cached --others --exclude-standard) ;;
     "") mapfile -t files < <(changed) ;;
     *) files=("$@") ;;
 esac
 of_kind() { printf '%s\n' "${files[@]}" | grep -E "$1" || true; }
-mapfile -t sources < <(of_kind '\.(h|hpp|c|cc|cpp)$')
+mapfile -t sources < <(of_kind '\.(h|hpp|c|cc|cpp)$' | grep -vxFf <(git ls-files --deleted))
 mapfile -t scripts < <(git ls-files --cached --others --exclude-standard | while read -r file; do
     [ -f "$file" ] && head -c 64 "$file" | head -n 1 | tr -d '\0' | grep -qE '^#!.*(bash|/sh)' && echo "$file"
 done)

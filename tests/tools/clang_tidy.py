@@ -57,6 +57,9 @@ def main() -> int:
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="only the new ones among these")
     parser.add_argument("--exempt", default=EXEMPT, help="the commit whose files are left alone")
     options = parser.parse_intermixed_args()
+    for file in options.files:
+        if not file.is_file():
+            sys.exit(f"clang-tidy: '{file}' is not a file")
     if not has_commit(options.exempt):
         sys.exit(f"clang-tidy: commit {options.exempt} is needed to tell new files from old (git fetch --unshallow)")
     new = {pathlib.Path(name).resolve() for name in added_since(options.exempt) if name.endswith(C_SUFFIXES)}

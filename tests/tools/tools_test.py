@@ -136,6 +136,16 @@ class Linters(InFolder):
             self.assertEqual(code, 1)
             self.assertIn("a_test.py: must end with", said)
 
+    def test_a_name_that_is_no_file_is_refused(self):
+        self.write("tests/lint.sh", (TOOLS.parent / "lint.sh").read_text())
+        self.write("real.cc", "")
+        lint, tidy = ["bash", "tests/lint.sh"], [sys.executable, TOOLS / "clang_tidy.py", "build"]
+        for words in ([*lint, "rael.cc"], [*lint, "real.cc", "typo.py"], [*lint, "tests"], [*lint, "--al"],
+                      [*tidy, "real.cc", "rael.cc"]):
+            code, said = self.call(*words)
+            self.assertEqual(code, 1)
+            self.assertIn(f"'{words[-1]}' is not a file", said.splitlines()[-1])
+
     @unittest.skipUnless(shutil.which("clang-tidy"), "./dev lint installs clang-tidy")
     def test_clang_tidy_fails_on_new_sources_and_headers_alone(self):
         def tidy(exempt="HEAD"):
