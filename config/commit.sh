@@ -4,6 +4,10 @@
 set -eu
 cd "$(dirname "$0")/.."
 
+# Git distrusts a repository of another user, as when root builds in somebody's clone. Whoever runs this script
+# already runs the owner's code.
+git() { command git -c safe.directory="$(pwd -P)" "$@"; }
+
 if grep -q '^[0-9a-f]' config/commit.txt; then
     sed -E 's/^([0-9a-f]{12})[0-9a-f]*/\1/' config/commit.txt
 # Without a .git here, git would report the commit of an enclosing repository.

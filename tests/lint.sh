@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-git() { command git -c core.quotePath=false "$@"; }
+git() { command git -c core.quotePath=false -c safe.directory="$(pwd -P)" "$@"; }
 
 changed() {
     local base

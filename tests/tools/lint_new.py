@@ -12,6 +12,7 @@ from collections.abc import Iterator
 
 EXEMPT = "25bfaef"
 GOLDEN = "tests/compat/released/"
+GIT = ["git", "-c", f"safe.directory={pathlib.Path.cwd()}"]  # root may run this in somebody's clone
 MAIN_BLOCK = "if __name__ == '__main__':"
 C_SUFFIXES = (".h", ".hpp", ".c", ".cc", ".cpp")
 MYPY = ["mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports",
@@ -25,7 +26,7 @@ CPPCHECK = ["cppcheck", "--quiet", "--language=c++", "--std=c++20", "--enable=wa
 
 
 def git(*words: str) -> list[str]:
-    return subprocess.check_output(["git", *words, "-z"], text=True).split("\0")[:-1]
+    return subprocess.check_output([*GIT, *words, "-z"], text=True).split("\0")[:-1]
 
 
 def is_script(name: str, suffix: str, interpreter: bytes) -> bool:
@@ -33,7 +34,7 @@ def is_script(name: str, suffix: str, interpreter: bytes) -> bool:
 
 
 def has_commit(commit: str) -> bool:
-    return subprocess.run(["git", "cat-file", "-e", commit], capture_output=True).returncode == 0
+    return subprocess.run([*GIT, "cat-file", "-e", commit], capture_output=True).returncode == 0
 
 
 def added_since(commit: str) -> list[str]:

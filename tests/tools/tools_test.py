@@ -173,6 +173,29 @@ class Linters(InFolder):
             (self.folder / name).unlink()
 
 
+class CloneOfAnotherUser(InFolder):
+    def setUp(self):
+        super().setUp()
+        self.write("config/commit.sh", (TOOLS.parents[1] / "config/commit.sh").read_text())
+        self.write("config/commit.txt", "$Format:%H$\n")
+        self.call("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@localhost commit -m old")
+        self.commit = self.call("git", "rev-parse", "HEAD")[1][:12]
+        self.environment = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1", "GIT_CONFIG_COUNT": "0"}
+        if self.call("chown", "-R", "nobody", ".")[0]:  # only root can
+            self.environment["GIT_TEST_ASSUME_DIFFERENT_OWNER"] = "1"
+        self.assertIn("safe.directory", self.call("git", "status", **self.environment)[1])
+
+    def test_the_commit_is_known(self):
+        self.assertEqual(self.call("sh", "config/commit.sh", **self.environment), (0, f"{self.commit}\n"))
+        self.write("config/commit.txt", "$Format:%h$\n")
+        self.assertEqual(self.call("sh", "config/commit.sh", **self.environment), (0, f"{self.commit}-modified\n"))
+
+    def test_the_linters_are_not_skipped(self):
+        self.write("tests/new.py", "import sys\n")
+        code, said = self.call(sys.executable, TOOLS / "lint_new.py", "HEAD", **self.environment)
+        self.assertEqual((code, said.splitlines()[-1]), (1, "not clean: flake8"))
+
+
 class WrongUse(InFolder):
     """Functions of the shell stand in for the machine's programs, so nothing is installed."""
 
