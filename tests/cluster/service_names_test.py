@@ -6,10 +6,13 @@ import socket
 import sys
 import time
 
+from support.host import ROOT
 from support.lab import run
 from support.serving import ZONE, Served, main, needs, until
 
-RESOLVED = os.environ.get("HEARSAY_RESOLVED", "/lib/systemd/systemd-resolved")
+UNPACKED = ROOT / "build/resolved"  # by tests/tools/unpack_resolved.py
+RESOLVED = os.environ.get("HEARSAY_RESOLVED") or str(
+    next(UNPACKED.glob("**/lib/systemd/systemd-resolved"), "/lib/systemd/systemd-resolved"))
 WEB = f"web.{ZONE}"
 
 
@@ -95,8 +98,9 @@ class Names(Served):
         (etc / "passwd").write_text("systemd-resolve:x:990:990::/:/bin/false\n")
         (etc / "machine-id").write_text(32 * "1" + "\n")
         (etc / "systemd/resolved.conf").write_text(f"[Resolve]\nDNS=127.0.0.1:4353\nDomains=~{ZONE}\n")
+        libraries = next(UNPACKED.glob("usr/lib/*/systemd"), "") if RESOLVED.startswith(str(UNPACKED)) else ""
         a.start("unshare", "--mount", "sh", "-ec", 'mount -t tmpfs none /run; mkdir /run/systemd; '
-                'mount --bind "$0" /etc; exec "$1"', etc, RESOLVED)
+                'mount --bind "$0" /etc; LD_LIBRARY_PATH=$2 exec "$1"', etc, RESOLVED, libraries)
         self.assert_nothing_is_cached(a, "127.0.0.53")
 
     def test_many_hosts_other_names_and_a_table_that_is_too_old(self):

@@ -169,4 +169,4 @@ def main():
     except Skip as skip:
         print(f"skipped: {skip}")
         sys.exit(SKIPPED)
-    unittest.main()
+    unittest.main(verbosity=2)  # prints the reason of a skip

@@ -196,6 +196,22 @@ class CloneOfAnotherUser(InFolder):
         self.assertEqual((code, said.splitlines()[-1]), (1, "not clean: flake8"))
 
 
+class UnpackResolved(InFolder):
+    def unpack(self, apt_get):
+        self.write("bin/apt-get", f"#!/bin/sh\n{apt_get}\n")
+        (self.folder / "bin/apt-get").chmod(0o755)
+        return self.call(sys.executable, TOOLS / "unpack_resolved.py", PATH=f"{self.folder}/bin:{os.environ['PATH']}")
+
+    def test_a_failed_download_is_reported_and_a_good_one_is_kept(self):
+        code, said = self.unpack("echo E: Failed to fetch >&2; exit 100")
+        self.assertEqual((code, said.splitlines()[0], os.listdir(self.folder / "build")), (1, "E: Failed to fetch", []))
+        self.write("package/program", "content")
+        self.write("package/DEBIAN/control", "Package: small\n")
+        self.assertEqual(self.unpack(f"dpkg-deb --nocheck --build '{self.folder}/package' small.deb")[0], 0)
+        self.assertEqual(self.unpack("exit 100"), (0, ""))
+        self.assertEqual((self.folder / "build/resolved/program").read_text(), "content")
+
+
 class WrongUse(InFolder):
     """Functions of the shell stand in for the machine's programs, so nothing is installed."""
 
