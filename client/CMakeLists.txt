@@ -31,30 +31,6 @@ if(HEARSAY_CLIENT_ONLY)
   return()
 endif()
 
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
-
 # The same for what is in this tree; everything that talks to the daemon uses it.
 add_library(hearsay_client STATIC $<TARGET_OBJECTS:hearsay_shared>)
 target_link_libraries(hearsay_client PUBLIC hearsay_base hearsay_config)
-
-# Figures for Prometheus, for the command and for hearsay-web.
-add_library(hearsay_metrics STATIC metrics/metrics.cc)
-target_compile_options(hearsay_metrics PRIVATE -O1)
-target_link_libraries(hearsay_metrics PUBLIC hearsay_base PRIVATE nlohmann_json::nlohmann_json)
-
-# The command, but for main(), so that tests can look at its parts.
-file(GLOB_RECURSE COMMAND_SOURCES CONFIGURE_DEPENDS command/*.cc)
-list(FILTER COMMAND_SOURCES EXCLUDE REGEX "/main\\.cc$")
-add_library(hearsay_command STATIC ${COMMAND_SOURCES})
-# CLI11 and the JSON library are most of what is read and compiled: once, and not for speed.
-hearsay_unite(hearsay_command AS_ONE)
-target_compile_options(hearsay_command PRIVATE -O1)
-target_link_libraries(hearsay_command
-  PUBLIC hearsay_client hearsay_metrics hearsay_services hearsay_files_local
-    CLI11::CLI11 nlohmann_json::nlohmann_json
-  PRIVATE hearsay_commit)
-
-add_executable(hearsay command/main.cc)
-target_link_libraries(hearsay PRIVATE hearsay_command)
-install(TARGETS hearsay RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

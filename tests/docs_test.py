@@ -155,8 +155,8 @@ def check_man_references():
 @functools.cache
 def sources():
     """Every file of the tree that is no document: path -> text."""
-    tops = ["base", "client", "config", "crypto", "daemon", "files", "handlers", "packaging", "services",
-            "tests", "web", "wire"]
+    tops = ["addons", "base", "cli", "client", "config", "crypto", "daemon", "os", "packaging", "platform",
+            "tests", "wire"]
     paths = [path for top in tops for path in (ROOT / top).rglob("*") if path.is_file()]
     return {path.relative_to(ROOT): path.read_text(encoding="utf-8", errors="replace")
             for path in [*paths, ROOT / "dev", ROOT / "CMakeLists.txt"]
@@ -166,7 +166,7 @@ def sources():
 def check_paths():
     """Files and folders of the tree that documents name in code: as a path from the root, or by the
     end of their path where the text has named the folder. `NAME_fuzz.cc` stands for many."""
-    tops = r"(?:base|crypto|wire|config|daemon|client|tests|packaging|docs)/[\w./-]+"
+    tops = r"(?:base|crypto|wire|config|os|daemon|client|platform|addons|cli|tests|packaging|docs)/[\w./-]+"
     files = rf"(?:[\w.-]+/)*[\w-]+\.(?:{'|'.join(FILE_ENDS)}|\*)"
     known = ["/" + str(path) for path in sources()]
     known += [path.rsplit(".", 1)[0] + ".*" for path in known]
@@ -229,7 +229,7 @@ def check_rooms():
 
 def verbs():
     sources = "".join(path.read_text(encoding="utf-8")
-                      for path in sorted((ROOT / "client/command").glob("*.cc")))
+                      for path in sorted((ROOT / "cli").glob("*.cc")))
     found = set(re.findall(r'add_subcommand\(\s*"(\w+)"', sources))
     inner = set(re.findall(r'add(?:_verb)?\((?:parent|network),\s+globals, "(\w+)"', sources))
     return found, inner | found
@@ -238,7 +238,7 @@ def verbs():
 def check_verbs():
     outer, inner = verbs()
     if not outer:
-        yield "client/command: no verbs are found any more; mend this test"
+        yield "cli: no verbs are found any more; mend this test"
     for document in ("README.md", *pages()):
         commands = re.findall(r"(?:^|[|`(\s])(?:sudo )?hearsay ([a-z]+)(?: ([a-z]+))?\b",
                               "\n".join(shown_commands(read(document))))

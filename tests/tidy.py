@@ -50,45 +50,45 @@ MAY_INCLUDE = {
     "daemon/api/questions": rooms("api/answers api/lines node gossip/told"),
     "daemon/api": rooms("api/answers api/lines api/questions node loop state gossip/told"),
     "daemon": rooms("api node loop"),
-    "files/local": {"base", "daemon/loop"},  # of that file_descriptor.h alone
-    "files/store": {"base", "client/command/shared", "files/local"},
-    "files/transfer": {"base", "config/text", "files/local", "files/store"},
-    "files": {"base", "client", "client/command/shared", "config", "config/text", "config/settings",
-              "files/local", "files/store", "files/transfer"},
+    "addons/files/local": {"base", "daemon/loop"},  # of that file_descriptor.h alone
+    "addons/files/store": {"base", "cli/shared", "addons/files/local"},
+    "addons/files/transfer": {"base", "config/text", "addons/files/local", "addons/files/store"},
+    "addons/files": {"base", "client", "cli/shared", "config", "config/text", "config/settings",
+              "addons/files/local", "addons/files/store", "addons/files/transfer"},
     "client": {"base", "config"},  # of config the version alone
-    "services/view": {"base", "client", "config", "config/text"},
-    "services/process": set(),
-    "services/names": set(),
-    "services/duties": {"config/text", "services/process", "services/view"},
-    "services/checker": {"config", "config/text", "services/names", "services/process", "services/view"},
-    "services/dns": {"base", "config", "config/text", "services/names"},
-    "client/metrics": {"base"},
-    "client/command/shared": {"base", "client", "config", "config/text", "config/settings", "files/local"},
-    "client/command/doctor": {"base", "client/command/shared", "config/text", "config/settings"},
-    "client/command/exec": {"base", "client", "client/command/shared"},
-    "client/command": {"base", "client", "files/local", "client/command/doctor", "client/command/exec",
-                       "client/command/shared", "client/metrics", "config", "config/text",
+    "addons/services/view": {"base", "client", "config", "config/text"},
+    "addons/services/process": set(),
+    "addons/services/names": set(),
+    "addons/duties": {"config/text", "addons/services/process", "addons/services/view"},
+    "addons/services/checker": {"config", "config/text", "addons/services/names", "addons/services/process", "addons/services/view"},
+    "addons/services/dns": {"base", "config", "config/text", "addons/services/names"},
+    "platform/metrics": {"base"},
+    "cli/shared": {"base", "client", "config", "config/text", "config/settings", "addons/files/local"},
+    "cli/doctor": {"base", "cli/shared", "config/text", "config/settings"},
+    "cli/exec": {"base", "client", "cli/shared"},
+    "cli": {"base", "client", "addons/files/local", "cli/doctor", "cli/exec",
+                       "cli/shared", "platform/metrics", "config", "config/text",
                        "config/settings"},
-    "handlers": {"base", "client", "client/command/exec", "client/command/shared", "config",
+    "addons/handlers": {"base", "client", "cli/exec", "cli/shared", "config",
                  "config/text", "config/settings"},
-    "web": {"base", "client", "client/metrics", "config", "config/text"},
+    "addons/web": {"base", "client", "platform/metrics", "config", "config/text"},
 }
-for user in ("client/command", "client/command/exec", "handlers", "web"):
-    MAY_INCLUDE[user] |= {"services/duties", "services/process", "services/view"}
+for user in ("cli", "cli/exec", "addons/handlers", "addons/web"):
+    MAY_INCLUDE[user] |= {"addons/duties", "addons/services/process", "addons/services/view"}
 # Third-party headers, and the only folders allowed to see each.
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},
     "sodium": {"crypto"},
-    "openssl/": {"files/store", "files/transfer"},
-    "utf8proc.h": {"files/store"},
+    "openssl/": {"addons/files/store", "addons/files/transfer"},
+    "utf8proc.h": {"addons/files/store"},
     "flatbuffers/": {"wire"},
     "google/protobuf/": {"wire/protobuf"},
     "toml++/": {"config"},
-    "nlohmann/": {"daemon/api/lines", "client/command/shared", "client/metrics", "web"},
-    "microhttpd.h": {"web"},
-    "curl/": {"services/checker"},
-    "ldns/": {"services/dns"},
-    "CLI/": {"client/command", "client/command/exec", "client/command/shared"},
+    "nlohmann/": {"daemon/api/lines", "cli/shared", "platform/metrics", "addons/web"},
+    "microhttpd.h": {"addons/web"},
+    "curl/": {"addons/services/checker"},
+    "ldns/": {"addons/services/dns"},
+    "CLI/": {"cli", "cli/exec", "cli/shared"},
 }
 BANNED_IN_CORE = re.compile(
     r"::now\(\)|random_device|\bthrow\b|\bgetenv\b|#include <sys/"

@@ -164,7 +164,7 @@ private:
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
                 report(table.line, table.column, "on", "file goes without topic, answer and once");
-            handler.topic = "hearsay/files/whole";  // files/local/line.h
+            handler.topic = "hearsay/files/whole";  // addons/files/local/line.h
         }
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;

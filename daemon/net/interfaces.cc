@@ -57,7 +57,7 @@ InterfaceFlags flags_of(const std::string& name, unsigned flags) {
 // datagrams already pass. Addresses count from the carrier on. Beacons wait for IFF_RUNNING, which
 // also covers 802.1X and Wi-Fi authentication.
 bool has_carrier(unsigned flags) {
-    constexpr unsigned kLowerUp = 1U << 16;  // IFF_LOWER_UP; <net/if.h> lacks it
+    constexpr unsigned kLowerUp = 1U << 16;  // IFF_LOWER_UP, which glibc does not define
     return (flags & IFF_UP) != 0 && (flags & kLowerUp) != 0;
 }
 

@@ -1,6 +1,6 @@
 #include <fcntl.h>
 
-#include "files/store/tree.h"
+#include "addons/files/store/tree.h"
 #include "tests/fuzz/scratch.h"
 
 // The listing of a shared folder. What is accepted is created on disk, and the kernel is asked

@@ -2,9 +2,9 @@
 
 #include <cstring>
 
+#include "addons/services/dns/answer.h"
+#include "addons/services/names/table.h"
 #include "base/bytes.h"
-#include "services/dns/answer.h"
-#include "services/names/table.h"
 #include "tests/fuzz/scratch.h"
 
 // The names file, which the NSS module reads inside every program of a host. The input is used

@@ -1,5 +1,5 @@
-#include "files/local/line.h"
-#include "files/store/share.h"
+#include "addons/files/local/line.h"
+#include "addons/files/store/share.h"
 #include "tests/fuzz/scratch.h"
 
 // A file offer as any member may publish it, and the record that the store keeps of it.

@@ -1,11 +1,11 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "addons/duties/duty.h"
+#include "addons/services/view/fields.h"
+#include "addons/services/view/offers.h"
 #include "base/insist.h"
 #include "client/json_scan.h"
-#include "services/duties/duty.h"
-#include "services/view/fields.h"
-#include "services/view/offers.h"
 
 // Service and duty records as members may set them, one a line: HOST held|set KEY VALUE.
 namespace hearsay::services {

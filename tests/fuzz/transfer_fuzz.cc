@@ -2,9 +2,9 @@
 
 #include <csignal>
 
-#include "files/store/draft.h"
-#include "files/transfer/feeder.h"
-#include "files/transfer/fetch.h"
+#include "addons/files/store/draft.h"
+#include "addons/files/transfer/feeder.h"
+#include "addons/files/transfer/fetch.h"
 #include "tests/fuzz/program.h"
 #include "tests/fuzz/scratch.h"
 

@@ -2,9 +2,9 @@
 
 #include <cctype>
 
+#include "addons/web/host_header.h"
 #include "base/bytes.h"
 #include "base/insist.h"
-#include "web/host_header.h"
 
 // The Host header: the part of a request that hearsay-web parses itself, against DNS rebinding.
 namespace hearsay::web {

@@ -19,8 +19,8 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
     return "error";
 }
 
-// Runs (client/run_protocol.h) and shared files (files/local/line.h) report on every listed host,
-// and their clients learn from a "gone" answer that one is offline.
+// Runs (client/run_protocol.h) and shared files (addons/files/local/line.h) report on every listed
+// host, and their clients learn from a "gone" answer that one is offline.
 bool reports_on_every_host(std::string_view topic) {
     return topic == "hearsay/run" || topic == "hearsay/files";
 }

@@ -1,4 +1,4 @@
-#include "client/command/doctor/diagnosis.h"
+#include "cli/doctor/diagnosis.h"
 
 #include "tests/catch.h"
 

@@ -1,11 +1,11 @@
 // --exec: a command for each message, without a shell.
-#include "client/command/exec/exec_pool.h"
+#include "cli/exec/exec_pool.h"
 
 #include <CLI/CLI.hpp>
 #include <fstream>
 #include <sstream>
 
-#include "client/command/shared/visit.h"
+#include "cli/shared/visit.h"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
 #include "tests/unit/client/run_command.h"

@@ -1,10 +1,10 @@
-#include "client/command/doctor/firewall/ruleset.h"
+#include "cli/doctor/firewall/ruleset.h"
 
 #include <fstream>
 #include <sstream>
 
-#include "client/command/doctor/firewall.h"
-#include "client/command/doctor/firewall/xtables.h"
+#include "cli/doctor/firewall.h"
+#include "cli/doctor/firewall/xtables.h"
 #include "tests/catch.h"
 
 // The rule sets in firewalls/ are what ufw, firewalld and nft have written: firewalls/make.sh.

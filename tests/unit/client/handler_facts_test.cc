@@ -1,4 +1,4 @@
-#include "client/command/handler_facts.h"
+#include "cli/handler_facts.h"
 
 #include <sys/stat.h>
 

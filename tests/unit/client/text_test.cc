@@ -1,4 +1,4 @@
-#include "client/command/shared/text.h"
+#include "cli/shared/text.h"
 
 #include "tests/catch.h"
 

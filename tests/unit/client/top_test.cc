@@ -1,7 +1,7 @@
 // The views that refresh: top, and members --watch.
 #include <nlohmann/json.hpp>
 
-#include "client/command/shared/refusals.h"
+#include "cli/shared/refusals.h"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
 #include "tests/unit/client/run_command.h"

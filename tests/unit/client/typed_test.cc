@@ -6,9 +6,9 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "client/command/exec/exec_pool.h"
-#include "client/command/shared/lines.h"
-#include "client/command/shared/text.h"
+#include "cli/exec/exec_pool.h"
+#include "cli/shared/lines.h"
+#include "cli/shared/text.h"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
 #include "tests/unit/client/run_command.h"

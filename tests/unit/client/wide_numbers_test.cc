@@ -1,8 +1,8 @@
 // What goes wrong on a 32-bit machine when off_t and time_t are as short as its words.
 #include <sys/mman.h>
 
-#include "files/local/io.h"
-#include "services/view/fields.h"
+#include "addons/files/local/io.h"
+#include "addons/services/view/fields.h"
 #include "tests/catch.h"
 
 namespace hearsay {

@@ -1,4 +1,4 @@
-#include "handlers/journal.h"
+#include "addons/handlers/journal.h"
 
 #include <sys/stat.h>
 

@@ -1,4 +1,4 @@
-#include "handlers/rule.h"
+#include "addons/handlers/rule.h"
 
 #include "tests/catch.h"
 

@@ -1,0 +1,115 @@
+#include "addons/duties/contender.h"
+
+#include <algorithm>
+
+#include "config/text/typed.h"
+
+namespace hearsay::services {
+namespace {
+
+constexpr Span kWellKnownAfter = 4 * kSettle;
+constexpr Span kShortTick = 20ms;
+constexpr std::int64_t kPatienceTimesMax = 4;  // then it outlasts the longest roll call
+constexpr std::size_t kKeyStartMin = 8;        // fewer letters may be the name of another host
+
+bool names_host(const std::string& word, const std::string& id, const Host& host) {
+    return config::small_letters(word) == config::small_letters(host.name) || word == host.label ||
+           (word.size() >= kKeyStartMin && id.starts_with(word));
+}
+
+}  // namespace
+
+Contender::Contender(const Duty& duty, Lookout& lookout)
+    : duty_(duty), lookout_(lookout), own_{"", random_token(), wall_ms(), 0, 0, 0} {}
+
+std::int64_t Contender::preference() const {
+    const Host& self = lookout_.picture().host(own_.host);
+    const auto is_self = [&](const std::string& word) { return names_host(word, own_.host, self); };
+    return duty_.preferred.end() - std::ranges::find_if(duty_.preferred, is_self);
+}
+
+std::vector<std::string> Contender::unknown_hosts() const {
+    std::vector<std::string> words = duty_.preferred;
+    for (const auto& member : lookout_.picture().hosts())
+        std::erase_if(words, [&](const std::string& word) {
+            return names_host(word, member.first, member.second);
+        });
+    return words;
+}
+
+void Contender::advance() {
+    const Moment now = moment_now();
+    own_.host = lookout_.picture().self();
+    own_.preference = preference();
+    all_ = standings_in(lookout_.picture(), duty_.key());
+    const auto here = std::ranges::find(all_, own_.host, &Standing::host);
+    if (own_.term > 0 || (here == all_.end() ? lookout_.is_steady() : here->run == own_.run))
+        lookout_.hold(duty_.key(), own_.value());
+
+    if (here == all_.end() || *here != own_ || !lookout_.is_steady() || !obstacle().empty()) {
+        standing_since_ = turn_at_ = std::nullopt;
+        is_heir_ = false;
+        return;
+    }
+    standing_since_ = standing_since_.value_or(now);
+    const std::ptrdiff_t place = here - all_.begin();
+    const std::int64_t urgency = all_.front().urgency + 1;
+    if (all_.front().term > 0) {
+        highest_term_ = std::max(highest_term_, all_.front().term);
+        is_heir_ = place == 1 && now - *standing_since_ >= kWellKnownAfter;
+        turn_at_.reset();
+        own_.urgency = 0;
+    } else if (!turn_at_ || place != place_) {
+        turn_at_ = now + kSettle + place * kPatience * std::min(urgency, kPatienceTimesMax);
+        is_heir_ = is_heir_ && place == 0;
+    } else if (place > 0 && now >= *turn_at_) {
+        own_.urgency = urgency;
+    }
+    place_ = place;
+}
+
+int Contender::wait_ms() const {
+    const Span left = turn_at_ ? *turn_at_ - moment_now() : Lookout::kTick;
+    return static_cast<int>(std::clamp(left, kShortTick, Lookout::kTick).count());
+}
+
+bool Contender::is_its_turn() {
+    return turn_at_ && place_ == 0 && (is_heir_ || lookout_.has_heard_all_since(*turn_at_));
+}
+
+std::string Contender::obstacle() const {
+    if (!lookout_.is_answering()) return lookout_.trouble().what();
+    const Picture& picture = lookout_.picture();
+    if (!picture.allows(own_.host, duty_.key()))
+        return "a rule keeps " + duty_.key() + " for other roles: `hearsay network rules`";
+    // Not those that are suspected: a host that is cut off must let go when the others give it up.
+    std::size_t seen = 1;
+    for (const Standing& each : all_)
+        if (each.host != own_.host && picture.has_link() &&
+            picture.host(each.host).state == "alive")
+            ++seen;
+    if (2 * seen > duty_.among) return "";
+    return "it takes " + std::to_string(duty_.among / 2 + 1) + " of " +
+           std::to_string(duty_.among) + " hosts that stand for it, and this one sees " +
+           std::to_string(seen);
+}
+
+std::string Contender::refusal() const {
+    const std::string of_value = lookout_.refusal(duty_.key());
+    return of_value.empty() ? lookout_.roll_call_refusal() : of_value;
+}
+
+// By the clock too, to be above holders that this one has never seen.
+void Contender::take() {
+    own_.urgency = 0;
+    own_.term = highest_term_ = std::max(highest_term_ + 1, wall_ms());
+    advance();
+}
+
+void Contender::stand_anew() {
+    own_.term = own_.urgency = 0;
+    own_.since_ms = wall_ms();
+    advance();
+}
+
+}  // namespace hearsay::services

@@ -1,0 +1,91 @@
+#include "addons/duties/duty.h"
+
+#include <algorithm>
+
+#include "addons/services/view/fields.h"
+
+namespace hearsay::services {
+namespace {
+
+std::string duty_row(const std::string& key, const std::string& host, const std::string& label,
+                     const char* state, const std::string& since) {
+    Fields fields = Fields().text("duty", key.substr(kDutyPrefix.size())).text("host", host);
+    return fields.text("label", label).text("state", state).text("since", since).object();
+}
+
+}  // namespace
+
+std::string Standing::value() const {
+    Fields fields = Fields().text("run", run).number("since", since_ms);
+    return fields.number("preference", preference)
+        .number("term", term)
+        .number("urgency", urgency)
+        .object();
+}
+
+std::string Ran::value() const {
+    return Fields()
+        .text("run", run)
+        .number("due", due_ms)
+        .text("host", host)
+        .text("label", label)
+        .object();
+}
+
+bool is_duty_name(std::string_view name) {
+    constexpr std::string_view kAllowed =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
+    return !name.empty() && name.size() <= 64 && name.find_first_not_of(kAllowed) == name.npos;
+}
+
+// FNV-1a. The 52 letters of a host's id behind the key mix it well enough.
+std::uint64_t lot_of(std::string_view key, std::string_view host) {
+    std::uint64_t hash = 0xcbf29ce484222325;
+    for (const std::string_view part : {key, host})
+        for (const char letter : part)
+            hash = (hash ^ static_cast<unsigned char>(letter)) * 0x100000001b3;
+    return hash;
+}
+
+std::vector<Standing> standings_in(const Picture& picture, const std::string& key) {
+    std::vector<Standing> all;
+    for (const auto& [id, said] : picture.about(key)) {
+        const std::string run = text_at(said.text, "run");
+        if (!said.is_held || run.empty() || !picture.allows(id, key)) continue;
+        all.push_back({id, run, number_at(said.text, "since"), number_at(said.text, "preference"),
+                       number_at(said.text, "term"), number_at(said.text, "urgency")});
+    }
+    std::ranges::sort(all, {}, [&](const Standing& each) {
+        return std::tuple(-each.term, -each.urgency, -each.preference, lot_of(key, each.host));
+    });
+    return all;
+}
+
+std::vector<Ran> runs_in(const Picture& picture, const std::string& key) {
+    std::vector<Ran> all;
+    for (const auto& [id, said] : picture.about(key + std::string(kRanSuffix))) {
+        const Ran ran{text_at(said.text, "host"), text_at(said.text, "label"),
+                      text_at(said.text, "run"), number_at(said.text, "due")};
+        if (!ran.run.empty() && picture.allows(id, key)) all.push_back(ran);
+    }
+    std::ranges::sort(all, std::greater(), &Ran::due_ms);
+    return all;
+}
+
+std::string duties_json(const Picture& picture) {
+    std::vector<std::string> rows;
+    for (const auto& [key, said] : picture.values()) {
+        if (!key.starts_with(kDutyPrefix)) continue;
+        for (const Standing& each : standings_in(picture, key))
+            rows.push_back(duty_row(key, each.host, picture.host(each.host).label,
+                                    each.term > 0 ? "holds" : "waits", said.at(each.host).since));
+        if (!key.substr(kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
+        const std::string duty = key.substr(0, key.size() - kRanSuffix.size());
+        if (const std::vector<Ran> runs = runs_in(picture, duty); !runs.empty())
+            rows.push_back(
+                duty_row(duty, runs[0].host, runs[0].label, "ran", time_text(runs[0].due_ms)));
+    }
+    return Fields().json("duties", json_list(rows)).object();
+}
+
+}  // namespace hearsay::services

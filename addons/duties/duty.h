@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstdint>
+
+#include "addons/services/view/clock.h"
+#include "addons/services/view/picture.h"
+
+// What hosts say about duties, and the order that all of them compute alike. docs/API.md has the
+// values; hosts of other releases read them and must come to the same order.
+namespace hearsay::services {
+
+inline constexpr std::string_view kDutyPrefix = "duty/";
+inline constexpr std::string_view kRanSuffix = "/ran";
+inline constexpr const char* kDutyKeys = "duty/*";
+// For a word to reach all hosts and theirs to come back, also when it has to be repaired once.
+inline constexpr Span kSettle = 500ms;
+
+struct Duty {
+    std::string name;
+    std::vector<std::string> preferred;  // names or keys of hosts, the best first
+    std::size_t among = 0;               // more than half of so many have to stand for it
+    std::vector<std::string> command;
+
+    std::string key() const { return std::string(kDutyPrefix) + name; }
+};
+
+// One program that would do a duty.
+struct Standing {
+    std::string host;
+    std::string run;              // its token
+    std::int64_t since_ms = 0;    // by its own clock
+    std::int64_t preference = 0;  // the higher, the more
+    std::int64_t term = 0;        // 0: it waits. Else it holds; who took it later has a higher one
+    std::int64_t urgency = 0;     // raised to go before those who let their turn pass
+
+    std::string value() const;
+    bool operator==(const Standing&) const = default;
+};
+
+// That `once` was run.
+struct Ran {
+    std::string host;
+    std::string label;
+    std::string run;
+    std::int64_t due_ms = 0;  // when it was called there, by the clock there
+
+    std::string value() const;
+};
+
+// 1 to 64 letters, digits and . _ - @
+bool is_duty_name(std::string_view name);
+// The lowest comes first. It depends on the duty, so that duties spread over the hosts.
+std::uint64_t lot_of(std::string_view key, std::string_view host);
+
+// Those that the keeper's rules allow, the next to take it first.
+std::vector<Standing> standings_in(const Picture& picture, const std::string& key);
+// As each host remembers it, the latest first.
+std::vector<Ran> runs_in(const Picture& picture, const std::string& key);
+
+// {"duties": [...]}, as `hearsay duties --json` prints it.
+std::string duties_json(const Picture& picture);
+
+}  // namespace hearsay::services

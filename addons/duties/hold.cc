@@ -1,0 +1,170 @@
+#include "addons/duties/hold.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "addons/duties/contender.h"
+#include "addons/services/process/child.h"
+
+namespace hearsay::services {
+namespace {
+
+// Not those that whoever started us ignores, as nohup does.
+int catch_signals_to_end() {
+    sigset_t ends;
+    sigemptyset(&ends);
+    for (const int number : {SIGTERM, SIGINT, SIGHUP}) {
+        struct sigaction found {};
+        sigaction(number, nullptr, &found);
+        if (found.sa_handler != SIG_IGN) sigaddset(&ends, number);
+    }
+    sigprocmask(SIG_BLOCK, &ends, nullptr);
+    return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+class Holder {
+public:
+    Holder(const Duty& duty, Span grace, Lookout& lookout)
+        : duty_(duty), grace_(grace), lookout_(lookout), contender_(duty, lookout) {}
+    ~Holder() { close(signals_); }
+    Holder(const Holder&) = delete;
+    Holder& operator=(const Holder&) = delete;
+
+    int run() {
+        while (true) {
+            lookout_.advance();
+            contender_.advance();
+            tell_unknown_hosts();
+            handle_signals();
+            if (command_) look_after_command();
+            if (!command_ && exit_code_) return *exit_code_;
+            if (!command_) wait_for_turn();
+            pollfd entries[] = {{lookout_.fd(), POLLIN, 0},
+                                {signals_, POLLIN, 0},
+                                {command_ ? command_->fd() : -1, POLLIN, 0}};
+            poll(entries, 3, contender_.wait_ms());
+        }
+    }
+
+private:
+    void handle_signals() {
+        for (signalfd_siginfo info{}; read(signals_, &info, sizeof info) > 0;) {
+            if (exit_code_ && info.ssi_signo == SIGINT) kill_at_ = moment_now();
+            exit_code_ = exit_code_.value_or(0);
+        }
+    }
+
+    // No refusal: that host may be off, or yet to be installed.
+    void tell_unknown_hosts() {
+        if (!lookout_.is_steady() || std::exchange(has_looked_for_hosts_, true)) return;
+        for (const std::string& word : contender_.unknown_hosts())
+            tell("--prefer " + word +
+                 ": no such host is known now; `hearsay members` shows their names");
+    }
+
+    void wait_for_turn() {
+        const hearsay_code code = lookout_.trouble().code();
+        if (code == HEARSAY_NO_PERMISSION || code == HEARSAY_BAD_ARGUMENT) throw lookout_.trouble();
+        if (contender_.own().term > 0) return begin_when_said();
+        if (lookout_.stall() > Span{}) contender_.stand_anew();
+        if (!contender_.is_its_turn()) return tell_why_waiting();
+        passed_over_ = contender_.all();
+        contender_.take();
+    }
+
+    void begin_when_said() {
+        if (!why_lost().empty() || !contender_.refusal().empty()) return contender_.stand_anew();
+        if (contender_.all().empty() || contender_.all().front() != contender_.own()) return;
+        tell("this host holds it");
+        command_.emplace([this] { return become_program(duty_.command); });
+    }
+
+    void tell_why_waiting() {
+        if (!lookout_.is_answering() && lookout_.fd() >= 0) return;  // connects, or it was told
+        const std::vector<Standing>& all = contender_.all();
+        std::string why = contender_.refusal();
+        if (why.empty()) why = contender_.obstacle();
+        if (why.empty() && !all.empty() && all[0].term > 0 && all[0].run != contender_.own().run)
+            why = label_of(all[0]) + " holds it";
+        if (!why.empty()) tell("waiting: " + why);
+    }
+
+    void look_after_command() {
+        if (!kill_at_) {
+            std::string why = exit_code_ ? "told to end" : why_lost();
+            if (const auto code = command_->exit_code(); code && !exit_code_) {
+                exit_code_ = code;
+                why = "the command has ended with " + std::to_string(*code);
+            }
+            if (why.empty()) return;
+            command_->ask_to_end();
+            kill_at_ = moment_now() + grace_;
+            tell("letting go: " + why);
+        }
+        if (command_->is_over()) {
+            command_.reset();
+            kill_at_.reset();
+            if (!exit_code_) contender_.stand_anew();
+        } else if (moment_now() >= *kill_at_) {
+            command_->kill();
+            tell("the command has not ended in time and is killed; --grace gives it longer");
+        }
+    }
+
+    // Empty: it is not.
+    std::string why_lost() const {
+        if (lookout_.stall() > Span{})
+            return "this host stood still for " + std::to_string(lookout_.stall() / 1s) +
+                   "s; another may have taken over, and the command may have run beside that one's";
+        if (std::string obstacle = contender_.obstacle(); !obstacle.empty()) return obstacle;
+        const Standing& own = contender_.own();
+        for (const Standing& other : contender_.all()) {
+            if (other.run == own.run) continue;
+            if (other.term >= own.term && other == contender_.all().front())
+                return label_of(other) +
+                       " took it while the two did not see each other; both have run the command "
+                       "since " +
+                       time_text(other.term);
+            if (other.term == 0 && other.preference > own.preference &&
+                std::ranges::count(passed_over_, other) == 0)
+                return label_of(other) + " is preferred";
+        }
+        return "";
+    }
+
+    std::string label_of(const Standing& standing) const {
+        const std::string& label = lookout_.picture().host(standing.host).label;
+        return label.empty() ? "another host" : label;
+    }
+
+    void tell(const std::string& text) {
+        if (std::exchange(told_, text) == text) return;
+        std::fprintf(stderr, "hearsay: %s: %s\n", duty_.name.c_str(), harmless(text).c_str());
+    }
+
+    const Duty& duty_;
+    Span grace_;
+    Lookout& lookout_;
+    Contender contender_;
+    int signals_ = catch_signals_to_end();
+    std::vector<Standing>
+        passed_over_;  // they had their turn: preferred or not, they don't take it
+    std::optional<Child> command_;
+    std::optional<Moment> kill_at_;
+    std::optional<int> exit_code_;
+    std::string told_;
+    bool has_looked_for_hosts_ = false;
+};
+
+}  // namespace
+
+int hold_duty(const Duty& duty, Span grace, Lookout& lookout) {
+    return Holder(duty, grace, lookout).run();
+}
+
+}  // namespace hearsay::services

@@ -1,0 +1,46 @@
+#pragma once
+
+#include "addons/files/local/io.h"
+
+// How the programs of this host reach hearsay-files: by topics of the daemon, and by a socket.
+namespace hearsay::files {
+
+// Messages: what is shared or removed. Questions: how far a host is.
+inline constexpr const char* kOffersTopic = "hearsay/files";
+// From the service to its own host, for handlers: the N of kWorkFolder/shares/N/record.
+inline constexpr const char* kWholeTopic = "hearsay/files/whole";
+// In files.folder: all that is not a whole file, and the socket.
+inline constexpr const char* kWorkFolder = ".hearsay";
+
+// A connection to that socket, in parcels. The first is a request in JSON, and so are all that come
+// back. Both ends come in one package: this is no interface for others.
+class Line {
+public:
+    // The first byte of the parcels that bring a file or folder.
+    static constexpr std::uint8_t kEntry = 'e';
+    static constexpr std::uint8_t kBytes = 'b';  // of the last entry: offset, bytes; ascending
+    static constexpr std::uint8_t kEnd = '.';
+    static constexpr std::uint8_t kNotPublished = '-';  // after the reply: the copy may go
+    static constexpr std::size_t kBytesMax = 128 << 10;
+
+    struct Closed : Trouble {
+        using Trouble::Trouble;
+    };
+
+    static FileDescriptor listen_in(const std::string& folder);
+    static Line to_service_in(const std::string& folder, std::chrono::seconds patience);
+    Line(FileDescriptor socket, std::chrono::seconds patience);
+
+    void send(ByteView parcel);
+    // Good until the next call.
+    ByteView receive(std::size_t size_max = 16 << 20);
+
+private:
+    void write(ByteView bytes);
+    void read(std::size_t size);
+
+    FileDescriptor socket_;
+    Bytes received_;
+};
+
+}  // namespace hearsay::files

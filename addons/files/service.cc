@@ -1,0 +1,163 @@
+#include "addons/files/service.h"
+
+#include <sys/socket.h>
+
+#include "addons/files/desk.h"
+#include "addons/files/transfer/door.h"
+#include "config/text/endpoint.h"
+
+namespace hearsay::files {
+
+Service::Service(std::string socket, const config::Config& config)
+    : socket_(std::move(socket)),
+      first_config_(config),
+      store_(config.files.folder, config.files.room),
+      feeder_(store_, cable_),
+      fetches_(store_, cable_, [this] { daemon_.interrupt(); }),
+      port_(config.files.port) {}
+
+void Service::run() {
+    listen_for_peers();
+    open_door(Line::listen_in(first_config_.files.folder), 0, {32, 32},
+              [this](FileDescriptor socket) { serve_desk(store_, feeder_, std::move(socket)); });
+    log_line("files land in " + first_config_.files.folder + "; TCP port " + std::to_string(port_));
+    while (true) {
+        try {
+            connect();
+            while (turn()) continue;
+            return;
+        } catch (const client::Error& error) {
+            complain(std::string("waiting for hearsayd: ") + error.what());
+        }
+        cable_.peers.replace({});  // a ban would not be heard of
+        hearsay_close(daemon_.get());
+        std::this_thread::sleep_for(500ms);
+    }
+}
+
+void Service::listen_for_peers() {
+    for (const std::string& text : first_config_.listen.addresses) {
+        Endpoint address = config::parse_address(text)->with_port(port_);
+        // About 100 KiB each. All hosts knock at the publisher's door at once, each for a moment.
+        open_door(listen_at(address), SOCK_NONBLOCK, {96, 16},
+                  [this](FileDescriptor socket) { feeder_.serve(std::move(socket)); });
+        port_ = address.port;
+    }
+}
+
+void Service::connect() {
+    questions_.clear();
+    daemon_.set_timeout(15'000);
+    daemon_.connect(socket_);
+    daemon_.events();
+    daemon_.watch({kServiceKey});
+    look();
+    // All offers that stand, every time: the store knows which ones it has.
+    hearsay_subscribe_options all{};
+    all.since_ms = static_cast<std::uint32_t>(30 * 24h / 1ms);
+    daemon_.subscribe({kOffersTopic}, all);
+    daemon_.answer({kOffersTopic});
+    if (!std::exchange(complaint_, "").empty()) log_line("hearsayd is there");
+}
+
+bool Service::turn() {
+    int wait_ms = fetches_.is_idle() && questions_.empty() ? 1000 : 100;
+    for (std::size_t count = 0; count < Store::kSharesMax / 2; ++count) {
+        const auto item = daemon_.next(std::exchange(wait_ms, 0));
+        if (!item) break;
+        hear(*item);
+        next_check_ = {};
+    }
+    if (Clock::now() >= next_check_) {
+        next_check_ = Clock::now() + kCheckEvery;
+        if (view_->is_outdated(daemon_)) next_look_ = {};
+    }
+    if (Clock::now() >= next_look_) look();
+    const config::Config& config = view_->config();
+    fetches_.collect();
+    fetches_.start(store_.settle({view_->own_key(), config.files.room,
+                                  [&](const Offer& offer) { return view_->is_offered(offer); },
+                                  [&](const Offer& offer) { return view_->refusal(offer); }}));
+    answer_questions();
+    try {
+        store_.tell_landed([&](const std::string& number) {
+            return daemon_.publish_to({view_->own_key()}, kWholeTopic, number, {1h / 1ms, 1});
+        });
+    } catch (const std::runtime_error& error) {
+        complain(std::string("cannot tell handlers: ") + error.what());
+    }
+    if (!emptying_.valid() || emptying_.wait_for(0s) == std::future_status::ready)
+        if (store_.has_trash())
+            emptying_ = std::async(std::launch::async, [this] { store_.empty_trash(); });
+    return config.files.folder == first_config_.files.folder &&
+           config.files.port == first_config_.files.port &&
+           config.listen.addresses == first_config_.listen.addresses;
+}
+
+void Service::hear(const hearsay_item& item) {
+    const auto payload = [&] {
+        if (item.payload_size == 0 || item.payload_size > kOfferSizeMax) return Json();
+        return Json::parse(std::string(static_cast<const char*>(item.payload), item.payload_size),
+                           nullptr, false);
+    };
+    if (item.kind == HEARSAY_QUESTION) {
+        const auto patience = questions_.size() < kQuestionsMax ? kAnswerAfter : 0s;
+        return questions_.push_back({item.id, payload(), Clock::now() + patience});
+    }
+    // Links come and go all day: the cheap check does for them.
+    if (item.kind == HEARSAY_EVENT && std::strstr(item.event, "link") != nullptr) return;
+    next_look_ = {};
+    if (item.kind != HEARSAY_MESSAGE) return;
+    const std::string label = *item.label != '\0' ? item.label : std::string(item.publisher, 16);
+    try {
+        store_.hear(
+            Offer::read({item.id, item.publisher, label, item.created, item.lifetime}, payload()));
+    } catch (const std::exception&) {
+        complain(label + " has published something on " + kOffersTopic + " that is no offer");
+    }
+}
+
+void Service::look() {
+    view_ = View(daemon_);
+    next_look_ = Clock::now() + kViewKept;
+    if (cable_.peers.replace(view_->peers())) fetches_.retry_now();
+    cable_.in.set_rate(view_->config().files.rate);
+    cable_.out.set_rate(view_->config().files.rate);
+    const std::string value = std::to_string(port_) + " " + hex_of(cable_.tls.key());
+    if (view_->own_value() != value) daemon_.set(kServiceKey, value, {0, 1});
+}
+
+void Service::answer_questions() {
+    std::erase_if(questions_, [&](const Question& question) {
+        const Json answer = progress(question.about);
+        const std::string state = answer.at("state");
+        if ((state == "coming" || state == "unheard") && Clock::now() < question.answer_at)
+            return false;
+        daemon_.reply(question.id, line_for(answer));
+        return true;
+    });
+}
+
+Json Service::progress(const Json& about) const {
+    Json answer;
+    try {
+        const Json shown = store_.shown(about.at("message"));
+        if (shown.is_null()) {
+            const auto newest = store_.offer_for(about.at("name"));
+            const bool is_replaced = newest && newest->version >= about.at("version");
+            answer["state"] = is_replaced ? "replaced" : "unheard";
+        } else {
+            for (const char* const key : {"state", "bytes_here", "problem", "found_nothing"})
+                if (shown.contains(key)) answer[key] = shown.at(key);
+        }
+    } catch (const Json::exception&) {
+        answer["state"] = "ready";  // it is about no offer
+    }
+    return answer;
+}
+
+void Service::complain(const std::string& problem) {
+    if (std::exchange(complaint_, problem) != problem) log_line(problem);
+}
+
+}  // namespace hearsay::files

@@ -1,0 +1,43 @@
+#include "addons/files/transfer/door.h"
+
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <future>
+#include <map>
+#include <thread>
+
+namespace hearsay::files {
+namespace {
+
+[[noreturn]] void keep_door(const FileDescriptor& door, int flags, DoorLimits limits,
+                            const std::function<void(FileDescriptor)>& serve) {
+    std::multimap<std::string, std::future<void>> guests;  // by address
+    while (true) {
+        sockaddr_storage storage{};
+        auto* const from = reinterpret_cast<sockaddr*>(&storage);
+        socklen_t size = sizeof storage;
+        FileDescriptor guest(accept4(door.get(), from, &size, flags | SOCK_CLOEXEC));
+        std::erase_if(guests, [](const auto& each) {
+            return each.second.wait_for(0s) == std::future_status::ready;
+        });
+        try {
+            if (!guest.is_open()) fail("cannot accept");
+            char address[NI_MAXHOST] = "";
+            getnameinfo(from, size, address, sizeof address, nullptr, 0, NI_NUMERICHOST);
+            if (guests.size() < limits.in_all && guests.count(address) < limits.of_one_address)
+                guests.emplace(address, std::async(std::launch::async, serve, std::move(guest)));
+        } catch (const std::exception&) {
+            std::this_thread::sleep_for(100ms);  // out of descriptors or threads
+        }
+    }
+}
+
+}  // namespace
+
+void open_door(FileDescriptor door, int flags, DoorLimits limits,
+               std::function<void(FileDescriptor)> serve) {
+    std::thread(keep_door, std::move(door), flags, limits, std::move(serve)).detach();
+}
+
+}  // namespace hearsay::files

@@ -1,0 +1,92 @@
+#include "addons/files/transfer/feeder.h"
+
+namespace hearsay::files {
+namespace {
+
+void say(Stream& stream, Verdict verdict, const PeerKey& other = {}) {
+    std::array<std::uint8_t, kVerdictSize> said{static_cast<std::uint8_t>(verdict)};
+    std::ranges::copy(other.bytes, said.begin() + 1);
+    stream.send(said);
+}
+
+}  // namespace
+
+void Feeder::serve(FileDescriptor socket) {
+    Stream stream = Stream::accept(cable_.tls, cable_.peers, std::move(socket));
+    std::array<std::uint8_t, kKnockSize> knock{};
+    stream.receive(knock);
+    ByteReader reader(knock);
+    const auto manner = static_cast<Manner>(reader.u8());
+    const Hash root = reader.fixed<Hash>();
+    const Piece piece = reader.u32();
+
+    const std::shared_ptr<Pieces> pieces = store_.pieces_of(root);
+    if (!pieces || manner > Manner::anyway || piece >= pieces->shape().count() ||
+        !(manner == Manner::in_line ? pieces->is_due(piece) : pieces->wait_for(piece, 0s)))
+        return say(stream, Verdict::no);
+    PeerKey other;
+    const Seat taken = seat({stream.peer(), root, Clock::now()}, manner, other);
+    if (manner == Manner::in_line && piece == 0)
+        other = note_newcomer({stream.peer(), root, Clock::now()}).value_or(other);
+    if (!taken) return say(stream, Verdict::busy, other);
+    // Only who is ahead says yes, so no line is a ring. Only this piece is proved before it is
+    // sent: whoever gets a wrong one knocks for it.
+    if (!pieces->wait_for(piece, kKnockWait) || !pieces->check(piece))
+        return say(stream, Verdict::no);
+    say(stream, Verdict::yes);
+    stream.give_way();
+    feed(stream, *pieces, *taken);
+}
+
+Feeder::Seat Feeder::seat(Follower follower, Manner manner, PeerKey& other) {
+    const std::lock_guard lock(mutex_);
+    followers_.remove_if([](const auto& each) { return each.expired(); });
+    for (const auto& each : followers_)
+        if (const Seat old = each.lock(); old && old->root == follower.root)
+            if (old->peer != follower.peer) other = old->peer;
+    if (followers_.size() >= kFollowersMax) return nullptr;
+    if (!other.is_zero() && manner != Manner::anyway) {
+        if (manner != Manner::on_trial || Clock::now() < next_trial_) return nullptr;
+        next_trial_ = Clock::now() + kTrialEvery;
+        follower.counts_from += kTrialOver;
+    }
+    Seat taken = std::make_shared<const Follower>(follower);
+    followers_.push_front(taken);
+    return taken;
+}
+
+std::optional<PeerKey> Feeder::note_newcomer(const Follower& newcomer) {
+    const std::lock_guard lock(mutex_);
+    const Follower last = std::exchange(newcomer_, newcomer);
+    const bool is_end = last.root == newcomer.root && last.peer != newcomer.peer &&
+                        newcomer.counts_from < last.counts_from + kKnockWait;
+    return is_end ? std::optional(last.peer) : std::nullopt;
+}
+
+std::uint8_t Feeder::count_beside(const Follower& follower) {
+    const std::lock_guard lock(mutex_);
+    return static_cast<std::uint8_t>(std::ranges::count_if(followers_, [&](const auto& each) {
+        const Seat other = each.lock();
+        return other && other->root == follower.root && other->peer != follower.peer &&
+               other->counts_from <= Clock::now();
+    }));
+}
+
+void Feeder::feed(Stream& stream, Pieces& pieces, const Follower& follower) {
+    Bytes bytes;
+    bytes.reserve(kPieceSize + 1);
+    while (true) {
+        std::array<std::uint8_t, 4> asked{};
+        stream.receive(asked);
+        const Piece piece = ByteReader(asked).u32();
+        if (!pieces.wait_for(piece, kPieceWait) || pieces.is_abandoned() ||
+            !pieces.read(piece, bytes))
+            return;
+        bytes.push_back(count_beside(follower));
+        cable_.out.spend(bytes.size());
+        stream.send(bytes);
+        bytes_sent_ += bytes.size();
+    }
+}
+
+}  // namespace hearsay::files

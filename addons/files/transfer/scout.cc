@@ -1,0 +1,100 @@
+#include "addons/files/transfer/scout.h"
+
+#include <random>
+
+namespace hearsay::files {
+
+std::optional<Stream> Scout::find_any(Piece piece) {
+    for (Round round = begin_round(); !round.unasked.empty();) {
+        if (auto end = walk(round, choose(round, true), Manner::in_line, piece)) return end;
+        // As far back as can be: fewest are slowed there.
+        for (auto at = round.busy.rbegin(); at != round.busy.rend(); ++at)
+            if (auto beside = knock(at->first, at->second, Manner::anyway, piece).stream)
+                return beside;
+    }
+    return std::nullopt;
+}
+
+std::optional<Stream> Scout::find_ahead(const PeerKey& feeder, Piece piece) {
+    Round round = begin_round();
+    round.unasked.erase(feeder);
+    if (round.unasked.empty()) return std::nullopt;
+    if (auto end = walk(round, choose(round, looks_++ % 2 == 0), Manner::if_free, piece))
+        return end;
+    if (round.busy.empty()) return std::nullopt;
+    return knock(round.busy.back().first, round.busy.back().second, Manner::on_trial, piece).stream;
+}
+
+std::optional<Stream> Scout::find_other_end(const PeerKey& feeder, Piece piece) {
+    Round round = begin_round();
+    auto end = walk(round, feeder, Manner::in_line, piece);
+    if (end && end->peer() == feeder) end.reset();
+    return end;
+}
+
+void Scout::complain(const PeerKey& feeder, Piece piece) {
+    Round round = begin_round();
+    walk(round, feeder, Manner::anyway, piece);
+    shun(feeder);
+}
+
+std::string Scout::excuse() const {
+    return unreachable_.empty() ? "no host that is up has the rest" : unreachable_;
+}
+
+Scout::Round Scout::begin_round() {
+    std::erase_if(shunned_, [](const auto& each) { return each.second < Clock::now(); });
+    Round round{cable_.peers.all(), {}};
+    for (const auto& [key, until] : shunned_) round.unasked.erase(key);
+    return round;
+}
+
+PeerKey Scout::choose(const Round& round, bool prefers_publisher) const {
+    for (const auto& [key, peer] : round.unasked)
+        if (prefers_publisher && peer.host == publisher_) return key;
+    const auto count = static_cast<std::uint32_t>(round.unasked.size());
+    return std::next(round.unasked.begin(), static_cast<int>(std::random_device()() % count))
+        ->first;
+}
+
+std::optional<Stream> Scout::walk(Round& round, PeerKey from, Manner manner, Piece piece) {
+    round.busy.clear();
+    while (const auto asked = round.unasked.extract(from)) {
+        Reply reply = knock(from, asked.mapped(), manner, piece);
+        if (!reply.busy_with) return std::move(reply.stream);
+        round.busy.emplace_back(from, asked.mapped());
+        from = *reply.busy_with;
+    }
+    return std::nullopt;
+}
+
+Scout::Reply Scout::knock(const PeerKey& key, const Peer& peer, Manner manner, Piece piece) {
+    Bytes said;
+    ByteWriter writer(said);
+    writer.u8(static_cast<std::uint8_t>(manner));
+    writer.bytes(root_.view());
+    writer.u32(piece);
+    for (const Endpoint& address : peer.addresses) {
+        std::optional<Stream> stream;
+        try {
+            stream = Stream::dial(cable_.tls, cable_.peers, key, address);
+            stream->send(said);
+            std::array<std::uint8_t, kVerdictSize> heard{};
+            stream->receive(heard, kPieceWait);
+            ByteReader reader(heard);
+            const auto verdict = static_cast<Verdict>(reader.u8());
+            if (verdict == Verdict::yes) return {std::move(stream), std::nullopt};
+            if (verdict == Verdict::busy) return {std::nullopt, reader.fixed<PeerKey>()};
+            return {};
+        } catch (const Stream::Broken&) {
+            if (stream) return {};  // it may not have heard of this host yet
+        }
+    }
+    if (!peer.addresses.empty() && (unreachable_.empty() || peer.host == publisher_))
+        unreachable_ = "cannot reach " + peer.label + ": its firewall has to let in TCP port " +
+                       std::to_string(peer.addresses.front().port);
+    shun(key);
+    return {};
+}
+
+}  // namespace hearsay::files

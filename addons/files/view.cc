@@ -1,0 +1,109 @@
+#include "addons/files/view.h"
+
+#include <sstream>
+
+#include "cli/shared/files_desk.h"
+#include "client/json_scan.h"
+#include "config/text/endpoint.h"
+
+namespace hearsay::files {
+namespace {
+
+constexpr std::size_t kShortKeySize = 16;  // as `hearsay members` shows it
+constexpr double kKeptAbove = 3600;        // seconds of lifetime
+
+Json ask_daemon(client::Client& daemon, const std::string& op, const std::string& more = "") {
+    return Json::parse(daemon.request(R"({"op":")" + op + "\"" + more + "}"));
+}
+
+std::string terms_text_of(client::Client& daemon) {
+    const std::string config = daemon.request(R"({"op":"config.show"})");
+    const std::string rules = daemon.request(R"({"op":"network.rules"})");
+    return std::string(client::json_member(config, "text"))
+        .append(client::json_member(rules, "hosts"));
+}
+
+void add_address(Peer& peer, const std::string& text) {
+    const auto address = config::parse_endpoint(text);
+    if (address && address->is_dialable() && std::ranges::count(peer.addresses, *address) == 0)
+        peer.addresses.push_back(*address);
+}
+
+}  // namespace
+
+View::View(client::Client& daemon)
+    : terms_text_(terms_text_of(daemon)),
+      config_(client::config_in_force(daemon)),
+      own_key_(ask_daemon(daemon, "key").at("node")) {
+    read_rules(ask_daemon(daemon, "network.rules"));
+    read_peers(daemon);
+    const Json kept =
+        ask_daemon(daemon, "kept", std::string(R"(,"topics":[")") + kOffersTopic + "\"]");
+    for (const Json& message : kept.at("kept")) kept_.insert(message.value("id", ""));
+}
+
+bool View::is_outdated(client::Client& daemon) const {
+    return terms_text_of(daemon) != terms_text_;
+}
+
+bool View::is_offered(const Offer& offer) const {
+    return wall_ms() < offer.until_ms() &&
+           (offer.envelope.lifetime <= kKeptAbove || kept_.contains(offer.envelope.id));
+}
+
+// Not by name: a host calls itself what it likes.
+std::string View::refusal(const Offer& offer) const {
+    const std::string& key = offer.envelope.publisher;
+    if (outsiders_.contains(key)) return "its sender does not belong to the network";
+    const auto roles = roles_.find(key);
+    for (const std::string& word : config_.files.senders) {
+        const std::string role = word.substr(word.starts_with('@') ? 1 : 0);
+        if (word == "*" || (word.size() >= kShortKeySize && key.starts_with(word)) ||
+            (roles != roles_.end() && std::ranges::count(roles->second, role) != 0))
+            return "";
+    }
+    return "takes no files from " + offer.envelope.label + ": add its role, or its key \"" +
+           key.substr(0, kShortKeySize) + "\", to files.senders in hearsay.toml";
+}
+
+void View::read_rules(const Json& rules) {
+    for (const Json& host : rules.at("hosts")) {
+        if (host.at("standing") == "in")
+            roles_[host.at("id")] = host.value("roles", std::vector<std::string>());
+        else
+            outsiders_.insert(host.value("id", ""));
+    }
+}
+
+void View::read_peers(client::Client& daemon) {
+    const Json links = ask_daemon(daemon, "links");
+    const Json members = ask_daemon(daemon, "members");
+    std::map<std::string, Peer> alive;
+    for (const Json& member : members.at("members")) {
+        const std::string key = member.at("id");
+        const std::string state = member.at("state");
+        if ((state != "alive" && state != "suspect") || outsiders_.contains(key)) continue;
+        Peer& peer = alive[key] = {key, member.at("label"), {}};
+        for (const Json& link : links.at("links"))  // first what is known to lead there
+            if (link.at("id") == member.at("id")) add_address(peer, link.at("address"));
+        for (const Json& address : member.at("addresses")) add_address(peer, address);
+    }
+    const Json values =
+        ask_daemon(daemon, "get", std::string(R"(,"keys":[")") + kServiceKey + "\"]");
+    for (const Json& value : values.at("values")) {
+        const std::string host = value.at("host");
+        if (host == own_key_) own_value_ = value.at("value");
+        if (host == own_key_ || !alive.contains(host)) continue;
+        std::uint16_t port = 0;
+        std::string key;
+        std::istringstream(value.value("value", "")) >> port >> key;
+        for (Endpoint& address : alive[host].addresses) address.port = port;
+        try {
+            peers_[hash_in(key)] = alive[host];
+        } catch (const Trouble&) {
+            continue;  // somebody has set it by hand
+        }
+    }
+}
+
+}  // namespace hearsay::files

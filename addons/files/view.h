@@ -1,0 +1,47 @@
+#pragma once
+
+#include <set>
+
+#include "addons/files/store/offer.h"
+#include "addons/files/transfer/peers.h"
+#include "client/hearsay.hpp"
+#include "config/settings/config.h"
+
+namespace hearsay::files {
+
+// The value by which a service says where it is: "PORT KEY", and maybe more behind a space.
+inline constexpr const char* kServiceKey = "hearsay/files";
+
+// What the daemon knows at one moment, as far as files go by it.
+class View {
+public:
+    // Throws client::Error, also while the host is in no network.
+    explicit View(client::Client& daemon);
+
+    // By a reload, a ban or a role, of which not every one comes with an event. Cheap.
+    bool is_outdated(client::Client& daemon) const;
+    const config::Config& config() const { return config_; }
+    const std::string& own_key() const { return own_key_; }
+    // What this host says under kServiceKey.
+    const std::string& own_value() const { return own_value_; }
+    const Peers::All& peers() const { return peers_; }
+
+    bool is_offered(const Offer& offer) const;
+    // Why files of its publisher are not taken; empty: they are.
+    std::string refusal(const Offer& offer) const;
+
+private:
+    void read_rules(const Json& rules);
+    void read_peers(client::Client& daemon);
+
+    std::string terms_text_;
+    config::Config config_;
+    std::string own_key_;
+    std::string own_value_;
+    Peers::All peers_;
+    std::map<std::string, std::vector<std::string>> roles_;  // by key
+    std::set<std::string> outsiders_;
+    std::set<std::string> kept_;  // ids of messages
+};
+
+}  // namespace hearsay::files

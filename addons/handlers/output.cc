@@ -1,0 +1,51 @@
+#include "addons/handlers/output.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "cli/shared/text.h"
+
+namespace hearsay::handlers {
+namespace {
+
+constexpr std::size_t kLineMax = 4096;
+
+}  // namespace
+
+void Output::finish() {
+    if (is_answer_) {
+        const std::string_view text =
+            std::string_view(answer_).substr(0, answer_.find_last_not_of('\n') + 1);
+        last_line_ = client::printable(std::string(text.substr(text.rfind('\n') + 1, kLineMax)));
+    }
+    if (!line_.empty()) show_line();
+    if (left_out_ > 0 && !is_answer_)
+        std::printf("%s: printed %zu bytes more\n", name_.c_str(), std::exchange(left_out_, 0));
+    std::fflush(stdout);
+}
+
+void Output::keep(std::string_view text) {
+    const std::size_t kept = std::min(text.size(), kAnswerMax - answer_.size());
+    answer_ += text.substr(0, kept);
+    left_out_ += text.size() - kept;
+}
+
+void Output::show(std::string_view text) {
+    for (const char c : text) {
+        if (shown_ >= kShownMax) ++left_out_;
+        if (shown_ >= kShownMax) continue;
+        if (c != '\n') line_ += c;
+        if (c == '\n' || line_.size() >= kLineMax) show_line();
+    }
+    std::fflush(stdout);
+}
+
+void Output::show_line() {
+    last_line_ = client::printable(line_);
+    std::printf("%s: %s\n", name_.c_str(), last_line_.c_str());
+    shown_ += name_.size() + line_.size() + 3;
+    line_.clear();
+}
+
+}  // namespace hearsay::handlers

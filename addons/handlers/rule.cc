@@ -1,0 +1,72 @@
+#include "addons/handlers/rule.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <ctime>
+
+#include "addons/duties/duty.h"
+#include "addons/handlers/clock.h"
+#include "cli/exec/exec.h"
+#include "config/text/glob.h"
+
+namespace hearsay::handlers {
+namespace {
+
+// Of "2026-01-31T09:15:02.125Z".
+std::uint64_t unix_ms_of(const char* time) {
+    std::tm parts{};
+    const char* const rest = strptime(time, "%Y-%m-%dT%H:%M:%S.", &parts);
+    if (rest == nullptr) return 0;
+    return static_cast<std::uint64_t>(timegm(&parts)) * 1000 + std::strtoul(rest, nullptr, 10);
+}
+
+bool has_role(const Event& event, std::string_view role) {
+    return std::find(event.roles.begin(), event.roles.end(), role) != event.roles.end();
+}
+
+bool names_publisher(const std::string& word, const Event& event, bool needs_proof) {
+    if (word.starts_with('@')) return has_role(event, std::string_view(word).substr(1));
+    // A host may call itself by the key of another.
+    if (needs_proof) return event.publisher.starts_with(word);
+    if (word.size() == event.publisher.size() && config::is_key_word(word))
+        return word == event.publisher;
+    return word == "*" || word == event.name || word == event.label || has_role(event, word) ||
+           (config::is_key_word(word) && event.publisher.starts_with(word));
+}
+
+}  // namespace
+
+Event::Event(const hearsay_item& item)
+    : id(item.id),
+      topic(item.topic),
+      publisher(item.publisher),
+      name(item.name),
+      label(item.label),
+      created_ms(unix_ms_of(item.created)),
+      lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
+      is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
+      is_question(item.kind == HEARSAY_QUESTION),
+      job(client::job_for_message(item)) {}
+
+std::uint64_t Event::remembered_ms() const {
+    constexpr std::uint64_t kWeekMs = 7 * 86'400'000ULL;
+    return created_ms - std::min(created_ms, unix_ms()) + lifetime_ms + kWeekMs;
+}
+
+std::string loop_text(const Rule& rule) {
+    return rule.handler.name + ": a loop: its command publishes on its own topic, " +
+           client::printable(rule.handler.topic) + "; it is slowed to one run a second";
+}
+
+bool is_for(const config::Handler& handler, const Event& event) {
+    // Its own bids would call for more bids.
+    if (handler.once && event.topic.starts_with(services::kDutyPrefix)) return false;
+    if (handler.file.empty() != event.file.empty()) return false;
+    if (!config::glob_matches(handler.file, event.file)) return false;
+    return config::glob_matches(handler.topic, event.topic) &&
+           std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
+               return names_publisher(word, event, handler.takes_orders);
+           });
+}
+
+}  // namespace hearsay::handlers

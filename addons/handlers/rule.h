@@ -1,0 +1,89 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "addons/duties/bids.h"
+#include "addons/handlers/loop_watch.h"
+#include "cli/exec/exec_pool.h"
+#include "client/hearsay.hpp"
+#include "config/handlers/handlers.h"
+
+namespace hearsay::handlers {
+
+struct Rule;
+
+// A message that some handlers run for. The daemon hears that it is finished when all have ended.
+// Or a question, which one of them answers.
+struct Event {
+    explicit Event(const hearsay_item& item);
+
+    bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
+    // From now, for what must not run twice though this host's clock is days off.
+    std::uint64_t remembered_ms() const;
+
+    std::string id;
+    std::string topic;
+    std::string publisher;  // its key
+    std::string name;       // what that host calls itself
+    std::string label;
+    std::string file;  // its name, if this says that a shared file is whole
+    std::uint64_t created_ms;  // Unix time, by its publisher's clock
+    std::uint64_t lifetime_ms;
+    bool is_own;  // this host has published it
+    bool is_question;
+    client::ExecJob job;             // what each command for it is given: `input` is the payload
+    std::vector<std::string> roles;  // of the publisher, where a handler asks for some
+    std::set<const Rule*> owed;      // where it waits or runs
+    bool is_echo = false;            // see LoopWatch
+    bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
+};
+
+// How the last run of a handler went, for people.
+struct LastRun {
+    std::uint64_t at_ms = 0;  // Unix time; 0: there was none
+    double seconds = 0;
+    std::string ended;  // "" is well
+    std::string topic;
+    std::string label;
+    std::string id;
+    std::string said;  // the last line that it printed
+};
+
+// One handler as it runs: a message at a time, in the order of their arrival. It stays the
+// same while its file is edited.
+struct Rule {
+    config::Handler handler;
+    std::deque<std::shared_ptr<Event>> waiting;
+    std::size_t waiting_bytes = 0;
+    std::unique_ptr<services::Bids> bids;  // with `once`
+    bool is_running = false;
+    bool is_held = false;        // its file is missing: messages wait, and none is begun
+    bool is_removed = false;     // it is here until its command has ended
+    std::uint64_t since_ms = 0;  // since when its file asks for these messages
+    bool has_missed = false;     // it has yet to get those that came before that was read
+    LoopWatch loop;
+    std::size_t orders_running = 0;  // of `hearsay run`, which run side by side
+    std::uint64_t runs = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t dropped = 0;  // there was no room for them
+    std::uint64_t cut_off = 0;  // by an end of this program or of the host
+    LastRun last;
+
+    bool is_busy() const { return is_running || orders_running > 0; }
+};
+
+// For people: what it means that `loop` has found one.
+std::string loop_text(const Rule& rule);
+
+// Whether the handler is for messages of this topic and host. A word of `from` is "*", a key or the
+// first 16 characters of one or more, a name, which a host gives itself, or a role, which the
+// keeper gives; "@ROLE" is no name. Who takes orders does not go by names.
+bool is_for(const config::Handler& handler, const Event& event);
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,118 @@
+#pragma once
+
+#include <poll.h>
+
+#include <list>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "addons/handlers/folder.h"
+#include "addons/handlers/journal.h"
+#include "addons/handlers/orders.h"
+#include "addons/handlers/output.h"
+#include "addons/handlers/roles.h"
+#include "addons/handlers/rule.h"
+#include "cli/exec/exec_pool.h"
+#include "client/hearsay.hpp"
+
+namespace hearsay::handlers {
+
+// Hands messages to the handlers that are for them, and runs each handler once for each.
+//
+// A handler runs for one message at a time. What comes meanwhile waits: all handlers share
+// kWaitingMax messages and kWaitingBytesMax of payload evenly, which is less than the daemon sends
+// to who does not confirm, so that a slow one holds up no other. What finds no room is dropped,
+// counted and told; but not a kept message, which runs if it still stands when its turn comes.
+//
+// A question is for the first handler that answers its topic and its host. It waits in the same
+// queue, and no longer than the one who asked.
+class Runner {
+public:
+    static constexpr std::size_t kWaitingMax = 6144;
+    static constexpr std::size_t kWaitingBytesMax = std::size_t{12} << 20;
+    static constexpr std::size_t kJobsMax = 64;  // at once
+
+    Runner(client::Client& client, Journal& journal, const std::string& state);
+
+    // What waits for a handler that was edited gets the new command, behind the one that runs. What
+    // waits for one that is there no more does not run.
+    void set_handlers(const std::vector<Listed>& handlers);
+    // With `since_ms` it came before the rules that have this one were read, and is for them alone.
+    void take(const hearsay_item& item, std::uint64_t since_ms = 0);
+    void end_missed(std::uint64_t since_ms);
+    // Whether an end of this program would lose one of those.
+    bool owes_missed() const;
+    // Takes leave of commands that have ended, and starts others unless told otherwise. Throws
+    // client::Stop when this program is told to end.
+    void advance(bool may_start);
+
+    void add_descriptors(std::vector<pollfd>& descriptors) const;
+    int wait_ms() const;
+    bool is_running() const { return !pool_.is_idle(); }
+    const std::list<Rule>& rules() const { return rules_; }
+    // Whether something has changed since it was last taken.
+    bool has_news() const { return has_news_; }
+    bool take_news() { return std::exchange(has_news_, false); }
+
+private:
+    struct Run {
+        Run(Rule& its_rule, std::shared_ptr<Event> its_event)
+            : rule(its_rule),
+              event(std::move(its_event)),
+              name(rule.handler.name),
+              output(name, event->is_question) {}
+
+        Rule& rule;
+        std::shared_ptr<Event> event;
+        std::string name;  // in the journal: an edit may give the rule another
+        Output output;
+        Clock::time_point began = Clock::now();
+        bool is_answered = false;
+    };
+
+    // One whose publisher's name or roles are not known yet, as around a start of the daemon.
+    struct Unnamed {
+        std::shared_ptr<Event> event;
+        Clock::time_point until;
+        std::uint64_t since_ms;  // not 0: it is for those handlers alone
+    };
+
+    void update(Rule& rule, const Listed& listed);
+    void weed(Rule& rule);
+    bool is_unclear(const Event& event) const;
+    bool knows_publisher(Event& event);
+    void ask_for_names();
+    void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
+    Rule* rule_for_orders(const Event& event);
+    void hand_question(const std::shared_ptr<Event>& event);
+    void answer(Run& run, const std::string& failure);
+    void answer(const Event& event, const std::string& text, bool has_failed);
+    void add(Rule& rule, const std::shared_ptr<Event>& event);
+    bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
+    // Null: nothing waits.
+    static std::shared_ptr<Event> take_next(Rule& rule);
+    bool drop_stale(Rule& rule);
+    void advance_bids(Rule& rule, bool may_start);
+    bool is_next_ours(Rule& rule);
+    void start(Rule& rule);
+    void end(Run& run, const std::string& failure);
+    void finish(Event& event, const Rule* rule);
+    void drop(Rule& rule);
+
+    client::Client& client_;
+    Journal& journal_;
+    Roles roles_;
+    std::list<Rule> rules_;
+    // The messages that are not finished, by id: one may come twice, on two connections.
+    std::map<std::string, std::shared_ptr<Event>> open_;
+    std::vector<Unnamed> unnamed_;  // bounded by what the daemon sends without a confirmation
+    Clock::time_point next_ask_{};
+    std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
+    client::ExecPool pool_;
+    Orders orders_;
+    Clock::time_point told_drops_{};
+    bool has_news_ = true;
+};
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,227 @@
+#include "addons/handlers/service.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "addons/handlers/log.h"
+#include "addons/handlers/status.h"
+#include "cli/shared/missing.h"
+#include "cli/shared/visit.h"
+#include "cli/shared/waiting.h"
+#include "client/json_scan.h"
+
+namespace hearsay::handlers {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto kLookInterval = 2s;     // at files that may have changed
+constexpr auto kNewsInterval = 250ms;  // between two writes of the status
+constexpr const char* kReaderName = "handlers";
+
+constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
+constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
+// The daemon does not say when all that is old has been sent. It has when it is quiet; a busy topic
+// never is for long, so after kMissedPatience an empty connection is enough.
+constexpr int kQuietMs = 50;
+constexpr auto kMissedPatience = 1s;
+// Under a flood it is never empty. Far more than the queues of all handlers hold.
+constexpr std::size_t kMissedCountMax = 4 * Runner::kWaitingMax;
+
+bool is_program_replaced() {
+    if (Installation::current().is_of_user) return false;  // nobody would start the next one
+    std::array<char, 4096> path;
+    const ssize_t size = readlink("/proc/self/exe", path.data(), path.size());
+    return size > 0 &&
+           std::string_view(path.data(), static_cast<std::size_t>(size)).ends_with(" (deleted)");
+}
+
+// From where to read if the daemon has lost our place, or has given it up after a week: what was
+// kept for this host may have come before we are up.
+std::uint32_t unserved_ms(const Folder& folder) {
+    constexpr std::uint64_t kBootMs = 60'000;  // a guess, for a clock that is behind
+    constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
+    const std::uint64_t until_ms = folder.served_until_ms();
+    if (until_ms == 0) return 0;
+    return static_cast<std::uint32_t>(
+        std::clamp(std::max(unix_ms(), until_ms) - until_ms, kBootMs, kKeptMaxMs));
+}
+
+// The daemon counts back from when it reads the request. If that took longer than was allowed for,
+// the oldest messages are left out, so it is asked again.
+client::Client subscribe_since(const std::string& socket, const std::vector<std::string>& topics,
+                               std::uint64_t since_ms) {
+    for (std::uint64_t allowed_ms = kRequestMs;; allowed_ms *= 2) {
+        client::Client past;
+        past.connect(socket);
+        past.version();  // it is awake now
+        const auto deadline = Clock::now() + std::chrono::milliseconds(allowed_ms);
+        const std::uint64_t ago_ms = std::max(unix_ms(), since_ms) - since_ms + allowed_ms;
+        past.subscribe(topics,
+                       {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
+        if (Clock::now() < deadline) return past;
+    }
+}
+
+}  // namespace
+
+Service::Service(const Places& places)
+    : places_(places),
+      folder_(places.handlers, places.state),
+      journal_(places.state + "/runs", unix_ms()),
+      runner_(client_, journal_, places.state) {}
+
+void Service::run() {
+    for (const std::string& run : journal_.take_lost(unix_ms()))
+        tell("this run was cut off, and its message has expired: " + run);
+    connect();
+    while (true) {
+        look_around();
+        runner_.advance(!is_replaced_);
+        if (is_replaced_ && !runner_.is_running()) break;
+        write_news();
+        const auto item = topics_.empty() ? std::nullopt : client_.next(0);
+        if (!item)
+            wait();
+        else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
+            runner_.take(*item);
+        else if (item->kind == HEARSAY_GAP)
+            tell(client::missing_text(*item));
+    }
+    tell("this program has been replaced, and is started anew");
+}
+
+// However long it takes, as after a boot.
+void Service::connect() {
+    client_.set_timeout(1000);
+    while (true) {
+        runner_.advance(false);
+        try {
+            return client_.connect(places_.socket);
+        } catch (const client::Error& error) {
+            if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+        }
+        std::vector<pollfd> descriptors;
+        runner_.add_descriptors(descriptors);
+        poll(descriptors.data(), descriptors.size(), 500);
+    }
+}
+
+void Service::look_around() {
+    if (!folder_.take_hint() && Clock::now() < next_look_) return;
+    next_look_ = Clock::now() + kLookInterval;
+    is_replaced_ = is_program_replaced();
+    if (folder_.look()) {
+        tell_folder();
+        runner_.set_handlers(folder_.handlers());
+        write_news();
+    }
+    listen_to_topics();
+    std::set<std::string> answered;
+    for (const Listed& listed : folder_.handlers())
+        if (listed.handler.answer && (!is_replaced_ || listed.handler.takes_orders))
+            answered.insert(listed.handler.topic);
+    if (answered != answered_) answer_topics(answered);
+    catch_up();
+    if (!runner_.owes_missed()) folder_.settle();
+    if (!journal_.problem().empty() && std::exchange(told_, journal_.problem()) != told_)
+        tell(journal_.problem() + ": after a restart commands may run twice");
+}
+
+void Service::tell_folder() {
+    for (const config::Problem& problem : folder_.problems()) tell(config::to_text(problem));
+    for (const std::string& warning : folder_.warnings()) tell(client::printable(warning));
+    tell(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
+}
+
+void Service::listen_to_topics() {
+    std::vector<std::string> added;
+    for (const Listed& listed : folder_.handlers())
+        if (!topics_.contains(listed.handler.topic)) added.push_back(listed.handler.topic);
+    if (added.empty()) return;
+    try {
+        if (topics_.empty())
+            client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
+        else
+            client_.subscribe(added);
+        if (const std::string text = client::uncovered_text(client_); !text.empty()) tell(text);
+        topics_.insert(added.begin(), added.end());
+    } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
+        if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+        connect();
+        topics_.clear();  // it knows nothing of them
+        answered_.clear();
+    }
+}
+
+// A topic counts from where the reader is. What came between that and the writing of a file is read
+// on a connection of its own, before anything newer.
+void Service::catch_up() {
+    std::map<std::uint64_t, std::vector<std::string>> topics_since;
+    for (const Rule& rule : runner_.rules())
+        if (rule.has_missed && topics_.contains(rule.handler.topic))
+            topics_since[rule.since_ms].push_back(rule.handler.topic);
+    try {
+        for (const auto& [since_ms, topics] : topics_since) read_missed(topics, since_ms);
+    } catch (const client::Error& error) {  // at the next look, then
+        if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+    }
+}
+
+void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
+    client::Client past = subscribe_since(places_.socket, topics, since_ms);
+    const auto patient_until = Clock::now() + kMissedPatience;
+    for (std::size_t count = 0;; ++count) {
+        const bool is_patient = Clock::now() < patient_until;
+        if (!is_patient && count >= kMissedCountMax) {
+            tell("messages may be missing here: too many came since a handler's file was written");
+            break;
+        }
+        auto item = past.next(is_patient ? kQuietMs : 0);
+        if (!item) {
+            past.version();  // quiet, and not just short of a processor
+            item = past.next(0);
+        }
+        if (!item) break;
+        if (item->kind == HEARSAY_MESSAGE) runner_.take(*item, since_ms);
+        // That the daemon was started after the file was written is no news.
+        if (item->kind == HEARSAY_GAP &&
+            client::json_member(item->line, "reason") != R"("restarted")")
+            tell(client::missing_text(*item));
+    }
+    runner_.end_missed(since_ms);
+}
+
+void Service::answer_topics(const std::set<std::string>& topics) {
+    try {
+        client_.answer({topics.begin(), topics.end()});
+        answered_ = topics;
+    } catch (const client::Error& error) {
+        if (std::exchange(told_, error.what()) != error.what())
+            tell(std::string("questions are not answered: ") + error.what());
+    }
+}
+
+void Service::write_news() {
+    if (Clock::now() < next_news_ || !runner_.take_news()) return;
+    next_news_ = Clock::now() + kNewsInterval;
+    write_status(places_.run + "/status", runner_.rules(), folder_);
+}
+
+void Service::wait() {
+    // Nobody reads without topics: a daemon that has ended would wake us without end.
+    const bool is_read = !topics_.empty();
+    std::vector<pollfd> descriptors{{is_read ? client_.fd() : -1, POLLIN, 0},
+                                    {folder_.fd(), POLLIN, 0}};
+    runner_.add_descriptors(descriptors);
+    const auto most = runner_.has_news() ? kNewsInterval : kLookInterval;
+    const int most_ms = client::bounded_wait(client_, static_cast<int>(most / 1ms));
+    const int wanted_ms = runner_.wait_ms();
+    poll(descriptors.data(), descriptors.size(),
+         wanted_ms < 0 ? most_ms : std::min(most_ms, wanted_ms));
+}
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "addons/handlers/folder.h"
+#include "addons/handlers/runner.h"
+#include "base/installation.h"
+
+namespace hearsay::handlers {
+
+struct Places {
+    std::string handlers = Installation::current().handlers_folder();
+    std::string state = Installation::current().handlers_state();
+    std::string run = Installation::current().handlers_run();
+    std::string socket;  // of the daemon; "": the usual one
+};
+
+// Follows the topics of all handlers under one name, so that nothing is missed while this program
+// or the daemon is restarted.
+//
+// An upgrade does not end it, as a handler may be what upgrades: when its program file has been
+// replaced it leaves messages to the next one, and ends once none runs, to be started anew.
+class Service {
+public:
+    explicit Service(const Places& places);
+
+    // Until the program is to be started anew. Throws client::Stop when it is told to end.
+    void run();
+
+private:
+    void connect();
+    void look_around();
+    void tell_folder();
+    void listen_to_topics();
+    void catch_up();
+    void read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms);
+    void answer_topics(const std::set<std::string>& topics);
+    void write_news();
+    void wait();
+
+    Places places_;
+    client::Client client_;
+    Folder folder_;  // before the journal is written anew: it asks when that was last used
+    Journal journal_;
+    Runner runner_;
+    std::set<std::string> topics_;    // that the daemon sends
+    std::set<std::string> answered_;  // whose questions it sends
+    Clock::time_point next_look_{};
+    Clock::time_point next_news_{};
+    bool is_replaced_ = false;
+    std::string told_;  // the last trouble
+};
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,59 @@
+#include "addons/handlers/whole_file.h"
+
+#include <fstream>
+
+#include "addons/handlers/log.h"
+#include "cli/shared/files_desk.h"
+#include "cli/shared/text.h"
+
+namespace hearsay::handlers {
+namespace {
+
+// Empty: that is another host.
+std::string files_folder_of(client::Client& daemon, const std::string& key) {
+    constexpr int kTriesMax = 10;  // each waits a second for a daemon that is restarted
+    for (int tries = 1;; ++tries) {
+        try {
+            const client::Json own = client::Json::parse(daemon.request(R"({"op":"key"})"));
+            return own.value("node", "") == key ? client::config_in_force(daemon).files.folder : "";
+        } catch (const client::Error&) {
+            if (tries == kTriesMax) throw;
+        }
+    }
+}
+
+}  // namespace
+
+void read_whole_file(client::Client& daemon, Event& event) try {
+    client::ExecJob& job = event.job;
+    if (event.topic != files::kWholeTopic || event.is_question ||
+        job.input.find_first_not_of("0123456789") != std::string::npos)
+        return;
+    const std::string folder = files_folder_of(daemon, event.publisher);
+    if (folder.empty()) return;
+    std::ifstream file(folder + "/" + files::kWorkFolder + "/shares/" + job.input + "/record");
+    std::string line;
+    if (!std::getline(file, line)) return;  // a newer one has taken its place
+    const client::Json record = client::Json::parse(line);
+    const std::string notice = record.at("notice");  // saved a moment after it was published
+    if (record.value("state", "") != "whole" || record.value("held", false) ||
+        (!notice.empty() && notice != event.id))
+        return;
+
+    event.publisher = record.at("publisher");
+    event.label = record.at("label");
+    event.name = event.label.substr(0, event.label.find('#'));
+    event.file = record.at("name");
+    event.is_own = false;
+    job.about = client::printable(event.file);
+    job.input = folder + "/" + event.file + "\n";
+    job.environment = {{"HEARSAY_KIND", "file"},
+                       {"HEARSAY_FILE", folder + "/" + event.file},
+                       {"HEARSAY_ID", record.value("message", "")},
+                       {"HEARSAY_PUBLISHER", event.publisher},
+                       {"HEARSAY_CREATED", record.value("created", "")}};
+} catch (const std::exception& error) {
+    tell(std::string("no handler runs for a file that has come: ") + error.what());
+}
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <poll.h>
+
+#include "addons/services/process/child.h"
+#include "addons/services/view/clock.h"
+#include "config/services/services.h"
+
+namespace hearsay::services {
+
+// Whether one service is well: probes it in its interval, one probe at a time, and never waits.
+//
+// One failure takes it out. One pass brings it back, but each further fall doubles the passes that
+// are needed in a row, up to kPassesMax, until it has been well for twice as many.
+class Check {
+public:
+    static constexpr unsigned kPassesMax = 8;
+    static constexpr std::size_t kOutputMax = 200;  // escaped, and with the rest, it fits a value
+    // A reason may have the time of day in it, and each new one is told to every host.
+    static constexpr Span kReasonPause = 10s;
+
+    Check() = default;
+    ~Check();
+    Check(const Check&) = delete;
+    Check& operator=(const Check&) = delete;
+
+    // A changed one is probed at once; until then the last verdict stands.
+    void configure(const config::Service& service);
+    void advance(Moment now);
+    void add_descriptors(std::vector<pollfd>& descriptors) const;
+    Moment next_deadline() const;
+
+    const config::Service& service() const { return service_; }
+    // Empty: it is well.
+    const std::string& why_not() const { return why_not_; }
+    // When it last became well or stopped to be; 0: no probe has ended yet.
+    std::int64_t since_ms() const { return since_ms_; }
+
+private:
+    void begin(Moment now);
+    void read_output();
+    void end_probe();
+    std::string failure_for(int exit_code) const;
+    void judge(std::string failure, Moment now);
+
+    config::Service service_;
+    std::optional<Child> probe_;
+    bool is_awaited_ = false;  // else a probe that is there is being killed
+    int output_fd_ = -1;
+    std::string output_;
+    Moment due_at_;
+    Moment late_at_;
+
+    std::string why_not_ = "not checked yet";
+    std::int64_t since_ms_ = 0;
+    Moment reason_stands_until_;
+    unsigned passes_ = 0;
+    unsigned passes_needed_ = 0;
+};
+
+}  // namespace hearsay::services

@@ -1,0 +1,72 @@
+#include "addons/services/checker/names_file.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "addons/services/names/table.h"
+#include "addons/services/view/offers.h"
+#include "config/text/endpoint.h"
+
+namespace hearsay::services {
+namespace {
+
+std::string lines_for(const Picture& picture) {
+    std::string lines;
+    for (const Offer& offer : offers_in(picture)) {
+        if (!offer.why_not.empty()) continue;
+        for (const Endpoint& at : offer.addresses)
+            lines += offer.service + " " + offer.host.short_key + " " + config::address_text(at) +
+                     " " + std::to_string(at.port) + "\n";
+    }
+    return lines;
+}
+
+}  // namespace
+
+NamesFile::NamesFile(std::string path, Lookout& lookout)
+    : path_(std::move(path)), lookout_(lookout) {
+    if (const std::size_t slash = path_.rfind('/'); slash != path_.npos)
+        mkdir(path_.substr(0, slash).c_str(), 0755);
+    lock_ = open((path_ + ".lock").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (lock_ < 0)
+        throw std::runtime_error("cannot write " + path_ + ": " + std::strerror(errno) +
+                                 "; run it as root or with --user, or give another --names");
+    if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
+    close(lock_);
+    throw std::runtime_error("it runs already: `systemctl status hearsay-services`");
+}
+
+NamesFile::~NamesFile() { close(lock_); }
+
+void NamesFile::advance() {
+    if (!lookout_.is_answering() || lookout_.is_young()) return;
+    const Moment now = moment_now();
+    if (lookout_.take_changed()) {
+        std::string lines = lines_for(lookout_.picture());
+        if (lines != lines_) renew_at_ = now;
+        lines_ = std::move(lines);
+    }
+    if (now < renew_at_) return;
+    renew_at_ = now + kRenewPause;
+    if (!write(now))
+        std::fprintf(stderr, "cannot write %s: %s\n", path_.c_str(), std::strerror(errno));
+}
+
+bool NamesFile::write(Moment now) const {
+    const std::string draft = path_ + ".new";
+    const std::string text = HEARSAY_NAMES_HEAD +
+                             std::to_string((now + kGoodFor).time_since_epoch() / 1s) + "\n" +
+                             lines_;
+    std::FILE* const file = std::fopen(draft.c_str(), "we");
+    if (file == nullptr) return false;
+    const bool is_written = fchmod(fileno(file), 0644) == 0 && std::fputs(text.c_str(), file) >= 0;
+    return std::fclose(file) == 0 && is_written && std::rename(draft.c_str(), path_.c_str()) == 0;
+}
+
+}  // namespace hearsay::services

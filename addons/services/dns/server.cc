@@ -1,0 +1,139 @@
+#include "addons/services/dns/server.h"
+
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <list>
+#include <stdexcept>
+
+#include "addons/services/dns/answer.h"
+#include "config/text/endpoint.h"
+
+namespace hearsay::services {
+namespace {
+
+constexpr std::size_t kQuerySizeMax = 1500;  // a name has 255 bytes; the rest is for EDNS
+constexpr std::size_t kCallersMax = 128;     // by TCP; the oldest makes way
+
+void switch_on(int fd, int level, int name) {
+    const int on = 1;
+    setsockopt(fd, level, name, &on, sizeof on);
+}
+
+int bind_to(int fd, const Endpoint& at) {
+    if (at.is_ipv4()) {
+        sockaddr_in address{AF_INET, htons(at.port), {}, {}};
+        std::memcpy(&address.sin_addr, &at.address[12], 4);
+        switch_on(fd, IPPROTO_IP, IP_PKTINFO);
+        return bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
+    }
+    sockaddr_in6 address{AF_INET6, htons(at.port), 0, {}, at.scope};
+    std::memcpy(&address.sin6_addr, at.address.data(), 16);
+    switch_on(fd, IPPROTO_IPV6, IPV6_V6ONLY);
+    switch_on(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO);
+    return bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
+}
+
+int listen_at(const Endpoint& at, int type) {
+    const int fd = socket(at.is_ipv4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK, 0);
+    if (fd >= 0) {
+        switch_on(fd, IPPROTO_IP, IP_FREEBIND);  // a bridge for containers may come later
+        if (type == SOCK_STREAM) switch_on(fd, SOL_SOCKET, SO_REUSEADDR);
+        if (bind_to(fd, at) == 0 && (type == SOCK_DGRAM || listen(fd, SOMAXCONN) == 0)) return fd;
+    }
+    const std::string why = std::strerror(errno);
+    throw std::runtime_error("cannot listen on " + config::to_text(at) + ": " + why +
+                             "; choose another --listen in /etc/default/hearsay-dns");
+}
+
+// What the kernel tells of the address that was asked goes back with the reply, as its source.
+void answer_datagram(int fd, const std::string& names_file) {
+    char query[kQuerySizeMax];
+    sockaddr_storage from{};
+    alignas(cmsghdr) char asked_at[CMSG_SPACE(sizeof(in6_pktinfo))];
+    iovec bytes{query, sizeof query};
+    msghdr message{&from, sizeof from, &bytes, 1, asked_at, sizeof asked_at, 0};
+    const ssize_t size = recvmsg(fd, &message, 0);
+    if (size <= 0) return;
+    std::string reply =
+        answer_query({query, static_cast<std::size_t>(size)}, Transport::udp, names_file);
+    bytes = {reply.data(), reply.size()};
+    if (!reply.empty()) sendmsg(fd, &message, 0);
+}
+
+// A connection: messages with two bytes of size before each (RFC 1035, 4.2.2).
+class Caller {
+public:
+    explicit Caller(int fd) : fd_(fd) {}
+    ~Caller() { close(fd_); }
+    Caller(const Caller&) = delete;
+    Caller& operator=(const Caller&) = delete;
+
+    int fd() const { return fd_; }
+
+    // False: it has ended, talks no DNS, or does not read its replies.
+    bool serve(const std::string& names_file) {
+        char bytes[kQuerySizeMax];
+        const ssize_t received = recv(fd_, bytes, sizeof bytes, 0);
+        if (received <= 0) return received < 0 && errno == EAGAIN;
+        input_.append(bytes, static_cast<std::size_t>(received));
+        while (input_.size() >= 2) {
+            const std::size_t size =
+                static_cast<std::uint8_t>(input_[0]) * 256U + static_cast<std::uint8_t>(input_[1]);
+            if (input_.size() < 2 + size) return size <= kQuerySizeMax;
+            if (!send_reply(answer_query(input_.substr(2, size), Transport::tcp, names_file)))
+                return false;
+            input_.erase(0, 2 + size);
+        }
+        return true;
+    }
+
+private:
+    bool send_reply(const std::string& reply) const {
+        std::string bytes{static_cast<char>(reply.size() >> 8), static_cast<char>(reply.size())};
+        bytes += reply;
+        return !reply.empty() &&
+               send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
+    }
+
+    int fd_;
+    std::string input_;
+};
+
+void accept_caller(int listening, std::list<Caller>& callers) {
+    const int fd = accept4(listening, nullptr, nullptr, SOCK_NONBLOCK);
+    if (fd >= 0) callers.emplace_back(fd);
+    if (callers.size() > kCallersMax) callers.pop_front();
+}
+
+}  // namespace
+
+void serve_dns(const std::vector<Endpoint>& addresses, const std::string& names_file) {
+    std::vector<pollfd> listening;  // UDP and TCP in turn
+    for (const Endpoint& at : addresses) {
+        for (const int type : {SOCK_DGRAM, SOCK_STREAM})
+            listening.push_back({listen_at(at, type), POLLIN, 0});
+        std::fprintf(stderr, "hearsay-dns: answers on %s\n", config::to_text(at).c_str());
+    }
+    for (std::list<Caller> callers;;) {
+        std::vector<pollfd> entries = listening;
+        for (const Caller& caller : callers) entries.push_back({caller.fd(), POLLIN, 0});
+        poll(entries.data(), entries.size(), -1);
+        auto caller = callers.begin();
+        for (std::size_t i = listening.size(); i < entries.size(); ++i) {
+            const bool stays = entries[i].revents == 0 || caller->serve(names_file);
+            caller = stays ? std::next(caller) : callers.erase(caller);
+        }
+        for (std::size_t i = 0; i < listening.size(); i += 2) {
+            if (entries[i].revents != 0) answer_datagram(entries[i].fd, names_file);
+            if (entries[i + 1].revents != 0) accept_caller(entries[i + 1].fd, callers);
+        }
+    }
+}
+
+}  // namespace hearsay::services

@@ -1,0 +1,224 @@
+#include "addons/services/view/lookout.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/installation.h"
+#include "client/json_scan.h"
+
+namespace hearsay::services {
+namespace {
+
+constexpr Span kConnectPause = 200ms;
+constexpr Span kPingPause = 250ms;
+constexpr Span kRefreshPause = 10s;  // for what no event tells, as this host's own addresses
+constexpr Span kOrderPause = 2s;
+// A daemon learns members and values from its first neighbour in a fraction of this.
+constexpr Span kYouth = 2s;
+// One that has none may have missed a beacon, of which one comes every five seconds.
+constexpr Span kYouthAlone = 6s;
+constexpr Span kCalm = 1s;
+constexpr int kRollCallSeconds = 5;  // by then a host that is dead has failed
+constexpr int kRollCallsMax = 3;     // one that lives and never answers must not stop all duties
+constexpr int kWriteMs = 1000;
+constexpr int kFramesPerTurn = 4096;
+
+}  // namespace
+
+std::string refusal_in(std::string_view reply) {
+    return text_at(client::json_member(reply, "error"), "message");
+}
+
+Lookout::Lookout(const std::string& socket, std::vector<std::string> keys)
+    : socket_(socket.empty() ? usual_socket() : socket), keys_(std::move(keys)) {}
+
+void Lookout::advance() {
+    const Moment before = std::exchange(now_, moment_now());
+    stall_ = now_ - before >= kStall ? now_ - before : Span{};
+    if (epoch_ && now_ - heard_at_ >= kStall) disturbed_at_ = now_;
+    if (fd() < 0 && now_ >= connect_at_) connect();
+    read();
+    if (fd() < 0) return;
+    if (now_ >= refresh_at_ && !is_refreshing_) refresh();
+    if (replies_.empty() && now_ - heard_at_ >= kPingPause)
+        request(Fields().text("op", "ping"), [](std::string_view) {});
+}
+
+void Lookout::connect() {
+    failure_ = connection_.open(socket_, client::deadline_in(0));
+    if (failure_.code != HEARSAY_OK) return disconnect(failure_);
+    heard_at_ = refresh_at_ = now_;
+    request(Fields().text("op", "events"), [](std::string_view) {});
+    request(Fields().text("op", "get").texts("keys", keys_).flag("watch", true),
+            [this](std::string_view reply) {
+                if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
+                for (const std::string_view value : list_at(reply, "values"))
+                    picture_.take_value(value);
+            });
+    if (on_connected) on_connected();
+}
+
+void Lookout::disconnect(client::Failure why) {
+    failure_ = std::move(why);
+    connection_.close();
+    connect_at_ = now_ + kConnectPause;
+    replies_.clear();
+    orders_.clear();
+    picture_ = {};
+    epoch_.reset();
+    roll_call_.reset();
+    is_refreshing_ = false;
+}
+
+void Lookout::request(Fields fields, Reply reply, std::string_view payload) {
+    if (fd() < 0) return;
+    replies_[++last_id_] = std::move(reply);
+    const std::string bytes = fields.number("id", last_id_).object().append("\n").append(payload);
+    // The picture may be in use now: read() finds the end of the connection.
+    if (connection_.write(bytes, client::deadline_in(kWriteMs)).code != HEARSAY_OK)
+        shutdown(fd(), SHUT_RDWR);
+}
+
+void Lookout::read() {
+    client::Frame frame;
+    for (int count = 0; count < kFramesPerTurn && fd() >= 0; ++count) {
+        const client::Failure failure = connection_.read(frame, client::deadline_in(0));
+        if (failure.code == HEARSAY_TIMEOUT) return;
+        if (failure.code != HEARSAY_OK) return disconnect(failure);
+        heard_at_ = now_;
+        if (client::json_member(frame.line, "ok").empty() || !text_at(frame.line, "event").empty())
+            handle_event(frame);
+        else if (const auto reply = replies_.extract(number_at(frame.line, "id")))
+            reply.mapped()(frame.line);
+        else
+            disconnect({HEARSAY_REFUSED, refusal_in(frame.line)});
+    }
+}
+
+void Lookout::handle_event(const client::Frame& frame) {
+    const std::string kind = text_at(frame.line, "event");
+    if (kind == "value") {
+        picture_.take_value(frame.line);
+        has_changed_ = true;
+    } else if (kind == "message") {
+        if (on_message) on_message(frame);
+    } else if (kind == "asked") {
+        end_roll_call();
+    } else if (kind == "answer") {
+        if (roll_call_ && text_at(frame.line, "status") == "silent") roll_call_->is_whole = false;
+    } else {
+        refresh_at_ = now_;
+    }
+}
+
+void Lookout::refresh() {
+    is_refreshing_ = true;
+    refresh_at_ = now_ + kRefreshPause;
+    request(Fields().text("op", "network.rules"),
+            [this](std::string_view reply) { picture_.take_rules(reply); });
+    request(Fields().text("op", "members"),
+            [this](std::string_view reply) { handle_members(reply); });
+}
+
+void Lookout::handle_members(std::string_view reply) {
+    const bool had_link = picture_.has_link();
+    picture_.take_members(reply);
+    is_refreshing_ = false;
+    has_changed_ = true;
+    if (picture_.self().empty())
+        return disconnect(
+            {HEARSAY_REFUSED, "this host is in no network: `sudo hearsay network join`"});
+    const std::string_view self = list_at(reply, "members").front();
+    if (text_at(self, "state") == "left")
+        return disconnect({HEARSAY_CLOSED, "hearsayd is leaving"});
+    if (!epoch_) {
+        epoch_ = number_at(self, "epoch");
+        const std::string age(client::json_member(self, "age"));
+        joined_at_ =
+            now_ - Span(static_cast<std::int64_t>(std::strtod(age.c_str(), nullptr) * 1000));
+    } else if (epoch_ != number_at(self, "epoch")) {
+        return disconnect({HEARSAY_CLOSED, "this host has joined a network anew"});
+    } else if (!had_link && picture_.has_link()) {
+        disturbed_at_ = now_;
+    }
+    if (picture_.has_other("suspect")) refresh_at_ = std::min(refresh_at_, now_ + kTick);
+}
+
+bool Lookout::is_answering() const { return epoch_ && now_ - heard_at_ < kStall; }
+
+client::Error Lookout::trouble() const {
+    if (fd() >= 0) return {HEARSAY_TIMEOUT, "hearsayd does not answer", ""};
+    return {failure_.code, failure_.text.c_str(), ""};
+}
+
+bool Lookout::is_young() const {
+    return !epoch_ || now_ - joined_at_ < (picture_.has_link() ? kYouth : kYouthAlone);
+}
+
+bool Lookout::is_steady() const {
+    const bool is_in_touch = picture_.has_link() || !picture_.has_other("alive");
+    return is_answering() && !is_young() && is_in_touch && now_ - disturbed_at_ >= kCalm;
+}
+
+void Lookout::hold(const std::string& key, const std::string& text) {
+    if (picture_.said_by(picture_.self(), key) == text) return;
+    order(key, Fields().text("op", "set").text("value", text).flag("while_connected", true));
+}
+
+void Lookout::leave(const std::string& key, const std::string& text, Span lifetime) {
+    if (picture_.said_by(picture_.self(), key) == text) return;
+    Fields fields = Fields().text("op", "set").text("value", text);
+    if (lifetime > Span{}) fields.number("lifetime", lifetime / 1s);
+    order(key, fields);
+}
+
+void Lookout::unset(const std::string& key) {
+    if (picture_.about(key).contains(picture_.self())) order(key, Fields().text("op", "unset"));
+}
+
+void Lookout::order(const std::string& key, Fields fields) {
+    if (!is_answering()) return;
+    Order& last = orders_[key];
+    if (last.line == fields.object() && now_ < last.again_at) return;
+    last.line = fields.object();
+    last.again_at = now_ + kOrderPause;
+    request(fields.text("key", key),
+            [this, key](std::string_view reply) { orders_[key].refusal = refusal_in(reply); });
+}
+
+std::string Lookout::refusal(const std::string& key) const {
+    const auto found = orders_.find(key);
+    return found == orders_.end() ? "" : found->second.refusal;
+}
+
+void Lookout::end_roll_call() {
+    if (!roll_call_) return;
+    if (!roll_call_->is_whole && ++roll_calls_in_vain_ < kRollCallsMax) return roll_call_.reset();
+    if (roll_call_->is_whole) roll_calls_in_vain_ = 0;
+    // An answer that was slow came by repair, and may have overtaken what was said before it.
+    roll_call_->over = now_ + std::min(now_ - roll_call_->begun, kCalm);
+}
+
+bool Lookout::has_heard_all_since(Moment moment) {
+    if (roll_call_ && roll_call_->over && now_ >= *roll_call_->over) {
+        if (roll_call_refusal_.empty()) heard_all_since_ = roll_call_->begun;
+        roll_call_.reset();
+    }
+    if (heard_all_since_ >= moment) return true;
+    if (roll_call_ || now_ < moment || !is_answering()) return false;
+    roll_call_ = {now_, std::nullopt};
+    // The one question that every daemon answers by itself.
+    Fields question = Fields().text("op", "ask").text("topic", "hearsay/links").number("size", 0);
+    request(question.number("timeout", kRollCallSeconds), [this](std::string_view reply) {
+        roll_call_refusal_ = refusal_in(reply);
+        if (roll_call_ && !roll_call_refusal_.empty()) roll_call_->over = now_ + kOrderPause;
+        // Where a rule forbids the question, that pause has to do.
+        if (text_at(client::json_member(reply, "error"), "code") == "no_role")
+            roll_call_refusal_.clear();
+    });
+    return false;
+}
+
+}  // namespace hearsay::services

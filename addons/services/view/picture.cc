@@ -1,0 +1,89 @@
+#include "addons/services/view/picture.h"
+
+#include <algorithm>
+
+#include "addons/services/view/fields.h"
+#include "client/json_scan.h"
+#include "config/text/glob.h"
+
+namespace hearsay::services {
+
+Picture Picture::ask(client::Client& client, const std::vector<std::string>& keys) {
+    Picture picture;
+    const std::string reply =
+        client.request(Fields().text("op", "get").texts("keys", keys).object());
+    for (const std::string_view value : list_at(reply, "values")) picture.take_value(value);
+    if (picture.values_.empty()) return picture;
+    picture.take_members(client.request(R"({"op":"members"})"));
+    picture.take_rules(client.request(R"({"op":"network.rules"})"));
+    return picture;
+}
+
+void Picture::take_members(std::string_view reply) {
+    hosts_.clear();
+    self_.clear();
+    has_link_ = false;
+    for (const std::string_view member : list_at(reply, "members")) {
+        const std::string id = text_at(member, "id");
+        hosts_[id] = {text_at(member, "short"), text_at(member, "name"), text_at(member, "label"),
+                      text_at(member, "state"), texts_at(member, "addresses")};
+        if (flag_at(member, "self")) self_ = id;
+        if (flag_at(member, "linked")) has_link_ = true;
+    }
+}
+
+void Picture::take_rules(std::string_view reply) {
+    roles_of_host_.clear();
+    roles_for_pattern_.clear();
+    for (const std::string_view listed : list_at(reply, "hosts"))
+        roles_of_host_[text_at(listed, "id")] = texts_at(listed, "roles");
+    for (const std::string_view rule : list_at(reply, "topics"))
+        roles_for_pattern_[text_at(rule, "topic")] = texts_at(rule, "roles");
+}
+
+void Picture::take_value(std::string_view value) {
+    const std::string key = text_at(value, "key");
+    const std::string id = text_at(value, "host");
+    SaidByHost& said = values_[key];
+    if (const auto text = client::json_text(client::json_member(value, "value")))
+        said[id] = {*text, text_at(value, "since"), flag_at(value, "while_connected")};
+    else
+        said.erase(id);
+    if (said.empty()) values_.erase(key);
+}
+
+const Host& Picture::host(const std::string& id) const {
+    static const Host unknown;
+    const auto found = hosts_.find(id);
+    return found == hosts_.end() ? unknown : found->second;
+}
+
+bool Picture::has_other(std::string_view state) const {
+    return std::ranges::any_of(hosts_, [&](const auto& each) {
+        return each.first != self_ && each.second.state == state;
+    });
+}
+
+const SaidByHost& Picture::about(const std::string& key) const {
+    static const SaidByHost nothing;
+    const auto found = values_.find(key);
+    return found == values_.end() ? nothing : found->second;
+}
+
+std::string Picture::said_by(const std::string& id, const std::string& key) const {
+    const SaidByHost& said = about(key);
+    const auto found = said.find(id);
+    return found == said.end() ? "" : found->second.text;
+}
+
+bool Picture::allows(const std::string& id, const std::string& key) const {
+    const auto own = roles_of_host_.find(id);
+    for (const auto& [pattern, needed] : roles_for_pattern_) {
+        if (needed.empty() || !config::glob_matches(pattern, key)) continue;
+        if (own == roles_of_host_.end()) return false;
+        if (std::ranges::find_first_of(needed, own->second) == needed.end()) return false;
+    }
+    return true;
+}
+
+}  // namespace hearsay::services

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <string>
+
+#include "addons/web/links.h"
+
+namespace hearsay::web {
+
+// What the daemon of this host says, as the texts that hearsay-web gives out. It is only asked,
+// never told anything. When it does not answer, the texts say so.
+class Daemon {
+public:
+    // Empty: $HEARSAY_SOCKET or the default.
+    explicit Daemon(const std::string& socket) : socket_(socket), links_(socket) {}
+
+    // For the page: JSON that only it reads, and that may change with it.
+    std::string state();
+    std::string metrics() const;
+    // "ok", or what is wrong.
+    std::string health() const;
+
+private:
+    std::string socket_;
+    Links links_;
+};
+
+inline constexpr const char* kHealthy = "ok\n";
+
+}  // namespace hearsay::web

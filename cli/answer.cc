@@ -1,0 +1,58 @@
+#include <algorithm>
+#include <cstdio>
+
+#include "cli/exec/exec.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+struct AnswerOptions {
+    std::vector<std::string> topics;
+    std::vector<std::string> command;
+    std::size_t jobs = 4;
+};
+
+// One word may hold a whole command, as for `subscribe --exec`.
+std::vector<std::string> command_words(const std::vector<std::string>& typed) {
+    if (std::any_of(typed.begin() + 1, typed.end(),
+                    [](const auto& word) { return word.starts_with("--exec-jobs"); }))
+        throw Stop{kExitUsage, "all behind --exec is the command: --exec-jobs stands before it"};
+    if (typed.size() > 1) return typed;
+    if (const std::string hint = shell_hint(typed.front()); !hint.empty())
+        std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
+    return split_words("--exec", typed.front());
+}
+
+void answer(const Globals& globals, const AnswerOptions& options) {
+    const std::vector<std::string> words = command_words(options.command);
+    if (const std::string why = why_not_run(words.front()); !why.empty())
+        throw Stop{kExitUsage, why};
+    std::vector<std::string> topics;
+    for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));
+    Visit visit(globals);
+    visit.client().set_reconnect();
+    visit.use([&](Client& client) { client.answer(topics); });
+    answer_each(visit, {words, options.jobs});
+}
+
+}  // namespace
+
+void add_answer(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<AnswerOptions>();
+    CLI::App& verb =
+        *app.add_subcommand("answer", "Answer questions of any host with what a command prints");
+    verb.add_option("TOPIC", options->topics,
+                    "Topics; * stands for any run of characters, ? for one (quote them)")
+        ->required();
+    verb.add_option("--exec-jobs", options->jobs, "So many at once at most (4)")
+        ->check(CLI::Range(1, 256))
+        ->type_name("N");
+    add_command(verb, "--exec", options->command, "Run this for each, without a shell; stands last")
+        ->required();
+    on_run(verb, options, [&globals](const AnswerOptions& chosen) { answer(globals, chosen); });
+}
+
+}  // namespace hearsay::client

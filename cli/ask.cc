@@ -1,0 +1,181 @@
+#include <cstdio>
+#include <optional>
+#include <sstream>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/shared/waiting.h"
+#include "cli/verbs.h"
+#include "client/json_scan.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+struct AskOptions {
+    std::string topic;
+    std::string question;
+    std::vector<std::string> to;
+    std::string timeout = "10s";
+    bool is_json = false;
+};
+
+std::uint32_t patience_ms(const AskOptions& options) {
+    const Milliseconds timeout = duration_argument("--timeout", options.timeout);
+    if (timeout < Milliseconds(100) || timeout > std::chrono::hours(1))
+        throw CLI::ValidationError("--timeout",
+                                   printable(options.timeout) + " is out of bounds; 100ms to 1h");
+    return static_cast<std::uint32_t>(timeout.count());
+}
+
+std::string host_of(const hearsay_item& item) {
+    return *item.label == '\0' ? std::string(item.publisher).substr(0, 16) : item.label;
+}
+
+std::string_view said_in(const hearsay_item& item) {
+    return {static_cast<const char*>(item.payload), item.payload_size};
+}
+
+// Each line behind the name of its host, so that answers can be sorted, searched and cut.
+std::string lines_behind(const std::string& head, std::string_view said) {
+    std::string text;
+    std::istringstream lines{std::string(said)};
+    for (std::string line; std::getline(lines, line);) {
+        if (line.ends_with('\r')) line.pop_back();
+        text += head;
+        // Tabs part columns, and harm no terminal.
+        std::istringstream cells(line);
+        std::string cell;
+        for (bool is_first = true; std::getline(cells, cell, '\t'); is_first = false)
+            text += (is_first ? " " : "\t") + printable(cell);
+        text += '\n';
+    }
+    return text.empty() ? head + "\n" : text;
+}
+
+// Who has not simply answered.
+struct Others {
+    std::vector<std::string> failed;
+    std::vector<std::string> silent;
+    std::vector<std::string> gone;
+    std::vector<std::string> away;     // before they were asked
+    std::vector<std::string> without;  // a program that answers
+    bool has_failed_away = false;      // of `away`; a clean leave is no failure
+};
+
+void tell_hosts(const char* what, const std::string& names) {
+    if (!names.empty()) std::fprintf(stderr, "hearsay: %s %s\n", what, names.c_str());
+}
+
+Json object_of(const hearsay_item& item) {
+    Json object{{"schema", 1}};
+    object.update(Json::parse(item.line, nullptr, false));
+    object.erase("size");
+    return object;
+}
+
+void show_answer(const hearsay_item& item, const Globals& globals, const AskOptions& options,
+                 Others& others) {
+    const std::string status = item.event;
+    const std::string host = host_of(item);
+    if (options.is_json) {
+        Json answer = object_of(item);
+        add_payload(answer, said_in(item));
+        print_json_line(answer);
+    } else if (status == "ok") {
+        const std::string head = globals.paint(Color::bold, printable(host)) + ":";
+        std::fputs(lines_behind(head, said_in(item)).c_str(), stdout);
+    } else if (status == "error") {
+        std::fflush(stdout);
+        std::fputs(
+            lines_behind("hearsay: " + printable(host) + " says error:", said_in(item)).c_str(),
+            stderr);
+    }
+    if (status == "error") others.failed.push_back(host);
+    if (status == "silent") others.silent.push_back(host);
+    if (status == "gone") {
+        const auto state = json_text(json_member(item.line, "state"));
+        state ? others.away.push_back(host + " (" + *state + ")") : others.gone.push_back(host);
+        others.has_failed_away |= state && *state != "left";
+    }
+    if (status == "nobody") others.without.push_back(host);
+}
+
+// Until all are accounted for. Returns how many have answered well.
+std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& options,
+                    const Reach& reach, Others& others) {
+    std::size_t answered = 0;
+    while (true) {
+        const auto item = visit.use([&](Client& client) {
+            auto ready = client.next(0);
+            if (ready) return ready;
+            std::fflush(stdout);  // before waiting, not for each of many that come at once
+            wait_for_daemon(client, -1);
+            return client.next(0);
+        });
+        if (!item) continue;
+        if (item->kind == HEARSAY_ANSWER) {
+            answered += std::string_view(item->event) == "ok" ? 1 : 0;
+            show_answer(*item, globals, options, others);
+        }
+        if (item->kind != HEARSAY_ASKED) continue;
+        ListScanner left(json_member(item->line, "left"));
+        for (std::string_view label; left.next(label);)
+            others.away.push_back(json_text(label).value_or("") + " (left)");
+        if (options.is_json) {
+            Json end = object_of(*item);
+            end["hosts"] = reach.hosts;
+            end["too_old"] = reach.too_old;
+            print_json_line(end);
+        }
+        std::fflush(stdout);
+        return answered;
+    }
+}
+
+void ask(const Globals& globals, const AskOptions& options) {
+    const std::uint32_t timeout_ms = patience_ms(options);
+    const std::string question = typed_payload(options.question);
+    const std::string topic = typed_text(options.topic);
+    Visit visit(globals);
+    visit.use([&](Client& client) { return client.ask(topic, question, options.to, timeout_ms); });
+    const Reach reach = reach_of(visit.client());
+    Others others;
+    const std::size_t answered = collect(visit, globals, options, reach, others);
+    tell_too_old(reach);
+    if (!others.away.empty())
+        tell_hosts(
+            "not there to be asked:",
+            all_of(others.away) + config::advice("; if gone for good: sudo hearsay forget HOST"));
+    tell_hosts("failed or left while they were asked:", all_of(others.gone));
+    tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
+    const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
+    if (answered == 0 && is_complete) {
+        if (reach.hosts == 0)
+            throw Stop{kExitRefused, reach.too_old.empty()
+                                         ? "no living host is meant by " + all_of(options.to)
+                                         : ""};
+        throw Stop{kExitRefused, "nobody answers " + printable(topic) +
+                                     "; to do so, on a host: hearsay answer " + shell_word(topic) +
+                                     " --exec COMMAND"};
+    }
+    tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
+    if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
+}
+
+}  // namespace
+
+void add_ask(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<AskOptions>();
+    CLI::App& verb = *app.add_subcommand("ask", "Ask all hosts, or some, and show what each says");
+    verb.add_option("TOPIC", options->topic, "What it is about: 1 to 255 bytes")->required();
+    verb.add_option("TEXT", options->question,
+                    "More of the question, at most 1 MiB; -: read it from standard input");
+    add_to_option(verb, options->to);
+    add_duration(verb, "--timeout", options->timeout, "For how long a host may be silent (10s)");
+    add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
+    on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });
+}
+
+}  // namespace hearsay::client

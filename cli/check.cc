@@ -1,0 +1,108 @@
+// One line for monitoring plugins, with their exit codes.
+#include <cstdio>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+struct CheckOptions {
+    int members = 0;
+    bool is_json = false;
+};
+
+// For connecting and for the answer. Most monitors give up after 10 s, and then nobody knows why.
+constexpr int kCheckTimeoutMs = 4000;
+
+enum class Verdict { ok = 0, warning = 1, critical = 2, unknown = 3 };
+
+struct Conclusion {
+    Verdict verdict = Verdict::ok;
+    std::string text;
+};
+
+std::string sentence_of(const Stop& stop) { return stop.text.substr(0, stop.text.find('\n')); }
+
+Conclusion conclusion_of(const Json& status, int wanted) {
+    const int alive = status["members"]["alive"].get<int>();
+    if (status["network"].is_null()) return {Verdict::critical, "in no network yet"};
+    if (alive < wanted)
+        return {Verdict::critical, "only " + std::to_string(alive) + " of " +
+                                       std::to_string(wanted) +
+                                       (wanted == 1 ? " member alive" : " members alive")};
+    const Json& findings = status["health"];
+    if (!findings.empty())
+        return {Verdict::warning,
+                printable(findings[0].get<std::string>()) +
+                    (findings.size() == 1 ? ""
+                                          : " (and " + std::to_string(findings.size() - 1) +
+                                                config::advice(" more: sudo hearsay status)"))};
+    const int links = status["links"].get<int>();
+    return {Verdict::ok, std::to_string(alive) +
+                             (alive == 1 ? " member alive, " : " members alive, ") +
+                             std::to_string(links) + (links == 1 ? " link" : " links")};
+}
+
+// `status`: null when the daemon gave none.
+[[noreturn]] void conclude(const Conclusion& found, const Json& status, bool is_json) {
+    static constexpr const char* kWords[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
+    const int code = static_cast<int>(found.verdict);
+    Json figures = Json::object();
+    if (!status.is_null()) {
+        for (const char* const state : {"alive", "suspect", "failed"})
+            figures[state] = status["members"][state];
+        figures["links"] = status["links"];
+    }
+    if (is_json) {
+        print_json({{"verdict", kWords[code]},
+                    {"text", found.text},
+                    {"figures", figures},
+                    {"health", status.is_null() ? Json::array() : status["health"]}});
+    } else {
+        std::string performance;
+        for (const auto& [name, value] : figures.items())
+            performance += " " + name + "=" + value.dump();
+        std::printf("%s - %s%s%s\n", kWords[code], found.text.c_str(),
+                    performance.empty() ? "" : " |", performance.c_str());
+    }
+    throw Stop{code, ""};
+}
+
+void check_host(const Globals& globals, const CheckOptions& options) {
+    Json status;
+    try {
+        status = Visit(globals, kCheckTimeoutMs).ask("status");
+    } catch (const Stop& stop) {
+        const bool is_down = stop.exit_code == kExitNotRunning;
+        conclude({is_down ? Verdict::critical : Verdict::unknown, sentence_of(stop)}, nullptr,
+                 options.is_json);
+    }
+    conclude(conclusion_of(status, options.members), status, options.is_json);
+}
+
+}  // namespace
+
+int answer_monitor(const std::string& mistake, bool is_json) {
+    try {
+        conclude({Verdict::unknown, mistake.substr(0, mistake.find('\n'))}, nullptr, is_json);
+    } catch (const Stop& stop) {
+        return stop.exit_code;
+    }
+}
+
+void add_check(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<CheckOptions>();
+    CLI::App& verb = *app.add_subcommand(
+        "check", "One line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown");
+    verb.add_option("--members", options->members, "Critical when fewer than this are alive")
+        ->check(CLI::Range(1, 1'000'000))
+        ->type_name("N");
+    add_json_flag(verb, options->is_json);
+    verb.footer("");  // the exit codes of the other verbs are not this one's
+    on_run(verb, options, [&globals](const CheckOptions& chosen) { check_host(globals, chosen); });
+}
+
+}  // namespace hearsay::client

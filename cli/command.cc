@@ -1,0 +1,333 @@
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <exception>
+#include <iostream>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/screen.h"
+#include "cli/shared/serf_names.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/for_user.h"
+#include "config/text/suggest.h"
+#include "config/text/typed.h"
+#include "config/version.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr const char* kFooter =
+    "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 hearsayd is not running.\n"
+    "More: man hearsay. Options of a verb: hearsay VERB --help.";
+
+constexpr const char* kTokenIsSeen =
+    "a token is no argument: every user of this host sees those, and the shell keeps them. Run "
+    "`sudo hearsay network join` and paste it when asked; take this one out of the shell's history";
+
+void build(CLI::App& app, Globals& globals) {
+    app.name("hearsay");
+    app.set_version_flag("--version", std::string("hearsay ") + config::kVersion);
+    app.footer(kFooter);
+    app.fallthrough();  // --socket may stand behind the verb too
+    app.require_subcommand(1);
+    app.add_option("--socket", globals.socket, "Socket of the daemon (or $HEARSAY_SOCKET)")
+        ->type_name("PATH");
+    app.add_option("--color", globals.color, "auto, always, never")
+        ->check(CLI::IsMember({"auto", "always", "never"}))
+        ->type_name("WHEN");
+    app.parse_complete_callback([&globals] {
+        globals.decide_color();
+        globals.decide_installation();
+    });
+    add_status(app, globals);
+    add_members(app, globals);
+    add_ping(app, globals);
+    add_tags(app, globals);
+    add_top(app, globals);
+    add_publish(app, globals);
+    add_subscribe(app, globals);
+    add_kept(app, globals);
+    add_ask(app, globals);
+    add_answer(app, globals);
+    add_run(app, globals);
+    add_values(app, globals);
+    add_services(app, globals);
+    add_files(app, globals);
+    add_network(app, globals);
+    add_control(app, globals);
+    add_config(app, globals);
+    add_doctor(app, globals);
+    add_handlers(app, globals);
+    add_metrics(app, globals);
+    add_wait(app, globals);
+    add_check(app, globals);
+    add_complete(app, globals);
+}
+
+std::vector<const CLI::App*> verbs_of(const CLI::App& app) {
+    return app.get_subcommands([](const CLI::App*) { return true; });
+}
+
+const CLI::App* verb_named(const CLI::App& level, const std::string& word) {
+    for (const CLI::App* const verb : verbs_of(level))
+        if (verb->get_name() == word) return verb;
+    return nullptr;
+}
+
+std::string suggestion(const CLI::App& app, const std::string& word) {
+    std::vector<std::string> names;
+    for (const CLI::App* const verb : verbs_of(app))
+        if (!verb->get_group().empty()) names.push_back(verb->get_name());  // not the hidden ones
+    return config::did_you_mean(word, std::vector<std::string_view>(names.begin(), names.end()));
+}
+
+// For a verb that stands below another: "ban" is "network ban".
+std::string suggestion_below(const CLI::App& app, const std::string& word) {
+    std::string names;
+    for (const CLI::App* const verb : verbs_of(app))
+        if (verb_named(*verb, word) != nullptr)
+            names += (names.empty() ? "\"" : " or \"") + verb->get_name() + " " + word + "\"";
+    return names.empty() ? "" : " (did you mean " + names + "?)";
+}
+
+// The library says "--members: 1 required N:INT in [1 - 1000000] missing".
+std::string mismatch_text(const std::string& text) {
+    const std::size_t twice = text.find(": At Most 1 required");
+    if (twice != text.npos) return text.substr(0, twice) + " is given more than once";
+    constexpr std::string_view kMissing = ": 1 required ";
+    const std::size_t end = text.find(kMissing);
+    if (end == text.npos) return text;
+    const std::string name = text.substr(0, end);
+    const std::string type = text.substr(end + kMissing.size());
+    return name + " needs a value: " + name + " " + type.substr(0, type.find_first_of(": ["));
+}
+
+// Where a token begins that stands in a text, in whatever way it was pasted.
+std::size_t find_token(const std::string& text) {
+    return config::small_letters(text).find("hearsay1-");
+}
+
+bool has_token(const std::vector<std::string>& words) {
+    return std::any_of(words.begin(), words.end(), [](const std::string& word) {
+        return find_token(word) != std::string::npos;
+    });
+}
+
+// What goes wrong is told on screens and in logs, where no token belongs.
+void tell(std::string text) {
+    const std::size_t token = find_token(text);
+    if (token != std::string::npos) {
+        const std::size_t end = text.find_first_of(" \n", token);
+        text.replace(token, std::min(end, text.size()) - token, "(a token)");
+    }
+    std::fprintf(stderr, "hearsay: %s\n", config::advice(text).c_str());
+}
+
+bool has_option(const CLI::App& app, const std::string& word) {
+    const std::string name = word.substr(0, word.find('='));
+    return app.get_option_no_throw(name) != nullptr;
+}
+
+// How far the words lead, before options of the verb and what it is given.
+struct Way {
+    const CLI::App* end;
+    std::string problem;  // a word that is neither a verb here nor an option of all verbs
+};
+
+Way follow(const CLI::App& app, const std::vector<std::string>& words) {
+    const CLI::App* level = &app;
+    for (std::size_t i = 0; i < words.size(); ++i) {
+        const std::string& word = words[i];
+        const auto verbs = verbs_of(*level);
+        if (verbs.empty()) break;
+        if (word.starts_with("-")) {
+            if (!has_option(app, word) && !has_option(*level, word))
+                return {level, "there is no option " + printable(word)};
+            if (word == "--socket" || word == "--color") ++i;
+            continue;
+        }
+        const CLI::App* const next = verb_named(*level, word);
+        if (next == nullptr) {
+            const std::string serf = level == &app ? in_place_of_serf(word) : "";
+            const std::string below =
+                level == &app && serf.empty() ? suggestion_below(app, word) : "";
+            return {level, "there is no verb \"" + printable(word) + "\"" +
+                               (below.empty() ? suggestion(*level, word) : below) + serf};
+        }
+        level = next;
+    }
+    return {level, ""};
+}
+
+// The first word behind the verb that is neither an option nor its value; or "--".
+auto first_operand(const std::vector<std::string>& words, const CLI::App& verb) {
+    auto word = words.begin();
+    for (bool is_behind_verb = false; word != words.end() && *word != "--"; ++word) {
+        if (!word->starts_with('-') && std::exchange(is_behind_verb, true)) break;
+        const CLI::Option* option = verb.get_option_no_throw(*word);
+        if (option == nullptr) option = verb.get_parent()->get_option_no_throw(*word);
+        if (option != nullptr && option->get_items_expected_max() > 0 && word + 1 != words.end())
+            ++word;
+    }
+    return word;
+}
+
+// Slips that would run another command than is meant, or on other hosts. Empty: none.
+std::string slip_around_command(const std::vector<std::string>& words, const CLI::App& verb) {
+    const std::string& name = verb.get_name();
+    if (name != "run" && name != "once" && name != "hold") return "";
+    auto word = first_operand(words, verb);
+    const bool is_parted = word != words.end() && *word == "--";
+    if (name != "run")
+        return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
+    for (; !is_parted && word != words.end(); ++word)
+        if (word->starts_with("--") && has_option(verb, *word))
+            return "is " + printable(*word) +
+                   " for hearsay or for the command? Part them: hearsay run OPTIONS -- COMMAND";
+    return "";
+}
+
+// If `verb` is that one: all behind its own options becomes one word, which the library leaves
+// alone.
+void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
+    if (verb.get_name() != "run") return;
+    const auto word = first_operand(words, verb);
+    if (word == words.end()) return;
+    std::string joined;
+    for (auto part = word + (*word == "--" ? 1 : 0); part != words.end(); ++part)
+        joined += *part + '\0';
+    words.erase(word, words.end());
+    if (!joined.empty()) words.insert(words.end(), {"--", joined});
+}
+
+// The innermost verb that was named, for its help.
+const CLI::App& chosen_verb(const CLI::App& app) {
+    const CLI::App* level = &app;
+    while (!level->get_subcommands().empty()) level = level->get_subcommands().front();
+    return *level;
+}
+
+std::string extras_text(const CLI::App& app) {
+    std::string text = "not expected:";
+    bool has_option = false;
+    bool has_whom = false;
+    for (std::string extra : app.remaining(true)) {
+        if (extra.ends_with('\0')) extra.pop_back();
+        text += " " + printable(extra);
+        has_option |= extra.starts_with('-');
+        has_whom |= is_whom_of_serf(extra);
+    }
+    if (has_whom && chosen_verb(app).get_option_no_throw("--to") != nullptr)
+        return text + "; some hosts only: --to NAME, or --to KEY=VALUE for a tag";
+    constexpr std::array kTakeText{"publish", "ask", "set", "get", "unset"};
+    if (std::count(kTakeText.begin(), kTakeText.end(), chosen_verb(app).get_name()) > 0)
+        text += has_option ? "; what begins with a dash stands last, behind --"
+                           : "; a text of several words stands in quotes";
+    return text;
+}
+
+// Each line wrapped below its own last column.
+void print_help(const std::string& text) {
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) {
+        const std::size_t gap = line.rfind("  ");
+        const std::size_t indent = gap == line.npos ? 0 : gap + 2;
+        std::printf("%s%s\n", line.substr(0, indent).c_str(),
+                    wrapped(line.substr(indent), indent, terminal_columns()).c_str());
+    }
+}
+
+int usage_error(const CLI::App& verb, const std::vector<std::string>& words,
+                const std::string& text) {
+    std::string path;
+    for (const CLI::App* level = &verb; level != nullptr; level = level->get_parent())
+        path = level->get_name() + (path.empty() ? "" : " ") + path;
+    tell((has_token(words) ? kTokenIsSeen : text) + "\nSee: " + path + " --help");
+    return kExitUsage;
+}
+
+// Monitoring takes a 2 for a host in trouble, and reads only standard output.
+bool is_for_monitoring(const CLI::App& app, const std::vector<std::string>& words) {
+    for (const std::string& word : words)
+        if (const CLI::App* const verb = verb_named(app, word); verb != nullptr)
+            return verb->get_name() == "check";
+    return false;
+}
+
+int finish(int exit_code) {
+    std::cout.flush();
+    if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0 && std::cout) return exit_code;
+    std::fputs("hearsay: cannot write to standard output\n", stderr);
+    return exit_code == kExitOk ? kExitRefused : exit_code;
+}
+
+}  // namespace
+
+int run_command(int count, char** arguments) {
+    Globals globals;
+    globals.decide_installation();  // for mistakes in the arguments
+    CLI::App app("Publish to, listen to and look after the hearsay daemon of this host.");
+    build(app, globals);
+    unguard(app);
+    std::vector<std::string> words(arguments + 1, arguments + count);
+    const bool is_help = !words.empty() && words.front() == "help";
+    if (is_help) words.erase(words.begin());
+    const auto mistake = [&, is_monitor = is_for_monitoring(app, words),
+                          is_json = std::count(words.begin(), words.end(), "--json") > 0](
+                             const CLI::App& verb, const std::string& text) {
+        const int exit_code = usage_error(verb, words, text);
+        return is_monitor ? finish(answer_monitor(text, is_json)) : exit_code;
+    };
+    const Way way = follow(app, words);
+    if (!way.problem.empty()) return mistake(*way.end, way.problem);
+    if (const std::string slip = slip_around_command(words, *way.end); !slip.empty())
+        return mistake(*way.end, slip);
+    if (!is_help) join_command_of_run(words, *way.end);
+    const bool is_answered_by_option = std::any_of(
+        words.begin(), words.end(),
+        [](const auto& word) { return word == "--help" || word == "-h" || word == "--version"; });
+    // A verb that is only the first half of one is answered with what it has.
+    const bool is_half =
+        way.end->get_require_subcommand_min() > 0 && !is_help && !is_answered_by_option;
+    if (is_help || is_half) words.emplace_back("--help");
+    try {
+        std::vector<std::string> backwards = guarded(words, *way.end);  // as CLI11 wants them
+        std::reverse(backwards.begin(), backwards.end());
+        app.parse(backwards);
+        return finish(kExitOk);
+    } catch (const CLI::CallForHelp&) {
+        print_help(app.help());
+        return finish(is_half ? kExitUsage : kExitOk);
+    } catch (const CLI::Success& help_or_version) {
+        app.exit(help_or_version);
+        return finish(is_half ? kExitUsage : kExitOk);
+    } catch (const CLI::ExtrasError&) {
+        return mistake(chosen_verb(app), extras_text(app));
+    } catch (const CLI::RequiredError& error) {
+        // What is missing may be there, taken for an option.
+        const CLI::App& verb = chosen_verb(app);
+        const CLI::Option* const command = command_option(verb);
+        std::string text = app.remaining(true).empty() ? error.what() : extras_text(app);
+        if (command != nullptr && command->count() > 0)
+            text += "; all behind " + command->get_name() + " is the command";
+        return mistake(verb, text);
+    } catch (const CLI::ArgumentMismatch& error) {
+        return mistake(chosen_verb(app), mismatch_text(error.what()));
+    } catch (const CLI::ParseError& error) {
+        return mistake(chosen_verb(app), error.what());
+    } catch (const Stop& stop) {
+        const int exit_code = finish(stop.exit_code);
+        if (!stop.text.empty()) tell(stop.text);
+        return exit_code;
+    } catch (const std::exception& error) {
+        tell(error.what());
+        return kExitRefused;
+    }
+}
+
+}  // namespace hearsay::client

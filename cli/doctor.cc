@@ -1,0 +1,116 @@
+#include <cstdio>
+
+#include "cli/doctor/diagnosis.h"
+#include "cli/doctor/local_facts.h"
+#include "cli/handler_facts.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+// Beacons, seeds and a scan of a small range have found somebody by then, if anybody is there.
+constexpr double kSettled = 15;
+
+struct DoctorOptions {
+    bool is_json = false;
+};
+
+struct Examination {
+    Json facts;  // null: no daemon
+    std::vector<Finding> findings;
+    std::vector<Finding> notes;
+};
+
+// None where there is no network, or a daemon that knows no rules.
+Json rules_of(Visit& visit) {
+    try {
+        return visit.ask("network.rules");
+    } catch (const Stop&) {
+        return {{"topics", Json::array()}, {"hosts", Json::array()}};
+    }
+}
+
+std::vector<std::string> commands_to_start(const Stop& stop) {
+    if (stop.text.find("hearsayd --user") != std::string::npos) return {"hearsayd --user"};
+    return {config::advice("sudo systemctl start hearsay"),
+            config::advice("sudo journalctl -u hearsay -n 20")};
+}
+
+Examination examine(const Globals& globals) {
+    Examination result;
+    try {
+        Visit visit(globals);
+        result.facts = visit.ask("doctor");
+        if (!result.facts.contains("findings"))
+            result.facts["health"] = visit.ask("status")["health"];
+        result.notes = unheard_handlers(Installation::current().handlers_folder(), rules_of(visit));
+    } catch (const Stop& stop) {
+        if (stop.exit_code != kExitNotRunning) throw;
+        result.findings.push_back(
+            {"not_running", stop.text.substr(0, stop.text.find('\n')), commands_to_start(stop)});
+        return result;
+    }
+    for (Finding& finding : diagnose(result.facts, read_local_facts())) {
+        for (std::string& command : finding.commands) command = config::advice(command);
+        (finding.is_note ? result.notes : result.findings).push_back(std::move(finding));
+    }
+    for (Finding& finding : handler_findings(Installation::current().handlers_folder()))
+        result.notes.push_back(std::move(finding));
+    for (const char* const judged : {"findings", "health"}) result.facts.erase(judged);
+    return result;
+}
+
+Json json_of(const std::vector<Finding>& findings) {
+    Json list = Json::array();
+    for (const Finding& finding : findings)
+        list.push_back(
+            {{"code", finding.code}, {"text", finding.text}, {"commands", finding.commands}});
+    return list;
+}
+
+void print(const std::vector<Finding>& findings, const Painter& paint, Color color) {
+    for (const Finding& finding : findings) {
+        print_finding(finding, paint(color, finding.code + ":"), 0);
+        if (&finding != &findings.back()) std::printf("\n");
+    }
+}
+
+void print(const Examination& examination, const Painter& paint) {
+    if (examination.findings.empty())
+        std::printf("%s Nothing was found that would keep this host from the others.\n",
+                    paint(Color::green, "ok").c_str());
+    print(examination.findings, paint, Color::yellow);
+    if (!examination.notes.empty()) std::printf("\nTo look at as well:\n");
+    print(examination.notes, paint, Color::dim);
+}
+
+void diagnose(const Globals& globals, const DoctorOptions& options) {
+    const Examination examination = examine(globals);
+    if (options.is_json)
+        print_json({{"findings", json_of(examination.findings)},
+                    {"notes", json_of(examination.notes)},
+                    {"facts", examination.facts}});
+    else
+        print(examination, globals.paint);
+    if (!examination.facts.is_null() && examination.facts["uptime"].get<double>() < kSettled)
+        std::fprintf(stderr,
+                     "hearsayd has only just started. Some things show after 15 seconds: "
+                     "ask again then.\n");
+    if (examination.facts.is_null()) throw Stop{kExitNotRunning, ""};
+    if (!examination.findings.empty()) throw Stop{kExitRefused, ""};
+}
+
+}  // namespace
+
+void add_doctor(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<DoctorOptions>();
+    CLI::App& verb = *app.add_subcommand(
+        "doctor", "Find out why hosts do not find each other, and what mends it");
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals](const DoctorOptions& chosen) { diagnose(globals, chosen); });
+}
+
+}  // namespace hearsay::client

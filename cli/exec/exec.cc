@@ -1,0 +1,211 @@
+#include "cli/exec/exec.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <sstream>
+
+#include "cli/exec/once_events.h"
+#include "cli/shared/missing.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/waiting.h"
+
+namespace hearsay::client {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+ExecJob job_for_event(const hearsay_item& item) {
+    const Json event = Json::parse(item.line, nullptr, false);
+    const auto text = [&](const char* key) {
+        const auto found = event.find(key);
+        return found == event.end() || !found->is_string() ? "" : found->get<std::string>();
+    };
+    ExecJob job;
+    job.input = std::string(item.line) + "\n";
+    job.environment = {{"HEARSAY_EVENT", item.event},      {"HEARSAY_AT", text("at")},
+                       {"HEARSAY_MEMBER", text("member")}, {"HEARSAY_NAME", item.label},
+                       {"HEARSAY_BY", text("by")},         {"HEARSAY_ADDRESS", text("address")},
+                       {"HEARSAY_TEXT", text("text")},     {"HEARSAY_KIND", "event"}};
+    job.about = std::string("the event ") + printable(item.event);
+    return job;
+}
+
+int earlier(int one_ms, int other_ms) {
+    if (one_ms < 0) return other_ms;
+    return other_ms < 0 ? one_ms : std::min(one_ms, other_ms);
+}
+
+// Until there is something to read, a command has ended or the time is over. Stops when nobody
+// reads what the commands print.
+void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool has_room,
+          const OnceEvents* once = nullptr) {
+    std::vector<pollfd> descriptors{{has_room ? client.fd() : -1, POLLIN, 0}, output_reader()};
+    pool.add_descriptors(descriptors);
+    int until_next = earlier(wait_ms(limits.end), pool.wait_ms());
+    if (once != nullptr) {
+        descriptors.push_back({once->fd(), POLLIN, 0});
+        until_next = earlier(until_next, once->wait_ms());
+    }
+    poll(descriptors.data(), descriptors.size(), bounded_wait(client, until_next));
+    if (has_gone(descriptors[1])) throw Stop{128 + SIGPIPE, ""};
+}
+
+// How many came.
+std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, bool follows,
+                     OnceEvents* once) {
+    std::uint64_t seen = 0;
+    while (limits.count == 0 || seen < limits.count) {
+        pool.advance();
+        if (once != nullptr) once->advance(pool);
+        const bool has_room = !follows || pool.has_room();
+        const auto item = visit.use([&](Client& client) {
+            return has_room ? client.next(0) : std::optional<hearsay_item>();
+        });
+        if (!item) {
+            if (limits.end && Clock::now() >= *limits.end) break;
+            wait(visit.client(), pool, limits, has_room, once);
+        } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
+            print_missing(*item);
+        } else {
+            ExecJob job =
+                item->kind == HEARSAY_MESSAGE ? job_for_message(*item) : job_for_event(*item);
+            if (follows)
+                job.on_end = [&client = visit.client(),
+                              id = std::string(item->id)](const ExecEnd&) { client.confirm(id); };
+            if (once == nullptr)
+                pool.add(std::move(job));
+            else
+                once->add(*item, std::move(job));
+            ++seen;
+        }
+    }
+    return seen;
+}
+
+void send_reply(Client& client, const std::string& question, const std::string& text,
+                bool has_failed) {
+    try {
+        if (!client.reply(question, text, has_failed))
+            std::fprintf(stderr, "hearsay: the answer to %s came too late\n", question.c_str());
+    } catch (const Error& error) {
+        std::fprintf(stderr, "hearsay: the answer to %s could not be sent: %s\n", question.c_str(),
+                     error.what());
+    }
+}
+
+ExecJob job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
+    const auto output = std::make_shared<std::string>();
+    const auto errors = std::make_shared<std::string>();
+    ExecJob job = job_for_message(question);
+    std::erase_if(job.environment,  // it is not told of questions
+                  [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
+    job.on_output = [output](std::string_view more) {
+        return (*output += more).size() <= kPayloadSizeMax;
+    };
+    job.on_errors = [errors](std::string_view more) {
+        return (*errors += more).size() <= kPayloadSizeMax;
+    };
+    job.on_end = [=, &client, id = std::string(question.id)](const ExecEnd& end) {
+        std::fwrite(errors->data(), 1, errors->size(), stderr);
+        if (output->size() > kPayloadSizeMax)
+            return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
+        if (end.failure.empty()) return send_reply(client, id, *output, false);
+        const std::string said = (*output + *errors).substr(0, kPayloadSizeMax);
+        send_reply(client, id, said.empty() ? command + " " + end.failure : said, true);
+    };
+    return job;
+}
+
+}  // namespace
+
+ExecJob job_for_message(const hearsay_item& item) {
+    const bool is_question = item.kind == HEARSAY_QUESTION;
+    ExecJob job;
+    job.input.assign(static_cast<const char*>(item.payload), item.payload_size);
+    job.environment = {{"HEARSAY_KIND", is_question ? "question" : "message"},
+                       {"HEARSAY_TOPIC", item.topic},
+                       {"HEARSAY_ID", item.id},
+                       {"HEARSAY_PUBLISHER", item.publisher},
+                       {"HEARSAY_NAME", item.label},
+                       {"HEARSAY_CREATED", item.created},
+                       {"HEARSAY_HOPS", std::to_string(item.hops)},
+                       {"HEARSAY_REPEAT", item.repeat != 0 ? "1" : "0"},
+                       {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
+    job.about = printable(item.topic) + " " + item.id;
+    const std::chrono::duration<double> left(item.lifetime);
+    if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);
+    return job;
+}
+
+int wait_ms(const std::optional<Clock::time_point>& end) {
+    if (!end) return -1;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*end - Clock::now()).count();
+    return static_cast<int>(std::clamp<std::int64_t>(left, 0, 1'000'000'000));
+}
+
+Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout) {
+    return {kExitRefused, "only " + std::to_string(seen) + " of " + std::to_string(count) +
+                              " came within " + timeout};
+}
+
+void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits, bool follows,
+                  OnceEvents* once) {
+    ExecPool pool(std::move(options));
+    std::uint64_t seen = 0;
+    try {
+        seen = listen(visit, pool, limits, follows, once);
+        if (once != nullptr) once->finish(pool);
+    } catch (const Stop& stop) {
+        // The daemon has gone: what it has sent is still worked off.
+        if (stop.exit_code == kExitNotRunning) pool.finish();
+        throw;
+    }
+    pool.finish();
+    if (follows) visit.use([](Client& client) { client.confirm(); });
+    if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
+    if (pool.failed() + pool.dropped() > 0)
+        throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed, " +
+                                     std::to_string(pool.dropped()) + " dropped"};
+}
+
+void answer_each(Visit& visit, ExecOptions options) {
+    const std::string command = printable(options.words[0]);
+    options.timeout = std::chrono::hours(1);  // no question lasts longer
+    ExecPool pool(std::move(options));
+    Client& client = visit.client();
+    while (true) {
+        pool.advance();
+        const auto item = visit.use([](Client& used) { return used.next(0); });
+        if (item && item->kind == HEARSAY_QUESTION &&
+            !pool.add(job_that_replies(client, *item, command)))
+            send_reply(client, item->id, "busy", true);
+        if (item) continue;
+        std::vector<pollfd> descriptors{{client.fd(), POLLIN, 0}};
+        pool.add_descriptors(descriptors);
+        poll(descriptors.data(), descriptors.size(), bounded_wait(client, pool.wait_ms()));
+    }
+}
+
+std::string why_not_run(const std::string& program) {
+    const bool is_path = program.find('/') != std::string::npos;
+    const char* const path = std::getenv("PATH");
+    std::istringstream folders(is_path || path == nullptr ? "" : path);
+    int error = is_path && access(program.c_str(), X_OK) != 0 ? errno : 0;
+    const auto flaw_in = [&](const std::string& file) {
+        const std::string flaw = flaw_of_script(file);
+        return flaw.empty() ? "" : "cannot run " + printable(program) + ": " + flaw;
+    };
+    if (is_path && error == 0) return flaw_in(program);
+    for (std::string folder; std::getline(folders, folder, ':');)
+        if (access((folder + "/" + program).c_str(), X_OK) == 0)
+            return flaw_in(folder + "/" + program);
+    return "cannot run " + printable(program) + ": " + std::strerror(error == 0 ? ENOENT : error);
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "cli/exec/exec_pool.h"
+#include "cli/shared/visit.h"
+
+namespace hearsay::client {
+
+class OnceEvents;
+
+// When to stop listening.
+struct ListenLimits {
+    std::uint64_t count = 0;  // 0: never enough
+    std::optional<std::chrono::steady_clock::time_point> end;
+    std::string timeout;  // as it was given
+};
+
+// Milliseconds left, as the library waits: -1 is for ever.
+int wait_ms(const std::optional<std::chrono::steady_clock::time_point>& end);
+Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout);
+
+// Empty when there is such a program and we may run it: told before the first message comes.
+std::string why_not_run(const std::string& program);
+
+// Of a message or a question: the payload as input, who and what in the environment.
+ExecJob job_for_message(const hearsay_item& item);
+
+// Runs the command for each message or event that comes, see ExecPool; at the end waits for those
+// still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.
+// With `follows` a message is confirmed when its command has ended, and none is ever dropped: those
+// for which there is no room stay with the daemon.
+void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
+                  bool follows = false, OnceEvents* once = nullptr);
+
+// Runs the command for each question that comes, and answers with what it prints; with what it says
+// of its errors, too, if it fails. What it prints beyond 1 MiB is not read. Ends only by a Stop.
+[[noreturn]] void answer_each(Visit& visit, ExecOptions options);
+
+}  // namespace hearsay::client

@@ -1,0 +1,199 @@
+#include "cli/files/arrival.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "addons/files/local/line.h"
+#include "cli/shared/sending.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string words_for_state(const std::string& state, const std::string& problem) {
+    if (state == "no_service")
+        return config::advice("takes no files: sudo systemctl enable --now hearsay-files");
+    if (state == "too_old") return "its hearsay is too old for files: upgrade it";
+    if (state == "replaced") return "something newer has taken that name";
+    if (state == "unheard") return "has not heard of it, or it is withdrawn";
+    if (state == "silent") return "does not answer";
+    return printable(problem.empty() ? state : problem);
+}
+
+std::string bar_for(std::uint64_t part, std::uint64_t all) {
+    const auto percent = static_cast<std::size_t>(all == 0 ? 0 : std::min(part, all) * 100 / all);
+    return "[" + std::string(percent / 5, '#') + std::string(20 - percent / 5, ' ') + "] " +
+           std::to_string(percent) + "%";
+}
+
+}  // namespace
+
+void Arrival::follow(const Json& offer, const std::string& message) {
+    about_["name"] = offer.at("name");
+    about_["message"] = message;
+    about_["version"] = offer.at("version");
+    size_ = offer.value("size", std::uint64_t{0});
+    is_removal_ = offer.value("remove", false);
+    too_old_ = reach_of(visit_.client()).too_old;
+    std::istringstream away(visit_.client().away());
+    for (std::string label; std::getline(away >> std::ws, label, ',');) away_.push_back(label);
+}
+
+// False: one of them is no member, as a host that has been off for long.
+bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked) {
+    Client& client = visit_.client();
+    try {
+        client.ask(files::kOffersTopic, about_.dump(), to, 5000);
+    } catch (const Error& error) {
+        if (error.name() == "no_such_member") return false;
+        if (about_.empty() || (error.code() != HEARSAY_CLOSED && error.name() != "leaving")) throw;
+        return true;  // the next daemon is asked
+    }
+    for (auto item = client.next(); item && item->kind != HEARSAY_ASKED; item = client.next()) {
+        if (item->kind != HEARSAY_ANSWER) continue;
+        note(*item);
+        unasked.erase(item->publisher);
+    }
+    return true;
+}
+
+void Arrival::look() {
+    std::map<std::string, Host> unasked = hosts_;
+    if (!ask_hosts(to_, unasked))
+        for (const std::string& word : to_) ask_hosts({word}, unasked);
+    // A daemon that was restarted has yet to meet them; else they are banned or no longer meant.
+    for (const auto& [key, host] : unasked) {
+        if (verdict(host) == Verdict::failed)
+            hosts_.erase(key);
+        else if (verdict(host) == Verdict::pending && host.state != "silent")
+            hosts_[key] = {host.label, "silent", host.bytes, "", Clock::now()};
+    }
+}
+
+void Arrival::note(const hearsay_item& answer) {
+    Host& host = hosts_[answer.publisher];
+    host.label = answer.label;
+    if (verdict(host) == Verdict::done) return;
+    const std::string status = answer.event;
+    std::string state = status == "gone" ? "off" : status == "nobody" ? "no_service" : "silent";
+    host.problem.clear();
+    if (status == "ok" && answer.payload_size > 0) {
+        try {
+            // Json copies itself recursively, so deep nesting would overflow the stack.
+            const Json said = Json::parse(
+                std::string(static_cast<const char*>(answer.payload), answer.payload_size),
+                [](int depth, Json::parse_event_t, Json&) { return depth <= 1; });
+            state = said.at("state");
+            host.bytes = said.value("bytes_here", std::uint64_t{0});
+            host.problem = said.value("problem", "");
+            host.found_nothing = said.value("found_nothing", false);
+        } catch (const Json::exception&) {
+            state = "no_service";  // some other program answers there
+        }
+    }
+    if (std::ranges::count(too_old_, host.label) != 0) state = "too_old";
+    if (std::exchange(host.state, state) != state) host.since = Clock::now();
+}
+
+Arrival::Verdict Arrival::verdict(const Host& host) const {
+    // What is removed was whole before: a handler may have moved it.
+    if (host.state == "whole" || host.state == "removed") return Verdict::done;
+    if (host.state == "off") return Verdict::off;
+    if (host.state == "coming" || host.state == "ready") return Verdict::pending;
+    const bool may_pass = host.state == "silent" || host.state == "unheard" ||
+                          (host.state == "no_service" && host.bytes > 0);  // a restart
+    return may_pass && Clock::now() < host.since + kPatience ? Verdict::pending : Verdict::failed;
+}
+
+std::vector<Arrival::Host> Arrival::all() const {
+    std::vector<Host> hosts;
+    for (const auto& [key, host] : hosts_) hosts.push_back(host);
+    for (const auto& [names, state] : {std::pair(&too_old_, "too_old"), std::pair(&away_, "off")})
+        for (const std::string& label : *names)
+            if (std::ranges::count(hosts, label, &Host::label) == 0)
+                hosts.push_back({label, state, 0, "", {}});
+    std::ranges::sort(hosts, {}, &Host::label);
+    return hosts;
+}
+
+std::vector<std::string> Arrival::labels(Verdict wanted) const {
+    std::vector<std::string> found;
+    for (const Host& host : all())
+        if (verdict(host) == wanted) found.push_back(host.label);
+    return found;
+}
+
+bool Arrival::is_over() const { return labels(Verdict::pending).empty(); }
+
+bool Arrival::is_complete() const { return is_over() && labels(Verdict::failed).empty(); }
+
+std::vector<std::string> Arrival::rows() const {
+    const std::vector<Host> hosts = all();
+    std::size_t widest = 0;
+    for (const Host& host : hosts) widest = std::max(widest, host.label.size());
+    std::vector<std::string> lines{summary()};
+    for (const Verdict next : {Verdict::pending, Verdict::failed, Verdict::off, Verdict::done})
+        for (const Host& host : hosts)
+            if (verdict(host) == next)
+                lines.push_back("  " + printable(host.label) +
+                                std::string(widest + 2 - host.label.size(), ' ') +
+                                (host.found_nothing ? "did not have it"
+                                 : host.state == "coming"
+                                     ? bar_for(host.bytes, size_)
+                                     : words_for_state(host.state, host.problem)));
+    return lines;
+}
+
+std::string Arrival::summary() const {
+    const auto counted = [&](Verdict which, const char* one, const char* many) {
+        const std::size_t count = labels(which).size();
+        return std::to_string(count) + " " + (count == 1 ? one : many);
+    };
+    std::string text = printable(about_.value("name", ""));
+    const auto without = std::ranges::count(all(), true, &Host::found_nothing);
+    const auto removed = std::ssize(labels(Verdict::done)) - without;
+    text += is_removal_
+                ? ": removed on " + std::to_string(removed) + (removed == 1 ? " host" : " hosts")
+                : " " + bytes_text(static_cast<double>(size_)) + ": " +
+                      counted(Verdict::done, "host has it", "hosts have it");
+    if (without > 0) text += ", " + std::to_string(without) + " did not have it";
+    if (!is_over()) text += ", " + counted(Verdict::pending, "is at it", "are at it");
+    if (!labels(Verdict::failed).empty())
+        text += ", " + counted(Verdict::failed, "cannot", "cannot");
+    if (const auto off = labels(Verdict::off); !off.empty())
+        text += ", " +
+                (is_removal_ ? counted(Verdict::off, "is off and does it", "are off and do it")
+                             : counted(Verdict::off, "is off and gets it", "are off and get it")) +
+                " when back (" + some_of(off) + ")";
+    return text;
+}
+
+std::vector<std::string> Arrival::problems() const {
+    std::map<std::string, std::vector<std::string>> by_reason;
+    for (const Host& host : all())
+        if (verdict(host) == Verdict::failed)
+            by_reason[words_for_state(host.state, host.problem)].push_back(host.label);
+    std::vector<std::string> lines;
+    for (const auto& [reason, names] : by_reason) lines.push_back(all_of(names) + ": " + reason);
+    return lines;
+}
+
+Json Arrival::json() const {
+    Json object = with_schema(about_);
+    object.erase("version");
+    object["bytes"] = size_;
+    object["complete"] = is_complete();
+    object["hosts"] = Json::array();
+    for (const Host& host : all()) {
+        Json& entry = object["hosts"].emplace_back();
+        entry["label"] = host.label;
+        entry["state"] = host.state;
+        if (is_removal_) entry["found_nothing"] = host.found_nothing;
+        entry["bytes_here"] = host.bytes;
+        entry["problem"] =
+            verdict(host) == Verdict::failed ? words_for_state(host.state, host.problem) : "";
+    }
+    return object;
+}
+
+}  // namespace hearsay::client

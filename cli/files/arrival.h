@@ -1,0 +1,65 @@
+#pragma once
+
+#include <chrono>
+#include <map>
+
+#include "cli/shared/visit.h"
+
+namespace hearsay::client {
+
+// How far the hosts are with an offer of `hearsay share` or `hearsay files --remove`.
+class Arrival {
+public:
+    Arrival(Visit& visit, std::vector<std::string> to) : visit_(visit), to_(std::move(to)) {}
+
+    // Right after it was published. Before this, look() only finds out who is meant.
+    void follow(const Json& offer, const std::string& message);
+    // Asks all. Those that are busy with it answer within a second.
+    void look();
+
+    bool is_meant(const std::string& key) const { return hosts_.contains(key); }
+    bool is_for_nobody() const { return hosts_.empty() && too_old_.empty() && away_.empty(); }
+    // Waiting will bring no more.
+    bool is_over() const;
+    // Every host that is alive has done it.
+    bool is_complete() const;
+
+    // A line for each host below the summary, first those that are at it.
+    std::vector<std::string> rows() const;
+    std::string summary() const;
+    // Why hosts lack it, with all of one reason on one line.
+    std::vector<std::string> problems() const;
+    Json json() const;
+
+private:
+    using Clock = std::chrono::steady_clock;
+    // For a host that is silent or has not heard of the offer.
+    static constexpr std::chrono::seconds kPatience{30};
+
+    enum class Verdict { failed, pending, off, done };
+    struct Host {
+        std::string label;
+        std::string state;
+        std::uint64_t bytes = 0;
+        std::string problem;
+        Clock::time_point since;  // of the state
+        bool found_nothing = false;  // to remove; released hosts do not say
+    };
+
+    bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
+    void note(const hearsay_item& answer);
+    Verdict verdict(const Host& host) const;
+    std::vector<std::string> labels(Verdict wanted) const;
+    std::vector<Host> all() const;
+
+    Visit& visit_;
+    std::vector<std::string> to_;
+    Json about_ = Json::object();
+    std::uint64_t size_ = 0;
+    bool is_removal_ = false;
+    std::map<std::string, Host> hosts_;  // by key
+    std::vector<std::string> too_old_;
+    std::vector<std::string> away_;  // some of them for so long that they are no members
+};
+
+}  // namespace hearsay::client

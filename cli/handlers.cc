@@ -1,0 +1,105 @@
+#include <signal.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstring>
+#include <fstream>
+
+#include "base/installation.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/handlers/handlers.h"
+
+namespace hearsay::client {
+namespace {
+
+struct HandlersOptions {
+    std::string file;  // empty: that of the service
+    bool is_json = false;
+};
+
+// What hearsay-handlers writes there. Null: it does not run.
+Json read_handlers_status(const std::string& name) {
+    std::ifstream file(name);
+    if (!file && errno == EACCES)
+        throw Stop{kExitRefused,
+                   name + ": " + std::strerror(errno) + "; use sudo, or join the group hearsay"};
+    Json status = Json::parse(file, nullptr, false);
+    if (!status.is_object()) return nullptr;
+    const bool runs = kill(status.value("pid", pid_t{0}), 0) == 0 || errno == EPERM;
+    return runs ? status : Json();
+}
+
+std::string last_text(const Json& handler) {
+    if (handler["running"] == true) return "runs now";
+    const Json& last = handler["last"];
+    if (last.is_null()) return "-";
+    const double now =
+        std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
+    return age_text(now - last["at"].get<double>()) + " ago, " +
+           printable(last["ended"].get<std::string>()) + ", " +
+           age_text(last["seconds"].get<double>());
+}
+
+void print_handlers(const Json& status, const Painter& paint) {
+    Table table(
+        {"HANDLER", "TOPIC", "USER", "RUNS", "FAILED", "WAITING", "DROPPED", "CUT OFF", "LAST"});
+    for (std::size_t column = 3; column < 8; ++column) table.right_align(column);
+    const auto count = [](const Json& number) {
+        return std::to_string(number.get<std::uint64_t>());
+    };
+    for (const Json& handler : status["handlers"])
+        table.row({printable(handler["name"].get<std::string>()),
+                   printable(handler.value("file", "").empty()
+                                 ? handler.value("topic", "")
+                                 : "file " + handler.value("file", "")),
+                   printable(handler["user"].get<std::string>()), count(handler["runs"]),
+                   count(handler["failed"]), count(handler["waiting"]), count(handler["dropped"]),
+                   count(handler["cut_off"]), last_text(handler)});
+    if (table.empty())
+        std::printf("There are no handlers; hearsay-handlers(8) says how one is written.\n");
+    else
+        std::fputs(table.text(paint).c_str(), stdout);
+    for (const Json& problem : status["problems"])
+        std::fprintf(stderr, "%s\n", problem.get<std::string>().c_str());
+    for (const Json& warning : status.value("warnings", Json::array()))
+        std::fprintf(stderr, "warning: %s\n", printable(warning.get<std::string>()).c_str());
+}
+
+void show_handlers(const Globals& globals, const HandlersOptions& options) {
+    const std::string usual = Installation::current().handlers_run() + "/status";
+    const std::string file = options.file.empty() ? usual : options.file;
+    Json status = read_handlers_status(file);
+    const bool runs = !status.is_null();
+    if (!runs) {
+        const bool has_files =
+            !config::load_handlers(Installation::current().handlers_folder()).empty();
+        if (has_files || file != usual)
+            throw Stop{kExitNotRunning,
+                       "hearsay-handlers does not run: `sudo systemctl start "
+                       "hearsay-handlers`"};
+        status = {{"handlers", Json::array()}, {"problems", Json::array()}};
+    }
+    if (options.is_json)
+        print_json(status);
+    else
+        print_handlers(status, globals.paint);
+    if (!status["problems"].empty()) throw Stop{kExitRefused, ""};
+}
+
+}  // namespace
+
+void add_handlers(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<HandlersOptions>();
+    CLI::App& verb = *app.add_subcommand(
+        "handlers", "What runs for messages on this host, how it ended and what waits");
+    add_json_flag(verb, options->is_json);
+    verb.add_option("--file", options->file, "Read this status instead of that of the service")
+        ->type_name("FILE");
+    on_run(verb, options,
+           [&globals](const HandlersOptions& chosen) { show_handlers(globals, chosen); });
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,37 @@
+#include "platform/metrics/metrics.h"
+
+#include <cstdio>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string ask_for_metrics(const Globals& globals) {
+    Visit visit(globals);
+    return visit.use([](Client& client) {
+        const std::string status = client.request(R"({"op":"status"})");
+        return metrics_text(status, client.request(R"({"op":"links"})"));
+    });
+}
+
+// A file for a collector has to say that the daemon is away, so there is always something to print.
+void print_metrics(const Globals& globals) {
+    try {
+        std::fputs(ask_for_metrics(globals).c_str(), stdout);
+    } catch (const Stop&) {
+        std::fputs(metrics_of_nothing().c_str(), stdout);
+        throw;
+    }
+}
+
+}  // namespace
+
+void add_metrics(CLI::App& app, Globals& globals) {
+    CLI::App& verb = *app.add_subcommand("metrics", "Figures of this host for Prometheus");
+    verb.callback([&globals] { print_metrics(globals); });
+}
+
+}  // namespace hearsay::client

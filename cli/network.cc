@@ -1,0 +1,176 @@
+#include <chrono>
+#include <cstdio>
+#include <thread>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/token_input.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr std::chrono::seconds kLeavingMax{10};
+constexpr std::chrono::milliseconds kLeavingPause{50};
+
+struct NetworkOptions {
+    std::string name;
+    std::string file;  // with the token
+    std::vector<std::string> roles;
+    std::string expires;
+    bool is_new = false;
+    bool is_passing = false;
+    std::vector<std::string> seeds;
+    bool is_json = false;
+};
+
+void print_token(const Json& reply, bool is_json) {
+    if (is_json) return print_json(reply);
+    std::printf("%s\n", reply["token"].get<std::string>().c_str());
+}
+
+void create(const Globals& globals, const NetworkOptions& options) {
+    const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
+    print_token(reply, options.is_json);
+    advise("Whoever has this token can join. On the other hosts: sudo hearsay network join\n");
+    if (!reply.contains("recovery") || options.is_json) return;
+    advise(
+        "\nThe recovery line, for the day this host is lost. Print it or put it into a safe;\n"
+        "whoever has it decides who belongs (sudo hearsay network keeper --recover):\n  " +
+        reply["recovery"].get<std::string>() + "\n");
+}
+
+void open(const Globals& globals, const NetworkOptions& options) {
+    Visit(globals).ask("network.open", {{"name", options.name}});
+    std::fprintf(stderr,
+                 "Warning: the network \"%s\" is open: anyone who can reach this host can join it, "
+                 "read every message and publish.\n",
+                 options.name.c_str());
+}
+
+void join(const Globals& globals, const NetworkOptions& options) {
+    for (const std::string& seed : options.seeds) tell_port_doubt(seed);
+    const std::string token = read_token(options.file);
+    const Json reply =
+        Visit(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
+    if (options.is_json) return print_json(reply);
+    advise("Joined the network \"" + printable(reply["network"]["name"].get<std::string>()) +
+           "\". Who is there: sudo hearsay members\n");
+}
+
+void show_network(const Globals& globals, const NetworkOptions& options) {
+    const Json reply = Visit(globals).ask("network.show");
+    if (options.is_json) return print_json(reply);
+    const Json& network = reply["network"];
+    if (network.is_null()) {
+        std::puts(
+            config::advice(
+                "no network yet: sudo hearsay network create NAME, or sudo hearsay network join")
+                .c_str());
+        return;
+    }
+    std::printf(
+        "name     %s\njoining  %s\nsecrets  %d\n",
+        printable(network["name"].get<std::string>()).c_str(),
+        network["open"].get<bool>() ? "open to anyone who can reach this host" : "with the token",
+        network["secrets"].get<int>());
+    // Of two networks of one name. Daemons of the first releases do not tell it.
+    if (network.contains("id"))
+        std::printf("id       %s\n", printable(network["id"].get<std::string>()).c_str());
+}
+
+using Run = void (*)(const Globals&, const NetworkOptions&);
+
+CLI::App& add(CLI::App& parent, Globals& globals, const char* name, const char* help, Run run,
+              NetworkOptions** out, bool has_json) {
+    auto options = std::make_shared<NetworkOptions>();
+    CLI::App& verb = *parent.add_subcommand(name, help);
+    if (has_json) add_json_flag(verb, options->is_json);
+    *out = options.get();
+    on_run(verb, options, [&globals, run](const NetworkOptions& chosen) { run(globals, chosen); });
+    return verb;
+}
+
+void invite(Visit& visit, const NetworkOptions& options) {
+    Json request{{"roles", options.roles}, {"passing", options.is_passing}};
+    if (!options.expires.empty())
+        request["lifetime"] =
+            std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
+    print_token(visit.ask("network.invite", request), options.is_json);
+    advise(
+        "Whoever has this token can join, and nobody with an older one. On the new host: "
+        "sudo hearsay network join\n");
+}
+
+// Once a network is closed, a token without an open invitation lets nobody in by itself.
+bool is_let_in_by_hand(Visit& visit) {
+    try {
+        const Json rules = visit.ask("network.rules");
+        return rules["closed"].get<bool>() &&
+               (rules["invitations"].empty() || !rules["is_keeper"].get<bool>());
+    } catch (const Stop&) {
+        return false;  // a daemon of the first release knows no keeper
+    }
+}
+
+void token(const Globals& globals, const NetworkOptions& options) {
+    Visit visit(globals);
+    if (options.is_new) return invite(visit, options);
+    const Json reply = visit.ask("network.token");
+    print_token(reply, options.is_json);
+    if (is_let_in_by_hand(visit))
+        advise(
+            "Who joins with it waits to be accepted. One that lets in at once, on a host "
+            "that keeps the network: sudo hearsay network token --new\n");
+}
+
+// Until the goodbye is said: then the host can join another network.
+void leave(const Globals& globals, const NetworkOptions&) {
+    Visit visit(globals);
+    visit.ask("network.leave");
+    const auto end = std::chrono::steady_clock::now() + kLeavingMax;
+    while (visit.ask("network.show").value("leaving", false) &&
+           std::chrono::steady_clock::now() < end)
+        std::this_thread::sleep_for(kLeavingPause);
+}
+
+}  // namespace
+
+void add_network(CLI::App& app, Globals& globals) {
+    CLI::App& parent = *app.add_subcommand("network", "Create, join and look after the network");
+    parent.require_subcommand(1);
+    NetworkOptions* options = nullptr;
+    add(parent, globals, "create", "Begin a network and print its token", create, &options, true)
+        .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
+        ->required();
+    add(parent, globals, "open", "Join the open network of a name, which anybody can", open,
+        &options, false)
+        .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
+        ->required();
+    CLI::App& joining =
+        add(parent, globals, "join", "Join with a token, asked for or from standard input", join,
+            &options, true);
+    joining.add_option("--token-file", options->file, "Read it from there; - is standard input")
+        ->type_name("FILE");
+    joining.add_option("--seed", options->seeds, "A member to dial, if none is on this LAN")
+        ->type_name("HOST[:PORT]");
+    CLI::App& printing = add(parent, globals, "token", "Print the token: whoever has it can join",
+                             token, &options, true);
+    CLI::Option* fresh =
+        printing.add_flag("--new", options->is_new, "An invitation; the ones before end");
+    printing.add_option("--role", options->roles, "Of whoever joins with it")
+        ->type_name("ROLE")
+        ->needs(fresh);
+    add_duration(printing, "--expires", options->expires, "It ends by itself, like 2d")
+        ->needs(fresh);
+    printing
+        .add_flag("--passing", options->is_passing, "Who joins with it is not listed once gone")
+        ->needs(fresh);
+    add(parent, globals, "show", "The network of this host", show_network, &options, true);
+    add(parent, globals, "leave", "Forget the network; the daemon stays", leave, &options, false);
+    add_rotate(parent, globals);
+    add_keeping(parent, globals);
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,259 @@
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <optional>
+#include <span>
+#include <sstream>
+#include <thread>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/lines.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "client/json_scan.h"
+
+namespace hearsay::client {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::size_t kLinesPerRequest = 1024;
+// How long lines wait for a daemon that is restarted: longer than an upgrade takes.
+constexpr auto kAwayMax = std::chrono::minutes(1);
+constexpr auto kAwayPause = std::chrono::milliseconds(100);
+
+struct PublishOptions {
+    std::string topic;
+    std::optional<std::string> payload;
+    std::vector<std::string> to;
+    std::string lifetime;
+    bool is_lines = false;
+    bool is_no_wait = false;
+    bool is_json = false;
+};
+
+// Not a terminal, and not the nothing that cron gives.
+bool is_input_given() {
+    struct stat status {};
+    return fstat(STDIN_FILENO, &status) == 0 &&
+           (S_ISFIFO(status.st_mode) || S_ISREG(status.st_mode) || S_ISSOCK(status.st_mode));
+}
+
+std::string payload_of(const PublishOptions& options) {
+    if (!options.payload && !is_input_given())
+        throw Stop{kExitUsage,
+                   "no payload: give it as an argument, or - to read it from standard input"};
+    return typed_payload(options.payload.value_or("-"));
+}
+
+std::uint32_t lifetime_ms(const std::string& text) {
+    const Milliseconds lifetime = duration_argument("--lifetime", text);
+    if (lifetime < Milliseconds(1000) || lifetime > std::chrono::days(30))
+        throw CLI::ValidationError("--lifetime", text + " is out of bounds; 1s to 30d");
+    return static_cast<std::uint32_t>(lifetime.count());
+}
+
+hearsay_publish_options publish_options(const PublishOptions& options) {
+    hearsay_publish_options chosen{};
+    if (!options.lifetime.empty()) chosen.lifetime_ms = lifetime_ms(options.lifetime);
+    chosen.no_wait = options.is_no_wait ? 1 : 0;
+    return chosen;
+}
+
+void tell_away(const Client& client, Json& sent) {
+    std::vector<std::string> away;
+    std::istringstream labels(client.away());
+    for (std::string label; std::getline(labels >> std::ws, label, ',');) away.push_back(label);
+    sent["away"] = away;
+    if (!away.empty())
+        std::fprintf(stderr, "hearsay: off, will get it: %s\n", some_of(away).c_str());
+}
+
+bool is_to_be_kept(const PublishOptions& options) {
+    return publish_options(options).lifetime_ms > HEARSAY_KEPT_ABOVE_MS;
+}
+
+void tell_reach(const Client& client, const PublishOptions& options, Json& sent) {
+    if (options.to.empty() && !is_to_be_kept(options)) return;
+    const Reach reach = reach_of(client);
+    sent["hosts"] = reach.hosts;
+    sent["too_old"] = reach.too_old;
+    tell_too_old(reach);
+    if (is_to_be_kept(options)) tell_away(client, sent);
+    if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty())
+        std::fprintf(stderr,
+                     "hearsay: no living host is meant by %s; who comes back in time gets it\n",
+                     all_of(options.to).c_str());
+}
+
+// A slow host delays messages and must not cost any, so these are offered again.
+bool is_worth_retry(const Client& client, const PublishOptions& options) {
+    return !options.is_no_wait && client.last_code() == "busy" && !client.slowed().empty();
+}
+
+void publish_one(const Globals& globals, const PublishOptions& options) {
+    const std::string payload = payload_of(options);
+    if (options.payload && *options.payload != "-" && !is_utf8(payload))
+        std::fputs("hearsay: the payload is not UTF-8: programs get it in base64\n", stderr);
+    Visit visit(globals);
+    Json sent{{"schema", 1}};
+    sent["message"] = visit.use([&](Client& client) {
+        const std::string topic = typed_text(options.topic);
+        while (true) {
+            try {
+                if (options.to.empty())
+                    return client.publish(topic, payload, publish_options(options));
+                return client.publish_to(options.to, topic, payload, publish_options(options));
+            } catch (const Error&) {
+                if (!is_worth_retry(client, options)) throw;
+            }
+        }
+    });
+    tell_slowed(visit.client().slowed());
+    tell_reach(visit.client(), options, sent);
+    if (options.is_json) print_json_line(sent);
+}
+
+// What is wrong with a stream is told while it runs: it may have no end.
+class Doubts {
+public:
+    void look(const std::vector<std::string>& lines, std::size_t too_long) {
+        if (too_long > too_long_)
+            std::fputs("hearsay: a line is left out, as it is longer than 1048576 bytes (1 MiB)\n",
+                       stderr);
+        too_long_ = too_long;
+        if (is_told_ || std::all_of(lines.begin(), lines.end(), is_utf8)) return;
+        is_told_ = true;
+        std::fputs(
+            "hearsay: lines that are not UTF-8 go out as they are, and programs get them in "
+            "base64; `iconv -f latin1` turns Latin-1 into UTF-8\n",
+            stderr);
+    }
+
+private:
+    std::size_t too_long_ = 0;
+    bool is_told_ = false;
+};
+
+// Returns how many were accepted.
+std::size_t publish_together(Client& client, const PublishOptions& options,
+                             const std::vector<std::string>& lines) {
+    if (options.to.empty())
+        return client.publish_many(options.topic, lines, publish_options(options));
+    try {
+        client.publish_to(options.to, options.topic, lines.front(), publish_options(options));
+        return 1;
+    } catch (const Error& error) {
+        if (error.code() != HEARSAY_REFUSED) throw;
+        return 0;
+    }
+}
+
+// In one request. What a daemon that ends has not said yes to goes to the next one, so a line may
+// come twice but none is lost. Returns how many were accepted; fewer than all: `reason` says why.
+std::size_t publish_some(Visit& visit, const PublishOptions& options,
+                         std::span<const std::string> lines, std::string& reason) {
+    std::optional<Clock::time_point> end;  // counts from when the daemon went away
+    const auto may_come_back = [&] {
+        if (!end) end = Clock::now() + kAwayMax;
+        return Clock::now() < *end;
+    };
+    std::size_t accepted = 0;
+    while (true) {
+        const std::vector<std::string> left(lines.begin() + static_cast<std::ptrdiff_t>(accepted),
+                                            lines.end());
+        try {
+            accepted += publish_together(visit.client(), options, left);
+            tell_slowed(visit.client().slowed());
+            if (accepted == lines.size()) return accepted;
+            if (is_worth_retry(visit.client(), options)) continue;
+            const bool is_ending = visit.client().last_code() == "leaving";
+            if (!is_ending || !may_come_back()) {
+                reason = visit.client().last_error();
+                return accepted;
+            }
+        } catch (const Error& error) {
+            const bool is_away =
+                error.code() == HEARSAY_CLOSED || error.code() == HEARSAY_NOT_RUNNING;
+            if (is_away && may_come_back()) continue;
+            Stop stop = visit.stop_for(error);
+            stop.text = std::to_string(left.size()) + " lines were not published: " + stop.text;
+            throw stop;
+        }
+        std::this_thread::sleep_for(kAwayPause);
+    }
+}
+
+// Lines go out as they come, those that came together in one request.
+void publish_lines(const Globals& globals, const PublishOptions& options) {
+    Visit visit(globals);
+    visit.client().set_reconnect();
+    std::size_t published = 0;
+    std::size_t refused = 0;
+    std::string reason;
+    std::string input;
+    Lines text(kPayloadSizeMax);
+    Doubts doubts;
+    const std::size_t most = options.to.empty() ? kLinesPerRequest : 1;
+    bool is_end = false;
+    while (!is_end) {
+        is_end = !read_input(input);
+        const std::vector<std::string> lines = text.take(input, is_end);
+        doubts.look(lines, text.too_long());
+        for (std::span<const std::string> rest(lines); !rest.empty();) {
+            const auto some = rest.first(std::min(rest.size(), most));
+            const bool is_first = reason.empty();
+            const std::size_t accepted = publish_some(visit, options, some, reason);
+            published += accepted;
+            refused += some.size() - accepted;
+            rest = rest.subspan(some.size());
+            if (accepted == some.size()) continue;
+            // Nothing will be accepted until somebody does something.
+            const std::string code = visit.client().last_code();
+            is_end |= code == "no_network" || code == "no_such_member" ||
+                      code == "kept_share_full" || code == "kept_full";
+            if (is_first && !is_end)
+                std::fprintf(stderr, "hearsay: a line was refused: %s\n", reason.c_str());
+        }
+    }
+    refused += text.too_long();
+    if (reason.empty()) reason = "longer than 1048576 bytes (1 MiB)";
+    Json sent{{"schema", 1}, {"accepted", published}, {"refused", refused}};
+    if (published > 0) tell_reach(visit.client(), options, sent);
+    if (options.is_json) print_json_line(sent);
+    if (refused > 0)
+        throw Stop{kExitRefused, std::to_string(refused) + " of " +
+                                     std::to_string(published + refused) +
+                                     " messages were refused: " + reason};
+}
+
+}  // namespace
+
+void add_publish(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<PublishOptions>();
+    CLI::App& verb = *app.add_subcommand("publish", "Send a message to every member, or to some");
+    verb.add_option("TOPIC", options->topic, "What it is about: 1 to 255 bytes")->required();
+    CLI::Option* const payload = verb.add_option(
+        "PAYLOAD", options->payload, "The message, at most 1 MiB; -: read it from standard input");
+    verb.add_flag(
+            "--lines", options->is_lines,
+            "One message for each line of standard input; a daemon that is restarted is waited for")
+        ->excludes(payload);
+    add_to_option(verb, options->to);
+    add_duration(verb, "--lifetime", options->lifetime,
+                 "1s to 30d; over 1h every host keeps it on disk for those that are off");
+    verb.add_flag("--no-wait", options->is_no_wait, "Be refused at once when there is no room");
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals](const PublishOptions& chosen) {
+        publish_options(chosen);  // says what is wrong with them before the daemon is needed
+        chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
+    });
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,168 @@
+#include <chrono>
+#include <cstdio>
+#include <thread>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+// `network rotate`: changes the secret, over the network or in three steps by hand.
+namespace hearsay::client {
+namespace {
+
+// For hosts that are there; a step takes them about a second.
+constexpr std::chrono::seconds kStepTime{15};
+constexpr std::chrono::seconds kTokenHeardTime{2};  // that one was typed on another host just now
+constexpr Milliseconds kRotatePause{200};
+
+struct RotateOptions {
+    std::string step;
+    std::string wait = "30s";
+    bool is_forced = false;
+    bool is_json = false;
+};
+
+using HostClaim = bool (*)(const Json& host);
+
+// Empty from a released daemon.
+std::string secret_at(const Json& host) { return host.value("secret", ""); }
+bool may_lack_secret(const Json& host) {
+    return secret_at(host) == "no" || secret_at(host) == "unknown";
+}
+bool lives_without_secret(const Json& host) {
+    return host["here"] == true && secret_at(host) == "no";
+}
+bool is_a_step_behind(const Json& host) { return host["here"] == true && secret_at(host) == "yes"; }
+
+// Those that belong and are still so after that time; none as soon as there is none.
+Json hosts_that_stay(Visit& visit, HostClaim is_so, Milliseconds time) {
+    const auto end = std::chrono::steady_clock::now() + time;
+    while (true) {
+        Json hosts = Json::array();
+        for (const Json& host : visit.ask("network.rules").value("hosts", Json::array()))
+            if (host["standing"] == "in" && is_so(host)) hosts.push_back(host);
+        if (hosts.empty() || std::chrono::steady_clock::now() >= end) return hosts;
+        std::this_thread::sleep_for(kRotatePause);
+    }
+}
+
+std::string with_reasons(const Json& hosts) {
+    std::string text;
+    for (const Json& host : hosts) {
+        const Json& name = host["name"] == "" ? host["short"] : host["name"];
+        text += (text.empty() ? "" : ", ") + printable(name.get<std::string>());
+        if (host["here"] == false)
+            text += " (away)";
+        else if (secret_at(host) == "unknown")
+            text += " (older hearsay)";
+    }
+    return text;
+}
+
+void print_rotated(Json reply, const Json& lacking, const RotateOptions& options) {
+    reply["lacking"] = lacking;
+    if (options.is_json) return print_json(reply);
+    std::printf("%s\n", reply["token"].get<std::string>().c_str());
+}
+
+void tell_cut_off(const Json& lacking) {
+    if (lacking.empty()) return;
+    advise("Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
+           ". There, with this token: sudo hearsay network join\n");
+}
+
+Json wait_for_everybody(Visit& visit, Milliseconds wait) {
+    const auto began = std::chrono::steady_clock::now();
+    hosts_that_stay(visit, lives_without_secret, kStepTime);
+    const auto left =
+        wait - std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now() - began);
+    Json lacking = hosts_that_stay(visit, may_lack_secret, {});
+    if (lacking.empty() || left <= Milliseconds{}) return lacking;
+    std::fprintf(stderr, "Waiting for %s\n", with_reasons(lacking).c_str());
+    return hosts_that_stay(visit, may_lack_secret, left);
+}
+
+void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
+    const Milliseconds wait = duration_argument("--wait", options.wait);
+    Visit visit(globals);
+    visit.ask("network.secret", {{"step", "offer"}});
+    const Json lacking = wait_for_everybody(visit, wait);
+    if (!lacking.empty() && !options.is_forced) {
+        print_rotated(visit.ask("network.token"), lacking, options);
+        throw Stop{kExitRefused,
+                   "the old secret still counts, as these are not known to have the new one: " +
+                       with_reasons(lacking) +
+                       "\nWho comes back gets it; an older hearsay needs this token: sudo hearsay "
+                       "network join"
+                       "\nThen run this again. To go on without them, or with an older hearsay: "
+                       "sudo hearsay network rotate --force"};
+    }
+    Json behind;
+    for (const char* const step : {"use", "retire"}) {
+        visit.ask("network.secret", {{"step", step}});
+        behind = hosts_that_stay(visit, is_a_step_behind, kStepTime);
+    }
+    const Json cut_off = hosts_that_stay(visit, may_lack_secret, {});
+    print_rotated(visit.ask("network.token"), cut_off, options);
+    std::fputs("The secret is changed. This token replaces all before it.\n", stderr);
+    if (!behind.empty())
+        std::fprintf(stderr, "Still taking the old secret too: %s\n", with_reasons(behind).c_str());
+    tell_cut_off(cut_off);
+}
+
+// Who may be cut off by `finish`; stops if a living host is known to be.
+Json look_before_finish(Visit& visit, const RotateOptions& options) {
+    const Json network = visit.ask("network.show").value("network", Json());
+    // A daemon that tells no id knows no network.rules either.
+    if (!network.contains("id") || network["secrets"] == 1) return Json::array();
+    const Json living = options.is_forced
+                            ? Json::array()
+                            : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);
+    if (!living.empty())
+        throw Stop{kExitRefused,
+                   "nothing was changed, as this would cut off " + with_reasons(living) +
+                       "\nBring them what `sudo hearsay network token` prints, or let `sudo "
+                       "hearsay network rotate` do it all."
+                       "\nIf it is meant: sudo hearsay network rotate finish --force"};
+    return hosts_that_stay(visit, may_lack_secret, {});
+}
+
+void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
+    Visit visit(globals);
+    const Json lacking =
+        options.step == "finish" ? look_before_finish(visit, options) : Json::array();
+    print_rotated(visit.ask("network.rotate", {{"step", options.step}}), lacking, options);
+    const char* next =
+        "Only the secret of this token is left, the first one this host had: the new one if it was "
+        "promoted, else the old one. On every other host, with this token: sudo hearsay network "
+        "join\n";
+    if (options.step == "add")
+        next =
+            "On every other host, with this token: sudo hearsay network join\n"
+            "Then here: sudo hearsay network rotate promote\n";
+    if (options.step == "promote")
+        next =
+            "On every other host, with this token: sudo hearsay network join\n"
+            "Three minutes later, here: sudo hearsay network rotate finish\n";
+    advise(next);
+    tell_cut_off(lacking);
+}
+
+}  // namespace
+
+void add_rotate(CLI::App& network, Globals& globals) {
+    auto options = std::make_shared<RotateOptions>();
+    CLI::App& verb = *network.add_subcommand("rotate", "Replace the secret on all hosts");
+    CLI::Option* step =
+        verb.add_option("STEP", options->step, "By hand, with tokens: add, promote, finish")
+            ->check(CLI::IsMember({"add", "promote", "finish"}));
+    add_duration(verb, "--wait", options->wait, "So long for hosts that are away (30s)")
+        ->excludes(step);
+    verb.add_flag("--force", options->is_forced, "Also if hosts are cut off by it");
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options, [&globals](const RotateOptions& chosen) {
+        chosen.step.empty() ? rotate_everywhere(globals, chosen) : rotate_by_hand(globals, chosen);
+    });
+}
+
+}  // namespace hearsay::client

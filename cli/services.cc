@@ -1,0 +1,199 @@
+// Where things run and who does them: services, duties, once, hold.
+#include <poll.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdio>
+
+#include "cli/exec/exec.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/screen.h"
+#include "cli/shared/visit.h"
+#include "cli/shared/waiting.h"
+#include "cli/verbs.h"
+
+#include "addons/duties/hold.h"
+#include "addons/duties/once.h"
+#include "addons/services/process/child.h"
+#include "addons/services/view/offers.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr const char* kNoLock =
+    "This is no lock: when the network is split each side has its own. Never use it for payments "
+    "or shared disks.";
+
+struct ListingOptions {
+    bool is_json = false;
+    bool is_watch = false;
+};
+
+// What tells `services` from `duties`.
+struct Listing {
+    const char* keys;
+    std::string (*json)(const services::Picture&);
+    std::string (*text)(const Json&, const Painter&);
+};
+
+struct DutyOptions {
+    services::Duty duty;
+    std::string within = "30s";
+    std::string grace = "10s";
+};
+
+std::string listed_text(const Json& row, const char* key) {
+    return printable(row[key].get<std::string>());
+}
+
+std::string since_text(const std::string& time) { return printable(clock_text(time, "%F %T")); }
+
+std::string offered_address(const Json& offer) {
+    if (offer["addresses"].empty()) return "-";
+    const std::string address = offer["addresses"][0];
+    return (address.find(':') == address.npos ? address : "[" + address + "]") + ":" +
+           offer["port"].dump();
+}
+
+std::string services_text(const Json& reply, const Painter& paint) {
+    Table table({"SERVICE", "HOST", "ADDRESS", "SINCE", "STATE"});
+    for (const Json& offer : reply["services"]) {
+        const bool is_well = offer["well"];
+        table.row(
+            {listed_text(offer, "service"), label_of(offer), offered_address(offer),
+             since_text(offer["since"]), is_well ? "well" : "out: " + listed_text(offer, "why")},
+            is_well ? Color::green : Color::red, 4);
+    }
+    std::string text = table.empty()
+                           ? config::advice(
+                                 "No host offers a service. That takes the package "
+                                 "hearsay-services and a file in /etc/hearsay/services.d.\n")
+                           : table.text(paint);
+    for (const Json& problem : reply["problems"])
+        text +=
+            paint(Color::yellow, label_of(problem)) + ": " + listed_text(problem, "text") + "\n";
+    return text;
+}
+
+std::string duties_text(const Json& reply, const Painter& paint) {
+    Table table({"DUTY", "HOST", "STATE", "SINCE"});
+    for (const Json& row : reply["duties"])
+        table.row({listed_text(row, "duty"), label_of(row), listed_text(row, "state"),
+                   since_text(row["since"])},
+                  row["state"] == "holds" ? Color::green : Color::none, 2);
+    return table.empty() ? "No host holds a duty, or has lately run one.\n" : table.text(paint);
+}
+
+// Prints it whole at each change, and goes on over a restart of the daemon.
+[[noreturn]] void watch_listing(const Globals& globals, const Listing& listing, bool is_json) {
+    services::Lookout lookout(globals.socket, {listing.keys});
+    Screen screen;
+    for (std::string shown;;) {
+        lookout.advance();
+        if (lookout.fd() < 0 && !std::exchange(shown, "").empty())
+            std::fprintf(stderr, "hearsay: %s; waiting for it\n", lookout.trouble().what());
+        const bool has_news = lookout.is_answering() && lookout.take_changed();
+        if (std::string now = has_news ? listing.json(lookout.picture()) : shown; now != shown) {
+            shown = std::move(now);
+            if (is_json)
+                print_json_line(with_schema(Json::parse(shown)));
+            else
+                screen.show(listing.text(Json::parse(shown), globals.paint));
+            std::fflush(stdout);
+        }
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        pollfd entries[] = {{lookout.fd(), POLLIN, 0}, output_reader()};
+        poll(entries, 2, services::Lookout::kTick.count());
+        if (has_gone(entries[1])) throw Stop{128 + SIGPIPE, ""};
+    }
+}
+
+void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
+    auto options = std::make_shared<ListingOptions>();
+    add_json_flag(verb, options->is_json);
+    verb.add_flag("--watch", options->is_watch,
+                  "Keep showing them; with --json, a line for each change");
+    on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
+        const Json reply = Json::parse(Visit(globals).use([&](Client& client) {
+            return listing.json(services::Picture::ask(client, {listing.keys}));
+        }));
+        if (chosen.is_watch) watch_listing(globals, listing, chosen.is_json);
+        if (chosen.is_json) return print_json(reply);
+        std::fputs(listing.text(reply, globals.paint).c_str(), stdout);
+    });
+}
+
+int run_once(const DutyOptions& options, services::Lookout& lookout) {
+    const Milliseconds within = duration_argument("--within", options.within);
+    if (within < std::chrono::seconds(1) || within > std::chrono::days(31))
+        throw CLI::ValidationError("--within", options.within + " is out of bounds; 1s to 31d");
+    const auto ran = services::find_who_runs(options.duty, within, lookout);
+    if (!ran) return services::become_program(options.duty.command);
+    if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
+        std::fprintf(stderr, "hearsay: %s: %s has begun it at %s; calls within %s count as one\n",
+                     options.duty.name.c_str(), printable(ran->label).c_str(),
+                     clock_text(services::time_text(ran->due_ms)).c_str(), options.within.c_str());
+    return kExitOk;
+}
+
+int run_hold(const DutyOptions& options, services::Lookout& lookout) {
+    return services::hold_duty(options.duty, duration_argument("--grace", options.grace), lookout);
+}
+
+DutyOptions& add_duty(CLI::App& verb, Globals& globals,
+                      int (*run)(const DutyOptions&, services::Lookout&)) {
+    auto options = std::make_shared<DutyOptions>();
+    verb.footer(kNoLock);
+    verb.add_option("NAME", options->duty.name, "Of the duty, the same on all hosts")->required();
+    verb.add_option("COMMAND", options->duty.command, "With its words, behind --; no shell")
+        ->required();
+    verb.add_option("--prefer", options->duty.preferred,
+                    "This host if it can; of several, the first")
+        ->type_name("HOST")
+        ->allow_extra_args(false)
+        ->delimiter(',');
+    verb.add_option("--among", options->duty.among,
+                    "So many hosts have this line: only where more than half of them are seen")
+        ->check(CLI::Range(1, 4096))
+        ->type_name("N");
+    on_run(verb, options, [&globals, run](const DutyOptions& chosen) {
+        const services::Duty& duty = chosen.duty;
+        if (!services::is_duty_name(duty.name))
+            throw CLI::ValidationError(
+                "NAME",
+                "\"" + printable(duty.name) +
+                    "\" is no name: 1 to 64 letters a-z, digits and . _ - @, before the command");
+        // Before it stands, so that a host that has the program gets the duty.
+        if (const std::string why = why_not_run(duty.command.front()); !why.empty())
+            throw Stop{127, why};
+        setenv("HEARSAY_DUTY", duty.name.c_str(), 1);
+        services::Lookout lookout(globals.socket,
+                                  {duty.key(), duty.key() + std::string(services::kRanSuffix)});
+        try {
+            throw Stop{run(chosen, lookout), ""};
+        } catch (const Error& error) {
+            throw stop_for(error, lookout.socket());
+        }
+    });
+    return *options;
+}
+
+}  // namespace
+
+void add_services(CLI::App& app, Globals& globals) {
+    add_listing(*app.add_subcommand("services", "Who offers what, and why somebody does not"),
+                globals, {services::kServiceKeys, services::services_json, services_text});
+    add_listing(*app.add_subcommand("duties", "Who holds what, who waits, who ran what last"),
+                globals, {services::kDutyKeys, services::duties_json, duties_text});
+    CLI::App& once =
+        *app.add_subcommand("once", "Of all hosts that call this now, one runs the command");
+    add_duration(once, "--within", add_duty(once, globals, run_once).within,
+                 "Calls so near each other count as one (30s)");
+    CLI::App& hold =
+        *app.add_subcommand("hold", "One host runs the command, the next when that one fails");
+    add_duration(hold, "--grace", add_duty(hold, globals, run_hold).grace,
+                 "From SIGTERM to SIGKILL when the duty is lost (10s)");
+}
+
+}  // namespace hearsay::client

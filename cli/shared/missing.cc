@@ -1,0 +1,41 @@
+#include "cli/shared/missing.h"
+
+#include <cstdio>
+#include <string>
+
+#include "cli/shared/sending.h"
+#include "client/json_scan.h"
+
+namespace hearsay::client {
+
+std::string missing_text(const hearsay_item& item) {
+    const std::string count = std::to_string(item.missed);
+    if (item.kind == HEARSAY_LAGGED)
+        return count + " messages are missing here: this reader is too slow";
+    const std::string reason = json_text(json_member(item.line, "reason")).value_or("");
+    if (reason == "unknown_id")
+        return "messages may be missing here: hearsayd does not know the message given with "
+               "--since (it was here too long ago, before a restart, or never); all that is still "
+               "there follows";
+    if (reason == "restarted")
+        return "messages may be missing here: hearsayd has none from before its last start";
+    if (reason == "never_came")
+        return "messages may be missing here: " +
+               (item.missed == 0 ? "some" : "at least " + count) +
+               " of unknown topic never reached this host";
+    if (item.missed == 0) return "messages may be missing here: hearsayd no longer has them";
+    return "up to " + count + " messages are missing here: hearsayd no longer has them";
+}
+
+void print_missing(const hearsay_item& item) {
+    std::fprintf(stderr, "hearsay: %s\n", missing_text(item).c_str());
+}
+
+std::string uncovered_text(const Client& client) {
+    const auto patterns = Json::parse(client.uncovered()).get<std::vector<std::string>>();
+    if (patterns.empty()) return "";
+    return "this host is a leaf, and flood.topics does not cover " + all_of(patterns) +
+           ": outside it only kept messages and those addressed to this host arrive";
+}
+
+}  // namespace hearsay::client

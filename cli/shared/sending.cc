@@ -1,0 +1,119 @@
+#include "cli/shared/sending.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <sstream>
+
+#include "cli/shared/arguments.h"
+#include "client/json_scan.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr std::size_t kReadSize = std::size_t{64} << 10;
+constexpr std::size_t kNamedMax = 10;
+
+std::string whole_input() {
+    std::string input;
+    while (read_input(input))
+        if (input.size() > kPayloadSizeMax)
+            throw Stop{kExitRefused, "the payload is larger than 1048576 bytes (1 MiB)"};
+    return input;
+}
+
+std::string joined(const std::vector<std::string>& names, std::size_t count) {
+    std::string text;
+    for (std::size_t i = 0; i < count; ++i) text += (i == 0 ? "" : ", ") + printable(names[i]);
+    return text;
+}
+
+// "role=web,db3" is one word to the daemon and several to whoever types it. The value of a tag may
+// have a comma, though. Returns what to type instead.
+std::string mistake_in(const std::string& word) {
+    if (word.empty()) return "is empty; without --to all hosts are meant";
+    std::vector<std::string> parts;
+    std::istringstream text(word);
+    for (std::string part; std::getline(text, part, ',');) parts.push_back(part);
+    const auto tags = std::count_if(parts.begin(), parts.end(), [](const std::string& part) {
+        return part.find('=') != std::string::npos;
+    });
+    if (parts.size() < 2 || (tags > 0 && tags < static_cast<std::ptrdiff_t>(parts.size())))
+        return "";
+    std::string apart;
+    for (const std::string& part : parts) apart += " --to " + shell_word(part);
+    return "is given once for each:" + apart;
+}
+
+}  // namespace
+
+bool read_input(std::string& to) {
+    std::array<char, kReadSize> buffer;
+    ssize_t size = 0;
+    do {
+        size = read(STDIN_FILENO, buffer.data(), buffer.size());
+    } while (size < 0 && errno == EINTR);
+    if (size < 0)
+        throw Stop{kExitRefused,
+                   std::string("cannot read standard input: ") + std::strerror(errno)};
+    to.append(buffer.data(), static_cast<std::size_t>(size));
+    return size > 0;
+}
+
+std::string typed_payload(const std::string& typed) {
+    return typed == "-" ? whole_input() : typed_text(typed);
+}
+
+void add_payload(Json& object, std::string_view payload) {
+    if (is_utf8(payload))
+        object["payload"] = payload;
+    else
+        object["payload_base64"] = base64(payload);
+}
+
+void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
+    verb.add_option("--to", to,
+                    "Only to these hosts: a tag (role=web), a host or a role; may be repeated")
+        ->type_name("WHOM")
+        ->allow_extra_args(false)
+        ->transform(typed_text)
+        ->check(mistake_in);
+}
+
+Reach reach_of(const Client& client) {
+    Reach reach;
+    std::string labels;
+    reach.hosts = client.reached(&labels);
+    std::istringstream text(labels);
+    for (std::string label; std::getline(text >> std::ws, label, ',');)
+        reach.too_old.push_back(label);
+    return reach;
+}
+
+void tell_too_old(const Reach& reach) {
+    if (reach.too_old.empty()) return;
+    std::fprintf(stderr, "hearsay: not sent to %s: hearsayd is too old there; upgrade it\n",
+                 all_of(reach.too_old).c_str());
+}
+
+std::string some_of(const std::vector<std::string>& names) {
+    if (names.size() <= kNamedMax) return all_of(names);
+    return joined(names, kNamedMax) + " and " + std::to_string(names.size() - kNamedMax) + " more";
+}
+
+std::string shell_word(const std::string& word) {
+    constexpr std::string_view kPlain =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-:@%+=,";
+    if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
+    std::string quoted;
+    for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+    return "'" + printable(quoted) + "'";
+}
+
+std::string all_of(const std::vector<std::string>& names) { return joined(names, names.size()); }
+
+}  // namespace hearsay::client

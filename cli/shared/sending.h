@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/shared/visit.h"
+
+namespace CLI {
+class App;
+}
+
+// What the verbs have in common that send something: what it is, and whom it is for.
+namespace hearsay::client {
+
+inline constexpr std::size_t kPayloadSizeMax = std::size_t{1} << 20;
+
+// Appends what standard input has; false at its end.
+bool read_input(std::string& to);
+// What was typed, in UTF-8; all of standard input for "-".
+std::string typed_payload(const std::string& typed);
+// As "payload"; what is no text as "payload_base64", so that neither can be taken for the other.
+void add_payload(Json& object, std::string_view payload);
+
+// --to, once for each.
+void add_to_option(CLI::App& verb, std::vector<std::string>& to);
+
+// Whom the last message or question was for.
+struct Reach {
+    std::size_t hosts = 0;             // alive
+    std::vector<std::string> too_old;  // labels of those that it cannot be given to
+};
+Reach reach_of(const Client& client);
+// Says on standard error who is too old.
+void tell_too_old(const Reach& reach);
+
+// "a, b, c", of many the first ten "and 7 more".
+std::string some_of(const std::vector<std::string>& names);
+std::string all_of(const std::vector<std::string>& names);
+// A word to be typed into a shell: in quotes where it needs them.
+std::string shell_word(const std::string& word);
+
+}  // namespace hearsay::client

@@ -1,0 +1,201 @@
+#include "cli/shared/visit.h"
+
+#include <grp.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+
+#include "client/handle.h"
+#include "client/json_scan.h"
+
+#include "cli/shared/screen.h"
+#include "config/for_user.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string group_of(const std::string& path) {
+    struct stat status {};
+    if (stat(path.c_str(), &status) != 0) return "hearsay";
+    const group* const entry = getgrgid(status.st_gid);
+    return entry == nullptr ? std::to_string(status.st_gid) : entry->gr_name;
+}
+
+// Whether somebody listens on a socket of that name, though its file may have been removed: the
+// kernel's list has it still.
+bool is_listened_on(const std::string& path) {
+    std::ifstream sockets("/proc/net/unix");
+    std::string line;
+    while (std::getline(sockets, line))
+        if (line.ends_with(" " + path)) return true;
+    return false;
+}
+
+std::string removed(const std::string& path) {
+    return "hearsayd is running, but somebody has removed its socket " + path +
+           ".\nIt makes it again within a second: try again, or see `sudo journalctl -u hearsay`";
+}
+
+// JSON is UTF-8, and what is typed need not be.
+std::string line_of(const Json& request) {
+    for (const Json& value : request.flatten()) {
+        if (!value.is_string() || is_utf8(value.get_ref<const std::string&>())) continue;
+        const std::string text = value;
+        throw Stop{kExitUsage, "\"" + printable(text) +
+                                   "\" is not UTF-8 text: type it in a terminal whose locale is "
+                                   "UTF-8 (see `locale`)"};
+    }
+    return request.dump();
+}
+
+// systemd says so by a number alone, before anything of ours runs: systemd.exec(5).
+bool has_sandbox_failed() {
+    constexpr int kNamespace = 226, kKeyring = 237;
+    if (!Installation::has_systemd()) return false;
+    std::FILE* const answer = popen(
+        "PATH=/usr/bin:/bin timeout 2 systemctl show --value -p ExecMainStatus hearsay 2>/dev/null",
+        "re");
+    if (answer == nullptr) return false;
+    int status = 0;
+    const bool is_told = std::fscanf(answer, "%3d", &status) == 1;
+    pclose(answer);
+    return is_told && (status == kNamespace || status == kKeyring);
+}
+
+std::string not_running(const std::string& reason, const std::string& path) {
+    const bool is_of_system = path == Installation().socket();
+    if (Installation::current().is_of_user ||
+        (is_of_system && access("/usr/sbin/hearsayd", F_OK) != 0))
+        return "hearsayd is not running: " + reason +
+               ".\nStart it with: hearsayd --user   (or give another --socket)";
+    static const bool lacks_sandbox = is_of_system && has_sandbox_failed();  // some verbs try often
+    if (lacks_sandbox)
+        return "hearsayd is not running: this kernel or container cannot give it its sandbox. To "
+               "do without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
+               "/usr/share/hearsay/no-sandbox.conf && sudo systemctl daemon-reload";
+    return "hearsayd is not running: " + reason +
+           ".\nStart it with: sudo systemctl start hearsay   (or give another --socket)"
+           "\nWhy it stopped: sudo journalctl -u hearsay -n 20";
+}
+
+std::string no_permission(const std::string& path) {
+    const std::string group = group_of(path);
+    // Nobody should join that group for this; it is where no other was configured.
+    if (group == "root") return kNoPermission + path + ": it is for root.\nUse sudo";
+    return kNoPermission + path + ": it is for root and the group " + group +
+           ".\nUse sudo, or join the group and log in again: sudo adduser $USER " + group;
+}
+
+std::string no_answer(const std::string& path) {
+    return "hearsayd does not answer on " + path +
+           ".\nSee what it does: systemctl status hearsay; sudo journalctl -u hearsay";
+}
+
+}  // namespace
+
+void Globals::decide_color() {
+    const char* const no_color = std::getenv("NO_COLOR");
+    const bool is_unwanted = no_color != nullptr && *no_color != '\0';
+    paint.is_on = color == "always" || (color == "auto" && !is_unwanted && is_terminal());
+}
+
+void Globals::decide_installation() const {
+    const std::string path = socket.empty() ? usual_socket() : socket;
+    Installation::current() = {};
+    for (const Installation& each : Installation::all_of_user())
+        if (each.socket() == path) Installation::current() = each;
+}
+
+void advise(const std::string& text) { std::fputs(config::advice(text).c_str(), stderr); }
+
+void tell_slowed(const std::string& why) {
+    static std::chrono::steady_clock::time_point quiet_until;
+    if (why.empty() || std::chrono::steady_clock::now() < quiet_until) return;
+    quiet_until = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    std::fprintf(stderr, "hearsay: %s; see `hearsay status`\n", printable(why).c_str());
+}
+
+Stop stop_for(const Error& error, const std::string& path) {
+    switch (error.code()) {
+        case HEARSAY_NOT_RUNNING:
+            if (access(path.c_str(), F_OK) != 0 && is_listened_on(path))
+                return {kExitNotRunning, removed(path)};
+            return {kExitNotRunning, not_running(error.what(), path)};
+        case HEARSAY_NO_PERMISSION:
+            return {kExitRefused, no_permission(path)};
+        case HEARSAY_TIMEOUT:
+            return {kExitNotRunning, no_answer(path)};
+        case HEARSAY_CLOSED:
+            return {kExitNotRunning, error.what()};
+        case HEARSAY_REFUSED:
+            if (error.name() == "unknown_op")
+                return {kExitRefused,
+                        "hearsayd is older than this command and cannot do that; when it is "
+                        "upgraded: sudo systemctl restart hearsay"};
+            break;
+        case HEARSAY_OK:
+        case HEARSAY_BAD_ARGUMENT:
+        case HEARSAY_PROTOCOL:
+        case HEARSAY_SYSTEM:
+            break;
+    }
+    return {kExitRefused, error.what()};
+}
+
+Visit::Visit(const Globals& globals, int timeout_ms) {
+    client_.set_timeout(timeout_ms);
+    client_.get()->on_held = tell_slowed;
+    use([&](Client& client) { client.connect(globals.socket); });
+}
+
+Stop Visit::stop_for(const Error& error) const {
+    return client::stop_for(error, client_.socket_path());
+}
+
+Json Visit::ask(const char* op, Json members) {
+    Json request{{"op", op}};
+    request.update(members);
+    const std::string line = line_of(request);
+    const std::string reply = use([&](Client& client) { return client.request(line); });
+    Json read = Json::parse(reply, nullptr, false);
+    if (!read.is_object()) throw Stop{kExitRefused, "hearsayd gave an answer that is no JSON"};
+    return read;
+}
+
+std::string label_of(const Json& member) {
+    for (const char* const key : {"label", "name", "short"}) {
+        const auto found = member.find(key);
+        if (found != member.end() && found->is_string() && !found->get<std::string>().empty())
+            return printable(found->get<std::string>());
+    }
+    return "";
+}
+
+std::string optional_rtt(const Json& seconds) {
+    return seconds.is_null() ? "-" : rtt_text(seconds.get<double>());
+}
+
+std::string optional_offset(const Json& seconds) {
+    return seconds.is_null() ? "-" : offset_text(seconds.get<double>());
+}
+
+Json with_schema(const Json& reply) {
+    Json out{{"schema", 1}};
+    for (const auto& [key, value] : reply.items())
+        if (key != "id" && key != "ok") out[key] = value;
+    return out;
+}
+
+void print_json_line(const Json& object) {
+    std::printf("%s\n", object.dump(-1, ' ', false, Json::error_handler_t::replace).c_str());
+}
+
+void print_json(const Json& reply) {
+    std::printf("%s\n",
+                with_schema(reply).dump(2, ' ', false, Json::error_handler_t::replace).c_str());
+}
+
+}  // namespace hearsay::client

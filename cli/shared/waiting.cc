@@ -1,0 +1,58 @@
+#include "cli/shared/waiting.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <utility>
+
+#include "cli/shared/visit.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr int kLookAgainMs = 200;
+
+}  // namespace
+
+int bounded_wait(const Client& client, int wait_ms) {
+    const bool is_bounded = wait_ms >= 0 && wait_ms < kLookAgainMs;
+    return client.fd() >= 0 || is_bounded ? wait_ms : kLookAgainMs;
+}
+
+pollfd output_reader() {
+    // One that is closed would end each poll() at once.
+    const bool is_open = fcntl(STDOUT_FILENO, F_GETFD) >= 0;
+    return {is_open ? STDOUT_FILENO : -1, 0, 0};
+}
+
+bool has_gone(const pollfd& reader) { return (reader.revents & (POLLERR | POLLHUP)) != 0; }
+
+void wait_for_daemon(Client& client, int wait_ms) {
+    pollfd entries[] = {{client.fd(), POLLIN, 0}, output_reader()};
+    poll(entries, 2, bounded_wait(client, wait_ms));
+    if (!has_gone(entries[1])) return;
+    raise(SIGPIPE);
+    throw Stop{kExitRefused, "cannot write to standard output"};  // whoever started us ignores it
+}
+
+void keep_showing(const std::function<void()>& show, bool reconnects) {
+    std::string said;
+    while (true) {
+        try {
+            return show();
+        } catch (const Stop& stop) {
+            // A daemon that starts lets its group in a moment after it has made the socket.
+            const bool is_starting = !said.empty() && stop.text.starts_with(kNoPermission);
+            if (!reconnects || (stop.exit_code != kExitNotRunning && !is_starting)) throw;
+            if (std::exchange(said, stop.text) != stop.text)
+                std::fprintf(stderr, "hearsay: %s\n", said.c_str());
+            pollfd reader = output_reader();
+            poll(&reader, 1, kLookAgainMs);
+            if (has_gone(reader)) throw;
+        }
+    }
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,279 @@
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+
+#include "addons/duties/duty.h"
+#include "cli/exec/exec.h"
+#include "cli/exec/once_events.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/missing.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/shared/waiting.h"
+#include "cli/verbs.h"
+#include "client/json_scan.h"
+
+namespace hearsay::client {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// Then they are confirmed: an eighth of what the daemon sends unconfirmed, so that it never waits.
+constexpr std::size_t kPrintedMax = 1024;
+
+struct SubscribeOptions {
+    std::vector<std::string> topics;
+    std::uint64_t count = 0;  // 0: no end
+    std::string timeout;
+    bool is_json = false;
+    bool is_raw = false;
+    bool is_lines = false;
+    std::string since;
+    bool is_ordered = false;
+    bool reconnects = false;
+    std::string follow;  // "true" without a name, as CLI11 gives it
+
+    bool follows() const { return !follow.empty(); }
+    std::optional<std::string> exec;
+    std::size_t exec_jobs = 4;
+    std::string exec_timeout = "30s";
+    std::string once;  // as `follow`
+};
+
+std::string_view payload_of(const hearsay_item& item) {
+    return {static_cast<const char*>(item.payload), item.payload_size};
+}
+
+void print_message_json(const hearsay_item& item) {
+    Json object{{"schema", 1}};
+    object.update(Json::parse(item.line, nullptr, false));
+    object.erase("event");
+    object.erase("size");
+    add_payload(object, payload_of(item));
+    print_json_line(object);
+}
+
+void print_message(const hearsay_item& item, const SubscribeOptions& options,
+                   const Painter& paint) {
+    const std::string_view payload = payload_of(item);
+    if (options.is_json) return print_message_json(item);
+    if (options.is_raw || options.is_lines) {
+        std::fwrite(payload.data(), 1, payload.size(), stdout);
+        if (options.is_lines) std::fputc('\n', stdout);
+        return;
+    }
+    const std::string name =
+        *item.label == '\0' ? std::string(item.publisher).substr(0, 16) : printable(item.label);
+    std::printf("%s %s %s %s%s\n", paint(Color::dim, clock_text(item.created)).c_str(),
+                paint(Color::bold, name).c_str(),
+                paint(Color::green, printable(item.topic)).c_str(), printable(payload).c_str(),
+                item.repeat != 0 ? " (may be a repeat)" : "");
+}
+
+void print_missing_json(const hearsay_item& item) {
+    Json object{{"schema", 1}, {"event", item.event}, {"missed", item.missed}};
+    if (item.kind == HEARSAY_GAP)
+        object["reason"] = json_text(json_member(item.line, "reason")).value_or("");
+    print_json_line(object);
+}
+
+// What the other member of an event is to it.
+std::string word_for_other(std::string_view event) {
+    return event == "duplicate_name" ? "the other is" : "says";
+}
+
+void print_event(const hearsay_item& item, const SubscribeOptions& options, const Painter& paint) {
+    const Json event = Json::parse(item.line, nullptr, false);
+    if (options.is_json) return print_json_line(with_schema(event));
+    const auto text = [&](const char* key) {
+        const auto found = event.find(key);
+        return found == event.end() || !found->is_string() ? std::string()
+                                                           : found->get<std::string>();
+    };
+    std::string line =
+        paint(Color::dim, clock_text(text("at"))) + " " + paint(Color::bold, printable(item.event));
+    const std::string label = label_of(event);
+    const std::string who = label.empty() ? text("member").substr(0, 16) : label;
+    if (!who.empty()) line += " " + who;
+    if (!text("address").empty()) line += " at " + text("address");
+    if (!text("text").empty()) line += ": " + printable(text("text"));
+    const std::string by = text("by_label").empty() ? text("by").substr(0, 16) : text("by_label");
+    if (!by.empty()) line += " (" + word_for_other(item.event) + " " + printable(by) + ")";
+    std::printf("%s\n", line.c_str());
+}
+
+ExecOptions exec_options(const SubscribeOptions& options) {
+    return {split_words("--exec", *options.exec), options.exec_jobs,
+            duration_argument("--exec-timeout", options.exec_timeout)};
+}
+
+// Prints what comes until there was enough or the time is over.
+void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
+    std::optional<Clock::time_point> end;
+    if (!options.timeout.empty())
+        end = Clock::now() + duration_argument("--timeout", options.timeout);
+    std::optional<OnceEvents> once;
+    if (!options.once.empty())
+        once.emplace(globals.socket, options.once == "true" ? "" : options.once,
+                     exec_options(options).words);
+    if (options.exec)
+        return run_for_each(visit, exec_options(options), {options.count, end, options.timeout},
+                            options.follows(), once ? &*once : nullptr);
+    std::uint64_t seen = 0;
+    std::vector<std::string> printed;  // and not confirmed
+    while (options.count == 0 || seen < options.count) {
+        const auto item = visit.use([&](Client& client) {
+            auto ready = printed.size() < kPrintedMax ? client.next(0) : std::nullopt;
+            if (ready) return ready;
+            std::fflush(stdout);  // before waiting, not for each line of a burst
+            for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
+            if (options.follows()) ready = client.next(0);  // tells the daemon
+            if (ready) return ready;
+            wait_for_daemon(client, wait_ms(end));
+            return client.next(0);
+        });
+        if (!item && end && Clock::now() >= *end) break;
+        if (!item) continue;
+        if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
+            options.is_json ? print_missing_json(*item) : print_missing(*item);
+            continue;
+        }
+        const bool is_message = item->kind == HEARSAY_MESSAGE;
+        is_message ? print_message(*item, options, globals.paint)
+                   : print_event(*item, options, globals.paint);
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (options.follows() && is_message) printed.emplace_back(item->id);
+        ++seen;
+    }
+    std::fflush(stdout);
+    if (options.follows()) visit.use([](Client& client) { client.confirm(); });
+    if (seen < options.count) throw too_few(seen, options.count, options.timeout);
+}
+
+void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
+    CLI::Option* const json = add_json_flag(verb, options.is_json);
+    json->description("One JSON object a line, for programs");
+    verb.add_option("--count", options.count, "End after so many")
+        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
+        ->type_name("N");
+    add_duration(verb, "--timeout", options.timeout,
+                 "End after this time; with --count, exit code 1 if fewer came");
+    add_reconnect_flag(verb, options.reconnects);
+    CLI::Option* const exec =
+        verb.add_option("--exec", options.exec,
+                        "Run this for each, without a shell: words may be quoted")
+            ->type_name("COMMAND")
+            ->excludes(json);
+    verb.add_option("--exec-jobs", options.exec_jobs, "So many at once at most (4)")
+        ->check(CLI::Range(1, 256))
+        ->type_name("N")
+        ->needs(exec);
+    add_duration(verb, "--exec-timeout", options.exec_timeout, "End what takes longer (30s)")
+        ->needs(exec);
+}
+
+// The id of a message, a duration, or a date and time. Views into `options`.
+hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
+    hearsay_subscribe_options result{nullptr, 0, options.is_ordered ? 1 : 0};
+    const std::string& since = options.since;
+    if (since.empty()) return result;
+    const auto slash = since.find('/');
+    const bool is_date = slash <= 4 && std::ranges::count(since, '/') == 2;
+    if (slash == std::string::npos || is_date) {
+        const auto ms = ago_argument("--since", since).count();
+        result.since_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(ms, 1, UINT32_MAX));
+        return result;
+    }
+    const std::string_view uid = std::string_view(since).substr(0, slash);
+    const std::string_view index = std::string_view(since).substr(slash + 1);
+    if (uid.size() != 32 || uid.find_first_not_of("0123456789abcdef") != std::string_view::npos ||
+        index.empty() || index.size() > 9 ||
+        index.find_first_not_of("0123456789") != std::string_view::npos)
+        throw CLI::ValidationError("--since", printable(since) +
+                                                  " is not the id of a message; write it as "
+                                                  "--json shows it, or a time such as 30s");
+    result.since_id = since.c_str();
+    return result;
+}
+
+hearsay_follow_options follow_options(const SubscribeOptions& options) {
+    const hearsay_subscribe_options how = subscribe_options(options);
+    if (how.since_id != nullptr)
+        throw CLI::ValidationError("--follow",
+                                   "remembers what it has shown; --since takes a time "
+                                   "here, for where a new name begins");
+    return {options.follow == "true" ? nullptr : options.follow.c_str(), how.since_ms, how.ordered,
+            1};
+}
+
+void check(const SubscribeOptions& options) {
+    if (!options.timeout.empty()) duration_argument("--timeout", options.timeout);
+    if (!options.once.empty() && !services::is_duty_name(options.once))
+        throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
+    if (!options.exec) return;
+    // It may be there by the time it is needed, so this is no reason to end.
+    if (const std::string why = why_not_run(exec_options(options).words.front()); !why.empty())
+        std::fprintf(stderr, "hearsay: %s; the first that comes ends this unless it is mended\n",
+                     why.c_str());
+    if (const std::string hint = shell_hint(*options.exec); !hint.empty())
+        std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
+}
+
+}  // namespace
+
+void add_subscribe(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<SubscribeOptions>();
+    CLI::App& verb = *app.add_subcommand("subscribe", "Show messages as they come");
+    verb.add_option("TOPIC", options->topics,
+                    "Topics; * stands for any run of characters, ? for one (quote them)")
+        ->required();
+    add_stream_options(verb, *options);
+    CLI::Option* const raw =
+        verb.add_flag("--raw", options->is_raw, "Print payloads as they are and nothing else");
+    verb.add_flag("--lines", options->is_lines, "Print payloads, each ended by a newline")
+        ->excludes(raw)
+        ->excludes("--exec");
+    raw->excludes("--exec");
+    add_duration(verb, "--since", options->since,
+                 "First what this host got after a message, in the last while, or since a time")
+        ->type_name("ID|DURATION|TIME");
+    verb.add_flag("--ordered", options->is_ordered,
+                  "Each publisher's messages in the order it published them");
+    verb.add_flag("--follow", options->follow,
+                  "Outlive the daemon, miss nothing and repeat nothing; with =NAME also when this "
+                  "is started again");
+    on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
+        check(chosen);
+        const hearsay_subscribe_options how = subscribe_options(chosen);
+        Visit visit(globals);
+        visit.client().set_reconnect(chosen.reconnects);
+        std::vector<std::string> topics;
+        for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
+        visit.use([&](Client& client) {
+            if (chosen.follows())
+                client.follow(topics, follow_options(chosen));
+            else
+                client.subscribe(topics, how);
+        });
+        if (const std::string text = uncovered_text(visit.client()); !text.empty())
+            std::fprintf(stderr, "hearsay: %s\n", text.c_str());
+        listen(visit, chosen, globals);
+    });
+
+    auto event_options = std::make_shared<SubscribeOptions>();
+    CLI::App& events = *app.add_subcommand("events", "Show joins, failures and links as they come");
+    add_stream_options(events, *event_options);
+    events
+        .add_flag("--once", event_options->once,
+                  "One of all hosts with this command, or this =NAME, runs it for each event")
+        ->needs("--exec");
+    on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
+        check(chosen);
+        Visit visit(globals);
+        visit.client().set_reconnect(chosen.reconnects);
+        visit.use([](Client& client) { client.events(); });
+        listen(visit, chosen, globals);
+    });
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,248 @@
+// What hosts say to all: set, get, unset.
+#include <cstdio>
+#include <map>
+
+#include "cli/exec/exec.h"
+#include "cli/exec/while_running.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/shared/waiting.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+struct SetOptions {
+    std::string key;
+    std::string value;
+    std::string lifetime;
+    std::vector<std::string> command;
+    bool is_json = false;
+};
+
+struct GetOptions {
+    std::vector<std::string> keys;
+    bool is_watch = false;
+    bool reconnects = false;
+    bool is_raw = false;
+    bool is_json = false;
+};
+
+hearsay_set_options set_options(const SetOptions& options) {
+    hearsay_set_options chosen{0, options.command.empty() ? 0 : 1};
+    if (options.lifetime.empty()) return chosen;
+    const auto lifetime = duration_argument("--for", options.lifetime).count();
+    if (lifetime < 1000 || lifetime > UINT32_MAX)
+        throw CLI::ValidationError("--for", options.lifetime + " is out of bounds; 1s to 49d");
+    chosen.lifetime_ms = static_cast<std::uint32_t>(lifetime);
+    return chosen;
+}
+
+void set(const Globals& globals, const SetOptions& options) {
+    const hearsay_set_options how = set_options(options);
+    const std::string key = typed_text(options.key);
+    const std::string value = typed_text(options.value);
+    Visit visit(globals);
+    visit.use([&](Client& client) { client.set(key, value, how); });
+    if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", value}});
+    if (options.command.empty()) return;
+    std::fflush(stdout);
+    visit.client().set_reconnect();
+    const int exit_code = run_in_our_place(options.command, visit.client());
+    try {
+        visit.client().set_timeout(1000);
+        visit.client().unset(key);  // before we end, so that nobody finds it after that
+    } catch (const Error&) {
+        // Gone with the connection.
+    }
+    throw Stop{exit_code, ""};
+}
+
+// "2026-03-01 12:00:05" of this host's time zone.
+std::string date_text(const std::string& time) {
+    std::tm parts{};
+    if (strptime(time.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) return printable(time);
+    const std::time_t seconds = timegm(&parts);
+    std::tm local{};
+    localtime_r(&seconds, &local);
+    std::array<char, 32> buffer;
+    std::strftime(buffer.data(), buffer.size(), "%Y-%m-%d %H:%M:%S", &local);
+    return buffer.data();
+}
+
+std::string text_in(const Json& object, const char* key) {
+    const auto found = object.find(key);
+    return found == object.end() || !found->is_string() ? "" : found->get<std::string>();
+}
+
+// Only the newest of each key: who wants one value wants that.
+void print_raw(const Json& values) {
+    std::string last;
+    for (const Json& value : values) {
+        const std::string key = text_in(value, "key");
+        if (std::exchange(last, key) != key) std::printf("%s\n", text_in(value, "value").c_str());
+    }
+}
+
+void print_values(const Json& values, const Globals& globals, const GetOptions& options) {
+    if (options.is_raw) return print_raw(values);
+    Table table({"HOST", "KEY", "VALUE", "SINCE"});
+    for (const Json& value : values) {
+        if (options.is_json)
+            print_json_line(with_schema(value));
+        else
+            table.row({label_of(value), printable(text_in(value, "key")),
+                       printable(text_in(value, "value")), date_text(text_in(value, "since"))});
+    }
+    if (!table.empty()) std::fputs(table.text(globals.paint).c_str(), stdout);
+}
+
+void print_change(Json change, const Globals& globals, const GetOptions& options) {
+    change.erase("event");
+    if (options.is_json) return print_json_line(with_schema(change));
+    const bool is_gone = change["value"].is_null();
+    const std::string value = text_in(change, "value");
+    if (options.is_raw) {
+        if (!is_gone) std::printf("%s\n", value.c_str());
+        return;
+    }
+    std::printf("%s %s %s\n", globals.paint(Color::bold, label_of(change)).c_str(),
+                globals.paint(Color::green, printable(text_in(change, "key"))).c_str(),
+                is_gone ? globals.paint(Color::dim, "(unset)").c_str() : printable(value).c_str());
+}
+
+// What a watch has shown, so that after a restart of the daemon, which tells all anew, it shows
+// what has changed and nothing else.
+class ShownValues {
+public:
+    using Clock = std::chrono::steady_clock;
+    // A daemon that has just started has yet to hear the values of others. A guess.
+    static constexpr auto kSettle = std::chrono::seconds(5);
+
+    // Whether it is to be shown.
+    bool note(const Json& change) {
+        const std::pair place(text_in(change, "key"), text_in(change, "host"));
+        const auto before = doubted_.extract(place);
+        if (change["value"].is_null())
+            shown_.erase(place);
+        else
+            shown_[place] = change;
+        return !before || before.mapped()["value"] != change["value"];
+    }
+
+    void note_restart() {
+        doubted_.merge(shown_);
+        settled_at_ = Clock::now() + kSettle;
+    }
+
+    std::optional<Clock::time_point> deadline() const {
+        return doubted_.empty() ? std::nullopt : std::optional(settled_at_);
+    }
+
+    // As the changes that unset them.
+    std::vector<Json> take_gone() {
+        std::vector<Json> gone;
+        if (Clock::now() < settled_at_) return gone;
+        for (const auto& [place, value] : std::exchange(doubted_, {}))
+            gone.emplace_back(value)["value"] = nullptr;
+        return gone;
+    }
+
+private:
+    using ByKeyAndHost = std::map<std::pair<std::string, std::string>, Json>;
+
+    ByKeyAndHost shown_;
+    ByKeyAndHost doubted_;  // shown before the restart, and not told since
+    Clock::time_point settled_at_;
+};
+
+// First what there is, then each change.
+void watch(const Globals& globals, const GetOptions& options,
+           const std::vector<std::string>& keys) {
+    Visit visit(globals);
+    visit.client().set_reconnect(options.reconnects);
+    visit.use([&](Client& client) { client.watch(keys); });
+    ShownValues shown;
+    while (true) {
+        const auto item = visit.use([&](Client& client) {
+            auto ready = client.next(0);
+            if (ready) return ready;
+            if (client.fd() < 0) shown.note_restart();
+            for (const Json& gone : shown.take_gone()) print_change(gone, globals, options);
+            std::fflush(stdout);
+            wait_for_daemon(client, wait_ms(shown.deadline()));
+            return client.next(0);
+        });
+        if (item && item->kind == HEARSAY_GAP) shown.note_restart();
+        if (item && item->kind == HEARSAY_VALUE) {
+            const Json change = Json::parse(item->line, nullptr, false);
+            if (shown.note(change)) print_change(change, globals, options);
+        }
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+    }
+}
+
+void get(const Globals& globals, const GetOptions& options) {
+    std::vector<std::string> keys;
+    for (const std::string& key : options.keys) keys.push_back(typed_text(key));
+    const bool is_all = keys.empty();
+    if (is_all) keys.emplace_back("*");
+    if (options.is_watch) watch(globals, options, keys);
+    const Json reply = Visit(globals).ask("get", {{"keys", keys}});
+    if (reply.value("clock_skewed", false))
+        std::fputs(
+            "hearsay: values may be missing: this host's clock is too far from its neighbours'; "
+            "see `hearsay status`\n",
+            stderr);
+    const Json& values = reply.at("values");
+    print_values(values, globals, options);
+    if (!values.empty()) return;
+    if (is_all) std::fputs("No host has set a value; `hearsay set KEY VALUE` does.\n", stderr);
+    if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};
+}
+
+void unset(const Globals& globals, const SetOptions& options) {
+    const std::string key = typed_text(options.key);
+    Visit(globals).ask("unset", {{"key", key}});
+    if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", nullptr}});
+}
+
+}  // namespace
+
+void add_values(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<SetOptions>();
+    CLI::App& setting =
+        *app.add_subcommand("set", "Leave a value for all hosts, also those that come later");
+    setting.add_option("KEY", options->key, "1 to 255 bytes, such as db/primary")->required();
+    setting
+        .add_option("VALUE", options->value,
+                    "Text, with the key at most 900 bytes; standard input is not read")
+        ->required();
+    add_duration(setting, "--for", options->lifetime, "It ends after this time");
+    add_json_flag(setting, options->is_json);
+    add_command(setting, "--while-running", options->command,
+                "Run this, and keep the value until it ends; stands last");
+    on_run(setting, options, [&globals](const SetOptions& chosen) { set(globals, chosen); });
+
+    auto get_options = std::make_shared<GetOptions>();
+    CLI::App& getting = *app.add_subcommand("get", "What hosts have set, the newest first");
+    getting.add_option("KEY", get_options->keys,
+                       "Keys; * stands for any run of characters, ? for one (quote them)");
+    getting.add_flag("--watch", get_options->is_watch, "Then each change, as it comes");
+    add_reconnect_flag(getting, get_options->reconnects)->needs("--watch");
+    CLI::Option* const json = add_json_flag(getting, get_options->is_json);
+    json->description("One JSON object a line, for programs");
+    getting.add_flag("--raw", get_options->is_raw, "The newest value of each key and nothing else")
+        ->excludes(json);
+    on_run(getting, get_options, [&globals](const GetOptions& chosen) { get(globals, chosen); });
+
+    auto unset_options = std::make_shared<SetOptions>();
+    CLI::App& unsetting = *app.add_subcommand("unset", "Take back a value of this host");
+    unsetting.add_option("KEY", unset_options->key, "What was set here")->required();
+    add_json_flag(unsetting, unset_options->is_json);
+    on_run(unsetting, unset_options,
+           [&globals](const SetOptions& chosen) { unset(globals, chosen); });
+}
+
+}  // namespace hearsay::client

@@ -1,3 +1,0 @@
-#include "client/command/verbs.h"
-
-int main(int count, char** arguments) { return hearsay::client::run_command(count, arguments); }
