@@ -1,10 +1,10 @@
 // hearsay share, hearsay files.
 #include <cstdio>
-#include <ctime>
 #include <filesystem>
 #include <thread>
 
 #include "addons/files/local/original.h"
+#include "base/utf8.h"
 #include "cli/files/arrival.h"
 #include "cli/files/live_lines.h"
 #include "cli/shared/arguments.h"
@@ -179,13 +179,7 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
 }
 
 std::string local_minute(const Json& time) {
-    std::tm parts{};
-    if (time.is_null() || strptime(time.get<std::string>().c_str(), "%FT%T", &parts) == nullptr)
-        return "-";
-    const std::time_t seconds = timegm(&parts);
-    char text[32];
-    std::strftime(text, sizeof text, "%F %R", localtime_r(&seconds, &parts));
-    return text;
+    return time.is_null() ? "-" : clock_text(time, "%F %R");
 }
 
 std::string how_far(const Json& file) {

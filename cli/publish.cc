@@ -11,6 +11,7 @@
 #include <sstream>
 #include <thread>
 
+#include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/lines.h"
 #include "cli/shared/sending.h"

@@ -10,6 +10,7 @@
 #include <sstream>
 #include <tuple>
 
+#include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"

@@ -17,6 +17,7 @@
 #include "addons/services/process/child.h"
 #include "addons/services/view/offers.h"
 #include "config/for_user.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::client {
 namespace {
@@ -133,7 +134,7 @@ int run_once(const DutyOptions& options, services::Lookout& lookout) {
     if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
         std::fprintf(stderr, "hearsay: %s: %s has begun it at %s; calls within %s count as one\n",
                      options.duty.name.c_str(), printable(ran->label).c_str(),
-                     clock_text(services::time_text(ran->due_ms)).c_str(), options.within.c_str());
+                     clock_text(config::time_text(ran->due_ms)).c_str(), options.within.c_str());
     return kExitOk;
 }
 

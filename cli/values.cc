@@ -60,16 +60,7 @@ void set(const Globals& globals, const SetOptions& options) {
 }
 
 // "2026-03-01 12:00:05" of this host's time zone.
-std::string date_text(const std::string& time) {
-    std::tm parts{};
-    if (strptime(time.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) return printable(time);
-    const std::time_t seconds = timegm(&parts);
-    std::tm local{};
-    localtime_r(&seconds, &local);
-    std::array<char, 32> buffer;
-    std::strftime(buffer.data(), buffer.size(), "%Y-%m-%d %H:%M:%S", &local);
-    return buffer.data();
-}
+std::string date_text(const std::string& time) { return clock_text(time, "%F %T"); }
 
 std::string text_in(const Json& object, const char* key) {
     const auto found = object.find(key);

@@ -2,15 +2,16 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/utf8.h"
 #include "client/call.h"
 #include "client/json_scan.h"
 #include "client/requests.h"
 
+using hearsay::is_utf8;
 using hearsay::client::append_json_text;
 using hearsay::client::copy_id;
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
-using hearsay::client::is_utf8;
 using hearsay::client::json_member;
 using hearsay::client::json_number;
 using hearsay::client::json_text;

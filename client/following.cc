@@ -7,6 +7,7 @@
 #include <random>
 #include <utility>
 
+#include "base/utf8.h"
 #include "client/json_scan.h"
 #include "client/requests.h"
 

@@ -7,6 +7,7 @@
 #include <new>
 
 #include "base/installation.h"
+#include "base/utf8.h"
 #include "client/call.h"
 #include "client/following.h"
 #include "client/json_scan.h"

@@ -200,26 +200,6 @@ std::optional<std::uint64_t> json_number(std::string_view value) {
     return number;
 }
 
-bool is_utf8(std::string_view text) {
-    while (!text.empty()) {
-        const auto lead = static_cast<unsigned char>(text[0]);
-        const std::size_t size = lead < 0x80   ? 1
-                                 : lead < 0xc2 ? 0
-                                 : lead < 0xe0 ? 2
-                                 : lead < 0xf0 ? 3
-                                               : 4;
-        if (size == 0 || lead > 0xf4 || size > text.size()) return false;
-        for (std::size_t i = 1; i < size; ++i)
-            if ((static_cast<unsigned char>(text[i]) & 0xc0) != 0x80) return false;
-        const unsigned second = size > 1 ? static_cast<unsigned char>(text[1]) : 0;
-        const bool is_overlong = (lead == 0xe0 && second < 0xa0) || (lead == 0xf0 && second < 0x90);
-        const bool is_outside = (lead == 0xed && second > 0x9f) || (lead == 0xf4 && second > 0x8f);
-        if (is_overlong || is_outside) return false;
-        text.remove_prefix(size);
-    }
-    return true;
-}
-
 void append_json_text(std::string& out, std::string_view text) {
     constexpr std::string_view kHexDigits = "0123456789abcdef";
     out += '"';

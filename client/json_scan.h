@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/utf8.h"
+
 // Just enough JSON for what the daemon sends: walking over an object or a list without building
 // anything. It trusts the daemon to send JSON, and memory to nobody: whatever the text, it stays
 // within it and ends.
@@ -42,9 +44,6 @@ std::string_view json_member(std::string_view object, std::string_view key);
 std::optional<std::string> json_text(std::string_view value);
 // A whole number that is not negative.
 std::optional<std::uint64_t> json_number(std::string_view value);
-
-// Well-formed, as Unicode has it: what a JSON text must be made of.
-bool is_utf8(std::string_view text);
 
 // In quotes, escaped. Precondition: is_utf8(text).
 void append_json_text(std::string& out, std::string_view text);

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/utf8.h"
 #include "client/json_scan.h"
 
 namespace hearsay::client {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/utf8.h"
 #include "client/json_scan.h"
 
 namespace hearsay::client {

@@ -17,12 +17,12 @@
 #include "daemon/api/control.h"
 #include "daemon/heap.h"
 #include "daemon/loop/confinement.h"
-#include "daemon/loop/log.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/memory_limit.h"
 #include "daemon/loop/startup_error.h"
 #include "daemon/node/node.h"
 #include "daemon/service.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 namespace {
@@ -111,7 +111,7 @@ void run(const config::Config& config, const std::string& config_file) {
     loop.run();
 }
 
-void respect_memory_limit(config::Config& config, Log& log) {
+void respect_memory_limit(config::Config& config, os::Log& log) {
     const auto limit = memory_limit();
     if (!limit || !fit_into_memory(config, *limit)) return;
     std::string text = "this process may use " + std::to_string(*limit >> 20) + " MiB of memory";
@@ -145,7 +145,7 @@ int start(int count, char** words) {
     prepare_heap();
     Arguments arguments;
     if (const auto done = parse(count, words, arguments)) return *done;
-    Log log(config::LogLevel::info);
+    os::Log log(config::LogLevel::info);
     try {
         if (arguments.is_for_user) choose_installation_of_user();
         const std::string usual_file = Installation::current().config_file();

@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "daemon/loop/file_descriptor.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 namespace {
@@ -73,7 +73,7 @@ bool SdNotify::send_now(std::string_view lines) const {
     if (socket_[0] == '@') address.sun_path[0] = '\0';
     // The size tells an abstract name from one padded with zeros.
     const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket_.size());
-    const FileDescriptor fd(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    const os::FileDescriptor fd(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!fd.is_open()) return false;
     const ssize_t sent = sendto(fd.get(), lines.data(), lines.size(), MSG_NOSIGNAL,
                                 reinterpret_cast<const sockaddr*>(&address), size);

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "daemon/loop/log.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 namespace {

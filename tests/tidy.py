@@ -21,7 +21,7 @@ def parts(names):
 
 
 def rooms(names):
-    return LIBRARIES | {"daemon/" + name for name in names.split()}
+    return LIBRARIES | {"os"} | {"daemon/" + name for name in names.split()}
 
 
 MAY_INCLUDE = {
@@ -40,7 +40,8 @@ MAY_INCLUDE = {
     "daemon/gossip/messages": parts("told core store neighbour statements"),
     "daemon/gossip/overlay": parts("told core neighbour statements"),
     "daemon/gossip/engine": parts("told core store neighbour statements messages overlay"),
-    "daemon/loop": LIBRARIES,
+    "os": LIBRARIES,
+    "daemon/loop": rooms(""),
     "daemon/state": rooms("loop"),
     "daemon/net/udp": rooms("loop"),
     "daemon/net": rooms("net/udp loop gossip/told"),
@@ -75,6 +76,9 @@ MAY_INCLUDE = {
 }
 for user in ("cli", "cli/exec", "addons/handlers", "addons/web"):
     MAY_INCLUDE[user] |= {"addons/duties", "addons/services/process", "addons/services/view"}
+for user in MAY_INCLUDE:
+    if user.startswith(("addons", "cli/")):
+        MAY_INCLUDE[user] |= {"base", "config/text", "os"}
 # Third-party headers, and the only folders allowed to see each.
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},

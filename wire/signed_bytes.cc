@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "base/utf8.h"
 #include "crypto/hash.h"
 #include "crypto/labels.h"
 #include "wire/limits.h"
@@ -44,29 +45,6 @@ bool is_place_consistent(const BatchHeader& header, const Chunk& chunk) {
     return chunk.first_message < header.body_size / kMessageOverhead;
 }
 
-// Length of the well-formed UTF-8 sequence at the start of `text`, 0 when there is none
-// (RFC 3629 4: no overlong forms, no surrogates, nothing above U+10FFFF).
-std::size_t utf8_sequence_size(std::string_view text) {
-    const auto byte = [&](std::size_t i) { return static_cast<std::uint8_t>(text[i]); };
-    const auto is_between = [&](std::size_t i, int low, int high) {
-        return i < text.size() && byte(i) >= low && byte(i) <= high;
-    };
-    const std::uint8_t lead = byte(0);
-    if (lead < 0x80) return 1;
-    if (lead < 0xc2) return 0;
-    if (lead < 0xe0) return is_between(1, 0x80, 0xbf) ? 2 : 0;
-    if (lead < 0xf0) {
-        const int low = lead == 0xe0 ? 0xa0 : 0x80;
-        const int high = lead == 0xed ? 0x9f : 0xbf;
-        return is_between(1, low, high) && is_between(2, 0x80, 0xbf) ? 3 : 0;
-    }
-    if (lead > 0xf4) return 0;
-    const int low = lead == 0xf0 ? 0x90 : 0x80;
-    const int high = lead == 0xf4 ? 0x8f : 0xbf;
-    return is_between(1, low, high) && is_between(2, 0x80, 0xbf) && is_between(3, 0x80, 0xbf) ? 4
-                                                                                              : 0;
-}
-
 }  // namespace
 
 void write_signed_bytes(const crypto::NetworkId& network, const BatchHeader& header,
@@ -94,15 +72,6 @@ bool is_consistent(const BatchHeader& header, const Chunk& chunk) {
     if (!is_header_consistent(header) || chunk.index >= header.chunk_count) return false;
     return is_size_consistent(header, chunk) && is_place_consistent(header, chunk) &&
            chunk.path.size() == crypto::merkle_path_size(chunk.index, header.chunk_count);
-}
-
-bool is_utf8(std::string_view text) {
-    while (!text.empty()) {
-        const std::size_t size = utf8_sequence_size(text);
-        if (size == 0) return false;
-        text.remove_prefix(size);
-    }
-    return true;
 }
 
 bool is_valid_topic(std::string_view topic) {

@@ -21,9 +21,6 @@ void write_signed_bytes(const crypto::NetworkId& network, const BatchHeader& hea
 // Does not look at times, signatures or the meaning of the body.
 bool is_consistent(const BatchHeader& header, const Chunk& chunk);
 
-// Well-formed UTF-8 (RFC 3629).
-bool is_utf8(std::string_view text);
-
 // Well-formed UTF-8 without control characters (C0, DEL), 1 to 255 bytes.
 bool is_valid_topic(std::string_view topic);
 

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "addons/duties/duty.h"
+#include "config/text/escape.h"
 
 namespace hearsay::services {
 namespace {
@@ -151,7 +152,7 @@ void Bids::publish(const char* what, const std::vector<std::string>& items, Span
 void Bids::tell_refusal(const std::string& refusal) {
     if (std::exchange(refusal_, refusal) == refusal || refusal.empty()) return;
     std::fprintf(stderr, "hearsay: %s: cannot tell the other hosts who runs it: %s\n",
-                 harmless(name_).c_str(), refusal.c_str());
+                 config::harmless(name_).c_str(), refusal.c_str());
 }
 
 // Not while something waits, which may be what is forgotten.

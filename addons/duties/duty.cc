@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "addons/services/view/fields.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::services {
 namespace {
@@ -82,8 +83,8 @@ std::string duties_json(const Picture& picture) {
         if (!key.substr(kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
         const std::string duty = key.substr(0, key.size() - kRanSuffix.size());
         if (const std::vector<Ran> runs = runs_in(picture, duty); !runs.empty())
-            rows.push_back(
-                duty_row(duty, runs[0].host, runs[0].label, "ran", time_text(runs[0].due_ms)));
+            rows.push_back(duty_row(duty, runs[0].host, runs[0].label, "ran",
+                                    config::time_text(runs[0].due_ms)));
     }
     return Fields().json("duties", json_list(rows)).object();
 }

@@ -10,6 +10,8 @@
 
 #include "addons/duties/contender.h"
 #include "addons/services/process/child.h"
+#include "config/text/escape.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::services {
 namespace {
@@ -129,7 +131,7 @@ private:
                 return label_of(other) +
                        " took it while the two did not see each other; both have run the command "
                        "since " +
-                       time_text(other.term);
+                       config::time_text(other.term);
             if (other.term == 0 && other.preference > own.preference &&
                 std::ranges::count(passed_over_, other) == 0)
                 return label_of(other) + " is preferred";
@@ -144,7 +146,8 @@ private:
 
     void tell(const std::string& text) {
         if (std::exchange(told_, text) == text) return;
-        std::fprintf(stderr, "hearsay: %s: %s\n", duty_.name.c_str(), harmless(text).c_str());
+        std::fprintf(stderr, "hearsay: %s: %s\n", duty_.name.c_str(),
+                     config::harmless(text).c_str());
     }
 
     const Duty& duty_;

@@ -1,6 +1,7 @@
 #include "addons/files/desk.h"
 
 #include "addons/files/store/draft.h"
+#include "os/clock.h"
 
 namespace hearsay::files {
 namespace {
@@ -30,7 +31,7 @@ Shape receive_copy(Line& line, Store& store, const std::string& name, const Plac
 
 Json words_for(const Store& store, Offer offer) {
     const auto before = store.offer_for(offer.name);
-    offer.version = std::max(wall_ms(), before ? before->version + 1 : 0);
+    offer.version = std::max(os::unix_ms(), before ? before->version + 1 : 0);
     Json words;
     words["offer"] = offer.payload();
     words["replaces"] = before && before->shape ? store.shown(before->envelope.id) : Json();

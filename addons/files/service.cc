@@ -5,6 +5,7 @@
 #include "addons/files/desk.h"
 #include "addons/files/transfer/door.h"
 #include "config/text/endpoint.h"
+#include "os/listen.h"
 
 namespace hearsay::files {
 
@@ -37,10 +38,11 @@ void Service::run() {
 
 void Service::listen_for_peers() {
     for (const std::string& text : first_config_.listen.addresses) {
-        Endpoint address = config::parse_address(text)->with_port(port_);
+        auto [socket, address] =
+            os::listen_at(config::parse_address(text)->with_port(port_), {"files.port"});
         // About 100 KiB each. All hosts knock at the publisher's door at once, each for a moment.
-        open_door(listen_at(address), SOCK_NONBLOCK, {96, 16},
-                  [this](FileDescriptor socket) { feeder_.serve(std::move(socket)); });
+        open_door(std::move(socket), SOCK_NONBLOCK, {96, 16},
+                  [this](FileDescriptor peer) { feeder_.serve(std::move(peer)); });
         port_ = address.port;
     }
 }

@@ -5,6 +5,7 @@
 #include "cli/shared/files_desk.h"
 #include "client/json_scan.h"
 #include "config/text/endpoint.h"
+#include "os/clock.h"
 
 namespace hearsay::files {
 namespace {
@@ -47,7 +48,7 @@ bool View::is_outdated(client::Client& daemon) const {
 }
 
 bool View::is_offered(const Offer& offer) const {
-    return wall_ms() < offer.until_ms() &&
+    return os::unix_ms() < offer.until_ms() &&
            (offer.envelope.lifetime <= kKeptAbove || kept_.contains(offer.envelope.id));
 }
 

@@ -10,7 +10,7 @@
 #include <set>
 #include <utility>
 
-#include "addons/handlers/files.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -140,7 +140,7 @@ void Folder::settle() {
     if (std::exchange(is_settled_, true)) return;
     for (auto& [name, version] : versions_)
         if (std::exchange(version.since_ms, 0) != 0 &&
-            !replace_file(copies_ + name, version.good.text))
+            os::replace_file(copies_ + name, version.good.text, 0600, os::Durability::synced))
             unlink((copies_ + name).c_str());  // an older one may allow more
 }
 

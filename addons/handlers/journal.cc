@@ -10,7 +10,7 @@
 #include <sstream>
 #include <utility>
 
-#include "addons/handlers/files.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -117,10 +117,10 @@ void Journal::forget_expired(std::uint64_t now_ms) {
 void Journal::write_anew() {
     std::string text;
     for (const auto& [key, run] : runs_) text += line_of(key, run.expires_ms, run.has_ended);
-    const int fd =
-        replace_file(file_, text) ? open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    const auto error = os::replace_file(file_, text, 0600, os::Durability::synced);
+    const int fd = error ? -1 : open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
     if (fd < 0) {
-        problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
+        problem_ = "cannot write " + file_ + ": " + std::strerror(error ? error.value() : errno);
         lines_ = SIZE_MAX / 2;
         return;
     }

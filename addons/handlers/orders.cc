@@ -7,9 +7,9 @@
 #include <fstream>
 #include <sstream>
 
-#include "addons/handlers/files.h"
 #include "addons/handlers/log.h"
-#include "cli/shared/sending.h"
+#include "config/text/escape.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -89,12 +89,12 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     journal_.begin_surely(order.id, kOrderName, unix_ms(), event.remembered_ms());
     if (!journal_.problem().empty())
         return save(order.id, {"failed", "not begun, as it might run twice: " +
-                                             client::printable(journal_.problem())});
+                                             config::printable(journal_.problem())});
     if (event.is_question && (running_.size() >= kRunningMax || !pool_.has_room()))
         return save(order.id, {"failed", "not begun: too many commands run here"});
     std::string line;
-    for (const std::string& word : order.words) line += " " + client::shell_word(word);
-    tell(rule.handler.name + ": run " + order.id + " of " + client::printable(event.label) + " (" +
+    for (const std::string& word : order.words) line += " " + config::shell_word(word);
+    tell(rule.handler.name + ": run " + order.id + " of " + config::printable(event.label) + " (" +
          event.publisher.substr(0, 16) + "), as " + rule.handler.user + ":" + line);
     Running& running =
         running_[order.id] = {&rule,
@@ -178,7 +178,9 @@ void Orders::save(const std::string& id, const RunReport& report) {
          entry.increment(error))
         files.emplace(entry->last_write_time(error), entry->path());
     while (files.size() >= kReportsMax) fs::remove(files.extract(files.begin()).mapped(), error);
-    if (!replace_file(file_of(id), report.text())) {
+    if (const auto failure =
+            os::replace_file(file_of(id), report.text(), 0600, os::Durability::synced)) {
+        tell("the report of run " + id + " is in memory only: " + failure.message());
         if (unsaved_.size() >= kRunningMax) unsaved_.erase(unsaved_.begin());
         unsaved_[id] = report;
     }

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "cli/shared/text.h"
+#include "config/text/escape.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -17,7 +17,7 @@ void Output::finish() {
     if (is_answer_) {
         const std::string_view text =
             std::string_view(answer_).substr(0, answer_.find_last_not_of('\n') + 1);
-        last_line_ = client::printable(std::string(text.substr(text.rfind('\n') + 1, kLineMax)));
+        last_line_ = config::printable(std::string(text.substr(text.rfind('\n') + 1, kLineMax)));
     }
     if (!line_.empty()) show_line();
     if (left_out_ > 0 && !is_answer_)
@@ -42,7 +42,7 @@ void Output::show(std::string_view text) {
 }
 
 void Output::show_line() {
-    last_line_ = client::printable(line_);
+    last_line_ = config::printable(line_);
     std::printf("%s: %s\n", name_.c_str(), last_line_.c_str());
     shown_ += name_.size() + line_.size() + 3;
     line_.clear();

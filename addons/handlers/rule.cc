@@ -2,23 +2,16 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 
 #include "addons/duties/duty.h"
 #include "addons/handlers/clock.h"
 #include "cli/exec/exec.h"
+#include "config/text/escape.h"
 #include "config/text/glob.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::handlers {
 namespace {
-
-// Of "2026-01-31T09:15:02.125Z".
-std::uint64_t unix_ms_of(const char* time) {
-    std::tm parts{};
-    const char* const rest = strptime(time, "%Y-%m-%dT%H:%M:%S.", &parts);
-    if (rest == nullptr) return 0;
-    return static_cast<std::uint64_t>(timegm(&parts)) * 1000 + std::strtoul(rest, nullptr, 10);
-}
 
 bool has_role(const Event& event, std::string_view role) {
     return std::find(event.roles.begin(), event.roles.end(), role) != event.roles.end();
@@ -42,7 +35,7 @@ Event::Event(const hearsay_item& item)
       publisher(item.publisher),
       name(item.name),
       label(item.label),
-      created_ms(unix_ms_of(item.created)),
+      created_ms(config::parse_timestamp(item.created).value_or(0)),
       lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
       is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
       is_question(item.kind == HEARSAY_QUESTION),
@@ -55,7 +48,7 @@ std::uint64_t Event::remembered_ms() const {
 
 std::string loop_text(const Rule& rule) {
     return rule.handler.name + ": a loop: its command publishes on its own topic, " +
-           client::printable(rule.handler.topic) + "; it is slowed to one run a second";
+           config::printable(rule.handler.topic) + "; it is slowed to one run a second";
 }
 
 bool is_for(const config::Handler& handler, const Event& event) {

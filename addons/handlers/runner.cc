@@ -5,8 +5,8 @@
 #include "addons/handlers/log.h"
 #include "addons/handlers/whole_file.h"
 #include "cli/shared/json.h"
-#include "cli/shared/text.h"
 #include "client/json_scan.h"
+#include "config/text/escape.h"
 #include "config/text/glob.h"
 
 namespace hearsay::handlers {
@@ -228,8 +228,8 @@ void Runner::answer(const Event& event, const std::string& text, bool has_failed
     try {
         client_.reply(event.id, text, has_failed);
     } catch (const client::Error& error) {  // the daemon has ended, and forgotten the question
-        tell("no answer to " + client::printable(event.topic) + " of " +
-             client::printable(event.label) + ": " + error.what());
+        tell("no answer to " + config::printable(event.topic) + " of " +
+             config::printable(event.label) + ": " + error.what());
     }
 }
 
@@ -349,7 +349,7 @@ void Runner::end(Run& run, const std::string& failure) {
     if (!failure.empty()) {
         ++rule.failed;
         tell(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
-             client::printable(run.event->label));
+             config::printable(run.event->label));
     }
     if (!run.event->is_question) return finish(*run.event, &rule);
     answer(run, failure);

@@ -12,6 +12,7 @@
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "client/json_scan.h"
+#include "config/text/escape.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -133,7 +134,7 @@ void Service::look_around() {
 
 void Service::tell_folder() {
     for (const config::Problem& problem : folder_.problems()) tell(config::to_text(problem));
-    for (const std::string& warning : folder_.warnings()) tell(client::printable(warning));
+    for (const std::string& warning : folder_.warnings()) tell(config::printable(warning));
     tell(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
 }
 
@@ -208,7 +209,10 @@ void Service::answer_topics(const std::set<std::string>& topics) {
 void Service::write_news() {
     if (Clock::now() < next_news_ || !runner_.take_news()) return;
     next_news_ = Clock::now() + kNewsInterval;
-    write_status(places_.run + "/status", runner_.rules(), folder_);
+    const std::string file = places_.run + "/status";
+    const std::error_code error = write_status(file, runner_.rules(), folder_);
+    if (std::exchange(status_error_, error) != error && error)
+        tell("cannot write " + file + ": " + error.message());
 }
 
 void Service::wait() {

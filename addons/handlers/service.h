@@ -49,6 +49,7 @@ private:
     Clock::time_point next_look_{};
     Clock::time_point next_news_{};
     bool is_replaced_ = false;
+    std::error_code status_error_;
     std::string told_;  // the last trouble
 };
 

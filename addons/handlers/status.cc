@@ -1,12 +1,9 @@
 #include "addons/handlers/status.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <cstdio>
-#include <fstream>
-
 #include "cli/shared/json.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -36,7 +33,8 @@ Json json_of(const Rule& rule) {
 
 }  // namespace
 
-bool write_status(const std::string& file, const std::list<Rule>& rules, const Folder& folder) {
+std::error_code write_status(const std::string& file, const std::list<Rule>& rules,
+                             const Folder& folder) {
     Json status{{"pid", getpid()}, {"handlers", Json::array()}, {"problems", Json::array()}};
     for (const Rule& rule : rules) status["handlers"].push_back(json_of(rule));
     for (const config::Problem& problem : folder.problems())
@@ -44,12 +42,9 @@ bool write_status(const std::string& file, const std::list<Rule>& rules, const F
     for (const Rule& rule : rules)
         if (rule.loop.is_loop()) status["problems"].push_back(loop_text(rule));
     status["warnings"] = folder.warnings();
-    const std::string name = file + ".new";
-    std::ofstream out(name, std::ios::trunc);
-    out << status.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
-    out.close();
-    chmod(name.c_str(), 0640);  // what commands are given is not for everybody
-    return out.good() && rename(name.c_str(), file.c_str()) == 0;
+    const std::string text = status.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    // What commands are given is not for everybody.
+    return os::replace_file(file, text, 0640, os::Durability::lazy);
 }
 
 }  // namespace hearsay::handlers

@@ -4,7 +4,7 @@
 
 #include "addons/handlers/log.h"
 #include "cli/shared/files_desk.h"
-#include "cli/shared/text.h"
+#include "config/text/escape.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -45,7 +45,7 @@ void read_whole_file(client::Client& daemon, Event& event) try {
     event.name = event.label.substr(0, event.label.find('#'));
     event.file = record.at("name");
     event.is_own = false;
-    job.about = client::printable(event.file);
+    job.about = config::printable(event.file);
     job.input = folder + "/" + event.file + "\n";
     job.environment = {{"HEARSAY_KIND", "file"},
                        {"HEARSAY_FILE", folder + "/" + event.file},

@@ -6,7 +6,7 @@ file(GLOB SERVICES_SOURCES CONFIGURE_DEPENDS view/*.cc process/*.cc ../duties/*.
 add_library(hearsay_services STATIC ${SERVICES_SOURCES})
 hearsay_unite(hearsay_services AS_ONE)
 target_compile_options(hearsay_services PRIVATE -O1)
-target_link_libraries(hearsay_services PUBLIC hearsay_client)
+target_link_libraries(hearsay_services PUBLIC hearsay_client hearsay_os)
 
 file(GLOB CHECKER_SOURCES CONFIGURE_DEPENDS checker/*.cc)
 add_executable(hearsay-services ${CHECKER_SOURCES})
@@ -29,7 +29,7 @@ endif()
 file(GLOB DNS_SOURCES CONFIGURE_DEPENDS dns/*.cc)
 add_executable(hearsay-dns ${DNS_SOURCES})
 hearsay_unite(hearsay-dns)
-target_link_libraries(hearsay-dns PRIVATE hearsay_names hearsay_config PkgConfig::LDNS)
+target_link_libraries(hearsay-dns PRIVATE hearsay_names hearsay_os PkgConfig::LDNS)
 
 install(TARGETS hearsay-services hearsay-dns RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS nss_hearsay LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} NAMELINK_SKIP)

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "addons/web/listen.h"
 #include "addons/web/server.h"
 #include "config/for_user.h"
 #include "config/text/endpoint.h"
 #include "config/version.h"
+#include "os/listen.h"
 
 namespace hearsay::web {
 namespace {
@@ -96,10 +96,10 @@ int start(int count, char** words) {
     sigaddset(&ends, SIGINT);
     sigprocmask(SIG_BLOCK, &ends, nullptr);  // in the server's thread as well
     try {
-        const int listening = listen_at(arguments.listen);
-        const Server server(listening, arguments.socket, arguments.names);
+        os::Listener listener = os::listen_at(arguments.listen, {"--listen"});
+        const Server server(listener.socket.release(), arguments.socket, arguments.names);
         std::fprintf(stderr, "hearsay-web: http://%s/\n",
-                     config::to_text(arguments.listen.with_port(port_of(listening))).c_str());
+                     config::to_text(listener.address).c_str());
         int number = 0;
         sigwait(&ends, &number);
         return 0;

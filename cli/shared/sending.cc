@@ -9,6 +9,7 @@
 #include <cstring>
 #include <sstream>
 
+#include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "client/json_scan.h"
 
@@ -103,15 +104,6 @@ void tell_too_old(const Reach& reach) {
 std::string some_of(const std::vector<std::string>& names) {
     if (names.size() <= kNamedMax) return all_of(names);
     return joined(names, kNamedMax) + " and " + std::to_string(names.size() - kNamedMax) + " more";
-}
-
-std::string shell_word(const std::string& word) {
-    constexpr std::string_view kPlain =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-:@%+=,";
-    if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
-    std::string quoted;
-    for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-    return "'" + printable(quoted) + "'";
 }
 
 std::string all_of(const std::vector<std::string>& names) { return joined(names, names.size()); }

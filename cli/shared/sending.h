@@ -38,7 +38,5 @@ void tell_too_old(const Reach& reach);
 // "a, b, c", of many the first ten "and 7 more".
 std::string some_of(const std::vector<std::string>& names);
 std::string all_of(const std::vector<std::string>& names);
-// A word to be typed into a shell: in quotes where it needs them.
-std::string shell_word(const std::string& word);
 
 }  // namespace hearsay::client

@@ -9,7 +9,8 @@
 #include <cstdlib>
 #include <ctime>
 
-#include "client/json_scan.h"
+#include "base/utf8.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::client {
 namespace {
@@ -21,27 +22,6 @@ std::string format(const char* pattern, double value) {
 }
 
 std::string whole(double value, const char* unit) { return format("%.0f", value) + unit; }
-
-// The size of the printable character at the start; 0: none.
-std::size_t printable_size(std::string_view text) {
-    const auto lead = static_cast<unsigned char>(text[0]);
-    if (lead < 0x80) return lead >= 0x20 && lead != 0x7f ? 1 : 0;
-    for (std::size_t size = 2; size <= 4; ++size) {
-        if (size > text.size() || !is_utf8(text.substr(0, size))) continue;
-        const auto second = static_cast<unsigned char>(text[1]);
-        return lead == 0xc2 && second < 0xa0 ? 0 : size;  // C1 controls: a terminal may obey them
-    }
-    return 0;
-}
-
-std::string escape(char c) {
-    if (c == '\n') return "\\n";
-    if (c == '\r') return "\\r";
-    if (c == '\t') return "\\t";
-    std::array<char, 8> buffer;
-    std::snprintf(buffer.data(), buffer.size(), "\\x%02x", static_cast<unsigned char>(c));
-    return buffer.data();
-}
 
 // In characters, which terminals show in one column each; wide ones are rare in names.
 std::size_t width(std::string_view text) {
@@ -62,26 +42,7 @@ std::string terminal_encoding() {
     return "";
 }
 
-std::string scaled(double value, double step, const std::array<const char*, 5>& units) {
-    std::size_t unit = 0;
-    while (value >= step && unit + 1 < units.size()) {
-        value /= step;
-        ++unit;
-    }
-    return (unit == 0 ? format("%.0f", value) : format("%.1f", value)) + units[unit];
-}
-
 }  // namespace
-
-std::string printable(std::string_view text) {
-    std::string out;
-    while (!text.empty()) {
-        const std::size_t size = printable_size(text);
-        out += size == 0 ? escape(text[0]) : std::string(text.substr(0, size));
-        text.remove_prefix(std::max<std::size_t>(size, 1));
-    }
-    return out;
-}
 
 std::string typed_text(const std::string& text) {
     const std::string encoding = is_utf8(text) ? "" : terminal_encoding();
@@ -165,20 +126,10 @@ std::string offset_text(double seconds) {
     return sign + (size < 1 ? format("%.0fms", size * 1000) : age_text(size));
 }
 
-std::string count_text(double count) { return scaled(count, 1000, {"", "k", "M", "G", "T"}); }
-
-std::string bytes_text(double bytes) {
-    return scaled(bytes, 1024, {"B", "KiB", "MiB", "GiB", "TiB"});
-}
-
 std::string clock_text(const std::string& time, const char* format) {
-    std::tm parts{};
-    if (std::sscanf(time.c_str(), "%d-%d-%dT%d:%d:%d", &parts.tm_year, &parts.tm_mon,
-                    &parts.tm_mday, &parts.tm_hour, &parts.tm_min, &parts.tm_sec) != 6)
-        return printable(time);
-    parts.tm_year -= 1900;
-    parts.tm_mon -= 1;
-    const std::time_t seconds = timegm(&parts);
+    const auto ms = config::parse_timestamp(time);
+    if (!ms) return printable(time);
+    const auto seconds = static_cast<std::time_t>(*ms / 1000);
     std::tm local{};
     localtime_r(&seconds, &local);
     std::array<char, 32> buffer;

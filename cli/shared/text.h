@@ -5,12 +5,17 @@
 #include <string_view>
 #include <vector>
 
+#include "config/text/duration.h"
+#include "config/text/escape.h"
+
 // How values look to people.
 namespace hearsay::client {
 
-// One line, safe for a terminal: control characters and bytes that are no UTF-8 become \n, \t or
-// \xNN, everything else stays.
-std::string printable(std::string_view text);
+using config::bytes_text;
+using config::count_text;
+using config::printable;
+using config::shell_word;
+
 // What was typed into a terminal, in UTF-8: as $LC_ALL, $LC_CTYPE or $LANG say how it is encoded.
 // Stays as it is if it is UTF-8 already, or they do not say.
 std::string typed_text(const std::string& text);
@@ -25,10 +30,6 @@ std::string uptime_text(double seconds);
 std::string rtt_text(double seconds);
 // "+2ms", "-1.5s", "0ms".
 std::string offset_text(double seconds);
-// "17", "12.3k", "4.5M".
-std::string count_text(double count);
-// "512B", "12.3KiB".
-std::string bytes_text(double bytes);
 // Broken between words into lines of so many columns, those after the first begin with `indent`
 // spaces. What stands in `backticks` is a command and stays whole. 0 columns: as it is.
 std::string wrapped(std::string_view text, std::size_t indent, std::size_t columns);

@@ -11,6 +11,7 @@
 #include "client/handle.h"
 #include "client/json_scan.h"
 
+#include "base/utf8.h"
 #include "cli/shared/screen.h"
 #include "config/for_user.h"
 

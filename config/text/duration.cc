@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <limits>
 #include <optional>
 #include <span>
@@ -140,6 +141,17 @@ Result<std::uint64_t, UnitError> parse(std::string_view pasted, std::span<const 
     return value;
 }
 
+std::string scaled(double value, double step, const std::array<const char*, 5>& units) {
+    std::size_t unit = 0;
+    while (value >= step && unit + 1 < units.size()) {
+        value /= step;
+        ++unit;
+    }
+    std::array<char, 64> number;
+    std::snprintf(number.data(), number.size(), "%.*f", unit == 0 ? 0 : 1, value);
+    return std::string(number.data()) + units[unit];
+}
+
 }  // namespace
 
 Result<Duration, UnitError> parse_duration(std::string_view text) {
@@ -169,6 +181,12 @@ std::string format_size(std::uint64_t bytes) {
         if (bytes != 0 && bytes % unit.factor == 0)
             return std::to_string(bytes / unit.factor) + std::string(unit.name);
     return std::to_string(bytes) + "B";
+}
+
+std::string count_text(double count) { return scaled(count, 1000, {"", "k", "M", "G", "T"}); }
+
+std::string bytes_text(double bytes) {
+    return scaled(bytes, 1024, {"B", "KiB", "MiB", "GiB", "TiB"});
 }
 
 std::string_view to_text(UnitError error) {

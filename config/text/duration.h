@@ -33,6 +33,11 @@ Result<std::uint64_t, UnitError> parse_size(std::string_view text);
 // The largest power of 1024 of which it is a whole number, else plain bytes: "64MiB", "1500B".
 std::string format_size(std::uint64_t bytes);
 
+// Rounded: "17", "12.3k", "4.5M".
+std::string count_text(double count);
+// "512B", "12.3KiB".
+std::string bytes_text(double bytes);
+
 // What is wrong, in the words of a message: "has no unit".
 std::string_view to_text(UnitError error);
 

@@ -19,9 +19,6 @@ std::optional<Utf16> utf16_of(std::string_view bytes);
 // mark. What is half there stays.
 std::string take_utf16(std::string& bytes, Utf16 order);
 
-// The size of the character of UTF-8 at the start; 0: there is none.
-std::size_t utf8_size(std::string_view text);
-
 // U+FDD0, which Unicode keeps free for uses like this one.
 inline constexpr std::string_view kForeign = "\xef\xb7\x90";
 

@@ -38,7 +38,7 @@ bool would_block(int error) {
 
 // One program at the local API: its socket, and the bytes between that and its conversation.
 struct Connection {
-    Connection(Loop& loop, FileDescriptor socket, ApiHub& hub, Peer peer,
+    Connection(Loop& loop, os::FileDescriptor socket, ApiHub& hub, Peer peer,
                std::function<void(Connection&)> on_dirty)
         : fd(std::move(socket)),
           conversation(hub, std::move(peer)),
@@ -65,7 +65,7 @@ struct Connection {
     }
     void watch(bool readable, bool writable);
 
-    FileDescriptor fd;
+    os::FileDescriptor fd;
     Conversation conversation;
     std::function<void(Connection&)> mark_dirty;
     bool takes_input = true;
@@ -128,8 +128,8 @@ struct Control::Parts {
     void save_readers();
     void accept_some();
     bool accept_one();
-    void admit(FileDescriptor accepted, Peer peer);
-    void refuse(const FileDescriptor& socket, const Peer& peer);
+    void admit(os::FileDescriptor accepted, Peer peer);
+    void refuse(const os::FileDescriptor& socket, const Peer& peer);
     void warn_once(const std::string& problem);
     std::optional<Finding> crowd();
     void end_turn();
@@ -255,7 +255,8 @@ void Control::Parts::accept_some() {
 }
 
 bool Control::Parts::accept_one() {
-    FileDescriptor accepted(accept4(socket->fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    os::FileDescriptor accepted(
+        accept4(socket->fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!accepted.is_open()) {
         if (would_block(errno) || errno == ECONNABORTED) return false;
         // Out of descriptors or memory: the connection stays in the backlog, so do not spin on it.
@@ -274,7 +275,7 @@ bool Control::Parts::accept_one() {
     return true;
 }
 
-void Control::Parts::admit(FileDescriptor accepted, Peer peer) {
+void Control::Parts::admit(os::FileDescriptor accepted, Peer peer) {
     const uid_t user = peer.uid;
     try {
         connections.push_back(std::make_unique<Connection>(
@@ -304,7 +305,7 @@ std::optional<Finding> Control::Parts::crowd() {
                    {"ps -f -u " + name + "   # which programs"}};
 }
 
-void Control::Parts::refuse(const FileDescriptor& refused, const Peer& peer) {
+void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer) {
     const auto found = crowd();
     const std::string why = found ? found->text : "";
     warn_once("a connection of the user " + user_names.name_of(peer.uid) + " was refused: " + why);

@@ -38,8 +38,8 @@ sockaddr_un address_of(const std::string& path) {
     return address;
 }
 
-FileDescriptor new_socket(const std::string& path) {
-    FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+os::FileDescriptor new_socket(const std::string& path) {
+    os::FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd.is_open()) fail(kExitOsError, path, reason(errno));
     return fd;
 }
@@ -50,7 +50,7 @@ const sockaddr* generic(const sockaddr_un& address) {
 
 // Only a refused connection proves that nobody listens.
 bool is_stale(const std::string& path) {
-    const FileDescriptor probe = new_socket(path);
+    const os::FileDescriptor probe = new_socket(path);
     const sockaddr_un address = address_of(path);
     return connect(probe.get(), generic(address), sizeof address) != 0 && errno == ECONNREFUSED;
 }

@@ -6,7 +6,7 @@
 
 #include "config/settings/config.h"
 #include "daemon/api/access.h"
-#include "daemon/loop/file_descriptor.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 
@@ -34,7 +34,7 @@ private:
     void bind_and_listen();
 
     std::string path_;
-    FileDescriptor fd_;
+    os::FileDescriptor fd_;
     std::string group_name_;
     std::optional<Account> group_;  // to be given the file
     dev_t device_ = 0;

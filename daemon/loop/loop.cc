@@ -12,15 +12,10 @@
 
 #include "base/insist.h"
 #include "daemon/loop/startup_error.h"
+#include "os/clock.h"
 
 namespace hearsay::host {
 namespace {
-
-Duration clock_time(clockid_t clock) {
-    timespec time{};
-    INSIST(clock_gettime(clock, &time) == 0);
-    return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
-}
 
 void must(int status, const char* what) {
     if (status >= 0) return;
@@ -141,13 +136,9 @@ void Loop::post(std::function<void()> work) {
     });
 }
 
-Instant Loop::now() { return Instant(clock_time(CLOCK_BOOTTIME)); }
+Instant Loop::now() { return os::monotonic_now(); }
 
-WallTime Loop::wall() {
-    const auto ms =
-        std::chrono::duration_cast<std::chrono::milliseconds>(clock_time(CLOCK_REALTIME));
-    return {static_cast<std::uint64_t>(std::max<std::int64_t>(ms.count(), 0))};
-}
+WallTime Loop::wall() { return {os::unix_ms()}; }
 
 // ---- Poll
 

@@ -10,7 +10,7 @@
 
 #include "config/text/endpoint.h"
 #include "daemon/loop/startup_error.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -26,13 +26,13 @@ bool set_option(int fd, int level, int name, const void* value, std::size_t size
 bool change_membership(int fd, int family, std::uint32_t index, bool is_joining) {
     if (family == AF_INET) {
         ip_mreqn request{};
-        request.imr_multiaddr = ipv4_of(beacon_group_ipv4());
+        request.imr_multiaddr = os::ipv4_of(beacon_group_ipv4());
         request.imr_ifindex = static_cast<int>(index);
         const int name = is_joining ? IP_ADD_MEMBERSHIP : IP_DROP_MEMBERSHIP;
         return set_option(fd, IPPROTO_IP, name, &request, sizeof request) || errno == EADDRINUSE;
     }
     ipv6_mreq request{};
-    request.ipv6mr_multiaddr = ipv6_of(beacon_group_ipv6());
+    request.ipv6mr_multiaddr = os::ipv6_of(beacon_group_ipv6());
     request.ipv6mr_interface = index;
     const int name = is_joining ? IPV6_JOIN_GROUP : IPV6_LEAVE_GROUP;
     return set_option(fd, IPPROTO_IPV6, name, &request, sizeof request) || errno == EADDRINUSE;
@@ -127,10 +127,10 @@ void Groups::note_problem(std::uint32_t index, int error) {
 
 std::unique_ptr<UdpSocket> Groups::open(const Endpoint& group) {
     const int family = group.is_ipv4() ? AF_INET : AF_INET6;
-    FileDescriptor fd(socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    os::FileDescriptor fd(socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const int on = 1;
     const int off = 0;
-    const SocketAddress address(group, family);
+    const os::SocketAddress address(group, family);
     // The memberships of other sockets of this host are none of ours (MULTICAST_ALL). Linux before
     // 4.20 has no such option for IPv6, qemu-user none at all: there a beacon may come twice.
     const auto hears_only_own = [&](int level, int name) {

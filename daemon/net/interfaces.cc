@@ -15,7 +15,7 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -76,7 +76,7 @@ std::optional<gossip::Interface> interface_of(const ifaddrs& entry,
     const InterfaceFlags flags = flags_of(interface.name, entry.ifa_flags);
     if (!flags.is_up && !has_carrier(entry.ifa_flags)) return std::nullopt;
     interface.index = if_nametoindex(interface.name.c_str());
-    interface.address = endpoint_of(entry.ifa_addr);
+    interface.address = os::endpoint_of(entry.ifa_addr);
     interface.prefix_size = prefix_size(entry.ifa_netmask);
     interface.is_multicast = carries_beacons(interface.name, flags, discovery);
     const bool leads_nowhere =
@@ -97,8 +97,9 @@ bool is_less(const gossip::Interface& a, const gossip::Interface& b) {
     return std::tie(a.index, a.address) < std::tie(b.index, b.address);
 }
 
-FileDescriptor open_netlink() {
-    FileDescriptor fd(socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
+os::FileDescriptor open_netlink() {
+    os::FileDescriptor fd(
+        socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
     if (!fd.is_open()) return fd;
     sockaddr_nl address{};
     address.nl_family = AF_NETLINK;

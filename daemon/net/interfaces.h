@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "config/settings/config.h"
 #include "daemon/gossip/told/inputs.h"
-#include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/loop.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 
@@ -59,7 +59,7 @@ private:
 
     OnChange on_change_;
     GoneInterfaces gone_;
-    FileDescriptor fd_;
+    os::FileDescriptor fd_;
     Timer timer_;
     std::unique_ptr<Poll> poll_;
 };

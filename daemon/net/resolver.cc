@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -21,7 +21,7 @@ addrinfo hints(int flags) {
 std::vector<Endpoint> endpoints_in(const addrinfo* list, std::uint16_t port) {
     std::vector<Endpoint> result;
     for (; list != nullptr; list = list->ai_next) {
-        const Endpoint endpoint = endpoint_of(list->ai_addr).with_port(port);
+        const Endpoint endpoint = os::endpoint_of(list->ai_addr).with_port(port);
         if (endpoint.is_dialable() &&
             std::find(result.begin(), result.end(), endpoint) == result.end())
             result.push_back(endpoint);
@@ -45,7 +45,7 @@ std::optional<Endpoint> parse_numeric(const config::HostPort& host) {
     const addrinfo numeric = hints(AI_NUMERICHOST);
     addrinfo* list = nullptr;
     if (getaddrinfo(host.host.c_str(), nullptr, &numeric, &list) != 0) return std::nullopt;
-    const Endpoint endpoint = endpoint_of(list->ai_addr).with_port(host.port);
+    const Endpoint endpoint = os::endpoint_of(list->ai_addr).with_port(host.port);
     freeaddrinfo(list);
     return endpoint;
 }

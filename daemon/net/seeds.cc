@@ -5,7 +5,7 @@
 
 namespace hearsay::host {
 
-Seeds::Seeds(Loop& loop, Log& log, std::function<void(const Endpoint&)> on_endpoint,
+Seeds::Seeds(Loop& loop, os::Log& log, std::function<void(const Endpoint&)> on_endpoint,
              std::function<bool(const std::vector<Endpoint>&)> is_linked)
     : log_(log),
       on_endpoint_(std::move(on_endpoint)),

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "config/settings/config.h"
-#include "daemon/loop/log.h"
 #include "daemon/net/resolver.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 
@@ -23,7 +23,7 @@ public:
     static constexpr Duration kLookUpInterval = std::chrono::seconds(10);
 
     // `is_linked`: whether a neighbour is at one of these.
-    Seeds(Loop& loop, Log& log, std::function<void(const Endpoint&)> on_endpoint,
+    Seeds(Loop& loop, os::Log& log, std::function<void(const Endpoint&)> on_endpoint,
           std::function<bool(const std::vector<Endpoint>&)> is_linked);
 
     // Replaces the hosts; those that were there before are told only if `tell_all`.
@@ -44,7 +44,7 @@ private:
     void handle_due();
     Seed* find(const config::HostPort& host);
 
-    Log& log_;
+    os::Log& log_;
     std::function<void(const Endpoint&)> on_endpoint_;
     std::function<bool(const std::vector<Endpoint>&)> is_linked_;
     std::vector<Seed> seeds_;

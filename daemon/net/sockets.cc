@@ -7,7 +7,7 @@
 #include "base/insist.h"
 #include "config/text/endpoint.h"
 #include "daemon/loop/startup_error.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -52,7 +52,7 @@ void Sockets::set_interfaces(std::span<const gossip::Interface> interfaces, bool
 
 void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
     // Without MULTICAST_ALL (groups.cc) beacons come here too, and nobody can answer from a group.
-    if (is_multicast(datagram.to.address)) return;
+    if (os::is_multicast(datagram.to.address)) return;
     LocalAddress local = datagram.to;
     // Which interface it came in by matters for link-local addresses only; the others follow
     // the routing table.
@@ -64,14 +64,14 @@ void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
 }
 
 void Sockets::send(const gossip::Transmit& transmit) {
-    if (is_multicast(transmit.to)) return send_to_group(transmit);
+    if (os::is_multicast(transmit.to)) return send_to_group(transmit);
     if (const ReturnPaths::Path* path = paths_.find(transmit.to)) {
         sockets_[path->socket]->send(transmit.to, path->from, transmit.datagram);
         return;
     }
     for (const auto& socket : sockets_) {
         // An IPv6 socket that is bound to one address takes no IPv4.
-        const bool takes_ipv4 = socket->family() == AF_INET || is_unspecified(socket->bound());
+        const bool takes_ipv4 = socket->family() == AF_INET || os::is_unspecified(socket->bound());
         if (transmit.to.is_ipv4() ? !takes_ipv4 : socket->family() == AF_INET) continue;
         socket->send(transmit.to, {}, transmit.datagram);
         return;
@@ -92,15 +92,15 @@ void Sockets::send_to_group(const gossip::Transmit& transmit) {
     for (const auto& socket : sockets_) {
         const Endpoint bound = socket->bound();
         // A socket bound to one address beacons only where that address is.
-        if (!is_unspecified(bound) &&
+        if (!os::is_unspecified(bound) &&
             std::none_of(interfaces_.begin(), interfaces_.end(), [&](const auto& i) {
                 return i.index == transmit.to.scope && i.address.address == bound.address;
             }))
             continue;
-        if (transmit.to.is_ipv4() ? socket->family() == AF_INET6 && !is_unspecified(bound)
+        if (transmit.to.is_ipv4() ? socket->family() == AF_INET6 && !os::is_unspecified(bound)
                                   : socket->family() == AF_INET)
             continue;
-        if (!is_unspecified(bound)) from.address = bound.with_port(0);
+        if (!os::is_unspecified(bound)) from.address = bound.with_port(0);
         socket->send(transmit.to, from, transmit.datagram);
         return;
     }

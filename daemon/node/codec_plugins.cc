@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "daemon/loop/log.h"
 #include "daemon/loop/startup_error.h"
+#include "os/log.h"
 #include "wire/codec_check.h"
 #include "wire/codec_guard.h"
 #include "wire/codec_plugin.h"
@@ -173,7 +173,7 @@ std::string codec_names(const wire::CodecRegistry& ours) {
     return names;
 }
 
-wire::CodecRegistry make_codecs(const config::Wire& wire, Log& log) {
+wire::CodecRegistry make_codecs(const config::Wire& wire, os::Log& log) {
     std::vector<Loaded> all = load_all(wire.plugins);
     wire::CodecRegistry registry;
     for (const std::string& name : wire.codecs) {

@@ -3,13 +3,12 @@
 #include <string>
 
 #include "config/settings/config.h"
+#include "os/log.h"
 #include "wire/codec.h"
 
 // Codecs from shared objects (wire/codec_plugin.h). A shared object stays loaded until the
 // process ends: its codec and what it links may have left anything anywhere.
 namespace hearsay::host {
-
-class Log;
 
 // The codec of the shared object at `path`, as it is: neither tested nor guarded. nullptr, and
 // `problem` says in a few words what is wrong: not there, other users may write it, no shared
@@ -23,7 +22,7 @@ std::unique_ptr<wire::Codec> load_codec(const std::string& path, std::string& pr
 // The codecs that [wire] names, in its order. Throws StartupError (kExitConfig) for a plugin that
 // cannot be loaded, an id or name that is taken and a name that nobody has; warns of a plugin
 // that is loaded but not named.
-wire::CodecRegistry make_codecs(const config::Wire& wire, Log& log);
+wire::CodecRegistry make_codecs(const config::Wire& wire, os::Log& log);
 
 // "flatbuffers, number 77": the name where this program knows it.
 std::string codec_names(std::span<const wire::CodecId> ids, const wire::CodecRegistry& ours);

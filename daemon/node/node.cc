@@ -16,13 +16,13 @@
 #include "config/version.h"
 #include "crypto/keeping.h"
 #include "daemon/loop/memory_limit.h"
-#include "daemon/net/udp/socket_address.h"
 #include "daemon/node/codec_plugins.h"
 #include "daemon/node/facts.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
 #include "daemon/node/parts.h"
 #include "daemon/state/keeper_key.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -159,7 +159,7 @@ bool Node::has_more(const gossip::ReplayPlace& place) const {
 }
 
 const config::Config& Node::config() const { return parts_->config; }
-Log& Node::log() { return parts_->log; }
+os::Log& Node::log() { return parts_->log; }
 
 std::string Node::summary() const {
     const Parts& p = *parts_;

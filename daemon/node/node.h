@@ -4,10 +4,10 @@
 #include <string>
 
 #include "daemon/node/commands.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 
-class Log;
 class Loop;
 
 // The engine in the real world: one UDP socket per listen address, timers, verify workers, state
@@ -28,7 +28,7 @@ public:
     gossip::Snapshot snapshot() const override;
     NodeFacts facts() const override;
     const config::Config& config() const override;
-    Log& log();
+    os::Log& log();
 
     std::optional<Refusal> connect(const config::HostPort& at) override;
     std::optional<Refusal> disconnect(const crypto::NodeId& member) override;

@@ -16,7 +16,6 @@
 #include "config/version.h"
 #include "crypto/keeping.h"
 #include "daemon/loop/memory_limit.h"
-#include "daemon/net/udp/socket_address.h"
 #include "daemon/node/codec_plugins.h"
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/facts.h"
@@ -24,6 +23,7 @@
 #include "daemon/node/labels.h"
 #include "daemon/node/node.h"
 #include "daemon/state/keeper_key.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -154,7 +154,7 @@ void Node::Parts::run_engine() {
     }
     if (engine->take_decisions_changed() && network)
         state.save_decisions(engine->save_decisions(),
-                             keeper ? Durability::synced : Durability::lazy);
+                             keeper ? os::Durability::synced : os::Durability::lazy);
     write_kept();
     if (engine->take_values_changed() && network) state.save_values(engine->save_values());
     if (leaving != Leaving::no && engine->has_left()) leave_timer.start_at(Instant{});
@@ -249,7 +249,7 @@ void Node::Parts::finish_leaving() {
             state.save_progress(engine->save_progress(settled, now));
         }
         state.save_members(engine->save_members(now));
-        state.save_decisions(engine->save_decisions(), Durability::synced);
+        state.save_decisions(engine->save_decisions(), os::Durability::synced);
         state.save_values(engine->save_values());
         write_kept();
         save_roll();
@@ -405,7 +405,7 @@ std::vector<gossip::Interface> Node::Parts::served_interfaces() const {
     const std::vector<Endpoint> bound = sockets.bound();
     const auto is_served = [&](const gossip::Interface& interface) {
         return std::any_of(bound.begin(), bound.end(), [&](const Endpoint& at) {
-            if (!is_unspecified(at)) return interface.address.address == at.address;
+            if (!os::is_unspecified(at)) return interface.address.address == at.address;
             return !interface.address.is_loopback() || interface.is_multicast;
         });
     };
@@ -446,7 +446,7 @@ bool Node::Parts::is_own(const Endpoint& at) const {
     const std::vector<Endpoint> bound = sockets.bound();
     return std::any_of(bound.begin(), bound.end(), [&](const Endpoint& own) {
         if (own.port != at.port) return false;
-        if (!is_unspecified(own)) return own.address == at.address;
+        if (!os::is_unspecified(own)) return own.address == at.address;
         return std::any_of(interfaces.begin(), interfaces.end(), [&](const auto& interface) {
             // A link-local one may be another host's on another interface.
             return interface.address.address == at.address &&

@@ -12,7 +12,6 @@
 #include "crypto/session.h"
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/loop/lag_meter.h"
-#include "daemon/loop/log.h"
 #include "daemon/net/interfaces.h"
 #include "daemon/net/seeds.h"
 #include "daemon/net/sockets.h"
@@ -22,6 +21,7 @@
 #include "daemon/node/verify_pool.h"
 #include "daemon/state/kept_file.h"
 #include "daemon/state/state_folder.h"
+#include "os/log.h"
 
 // What the sources of Node share; nobody else includes it.
 namespace hearsay::host {
@@ -85,7 +85,7 @@ struct Node::Parts {
     Loop& loop;
     config::Config config;
     std::string config_file;
-    Log log;
+    os::Log log;
     StateFolder state;
     crypto::Random random;
     crypto::Ed25519Signer signer;

@@ -9,6 +9,7 @@
 #include "base/byte_io.h"
 #include "crypto/hash.h"
 #include "daemon/state/state_file.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::host {
 namespace {
@@ -66,7 +67,7 @@ int open_for_records(const std::string& path) {
 
 }  // namespace
 
-KeptFile::KeptFile(Loop& loop, Log& log, std::string path, const crypto::NetworkId& network)
+KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network)
     : log_(log),
       path_(std::move(path)),
       first_line_(std::string(kStateFamily) + std::to_string(kStateFileVersion) + " kept " +
@@ -75,14 +76,14 @@ KeptFile::KeptFile(Loop& loop, Log& log, std::string path, const crypto::Network
       background_(loop) {}
 
 KeptFile::~KeptFile() {
-    if (since_rewrite_) unlink((path_ + ".new").c_str());
+    if (since_rewrite_) os::discard_draft(path_);
     if (file_) fdatasync(file_->get());
 }
 
 KeptFile::Found KeptFile::read() {
     Found found;
-    unlink((path_ + ".new").c_str());  // what a crash may have left
-    const FileDescriptor fd(open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    os::discard_draft(path_);  // what a crash may have left
+    const os::FileDescriptor fd(open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (!fd.is_open() && errno == ENOENT) return found;
     const Bytes line = read_at(fd.get(), 0, first_line_.size());
     if (text_of(line) == first_line_) size_ = line.size();
@@ -129,12 +130,12 @@ bool KeptFile::try_append(const Records& records) {
 // All or nothing.
 bool KeptFile::write(const Records& records) {
     if (!file_) {
-        FileDescriptor opened(open_for_records(path_));
+        os::FileDescriptor opened(open_for_records(path_));
         if (!opened.is_open() || ftruncate(opened.get(), static_cast<off_t>(size_)) != 0) {
             note(errno);
             return false;
         }
-        file_ = std::make_shared<const FileDescriptor>(std::move(opened));
+        file_ = std::make_shared<const os::FileDescriptor>(std::move(opened));
     }
     std::size_t end = size_;
     const int error = write_records(file_->get(), end, first_line_, records);
@@ -158,8 +159,7 @@ void KeptFile::sync() {
     sync_at_ = Loop::now() + kSyncPause;
     if (is_syncing_) return sync_timer_.start_at(sync_at_);
     is_syncing_ = background_.run([this, file = file_, path = path_]() -> Background::Finish {
-        const int error = fdatasync(file->get()) == 0 ? 0 : errno;
-        sync_folder_of(path);
+        const int error = fdatasync(file->get()) == 0 ? os::sync_folder_of(path).value() : errno;
         return [this, error] {
             is_syncing_ = false;
             is_damaged_ |= error != 0;
@@ -181,9 +181,9 @@ void KeptFile::keep_house(std::size_t needed_bytes, const std::function<Records(
 // The old file is appended to until the new one is on disk.
 void KeptFile::rewrite(Records records) {
     rewrite_at_ = Loop::now() + kRewritePause;
-    FileDescriptor opened(open_for_records(path_ + ".new"));
+    os::FileDescriptor opened = os::open_draft(path_, 0600);
     if (!opened.is_open()) return note(errno);
-    const File file = std::make_shared<const FileDescriptor>(std::move(opened));
+    const File file = std::make_shared<const os::FileDescriptor>(std::move(opened));
     const bool has_begun = background_.run(
         [this, file, line = first_line_, all = std::move(records)]() -> Background::Finish {
             std::size_t size = 0;
@@ -195,13 +195,12 @@ void KeptFile::rewrite(Records records) {
 }
 
 void KeptFile::replace_by(const File& file, std::size_t size, int error) {
-    const std::string written = path_ + ".new";
     if (error == 0) error = write_records(file->get(), size, first_line_, *since_rewrite_);
-    if (error == 0 && rename(written.c_str(), path_.c_str()) != 0) error = errno;
+    if (error == 0) error = os::commit_draft(path_).value();
     since_rewrite_.reset();
     note(error);
     if (error != 0) {
-        unlink(written.c_str());
+        os::discard_draft(path_);
         return;
     }
     file_ = file;

@@ -6,8 +6,8 @@
 
 #include "crypto/ids.h"
 #include "daemon/loop/background.h"
-#include "daemon/loop/file_descriptor.h"
-#include "daemon/loop/log.h"
+#include "os/file_descriptor.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 
@@ -28,7 +28,7 @@ public:
     static constexpr std::size_t kWasteMin = std::size_t{256} << 10;  // worth writing anew
 
     // There is no file until something is written.
-    KeptFile(Loop& loop, Log& log, std::string path, const crypto::NetworkId& network);
+    KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network);
     ~KeptFile();
 
     struct Found {
@@ -47,7 +47,7 @@ public:
     const std::string& problem() const { return problem_; }
 
 private:
-    using File = std::shared_ptr<const FileDescriptor>;  // a thread may hold it longer
+    using File = std::shared_ptr<const os::FileDescriptor>;  // a thread may hold it longer
 
     bool write(const Records& records);
     void note(int error);
@@ -55,7 +55,7 @@ private:
     void rewrite(Records records);
     void replace_by(const File& file, std::size_t size, int error);
 
-    Log& log_;
+    os::Log& log_;
     std::string path_;
     std::string first_line_;
     File file_;

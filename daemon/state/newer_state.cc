@@ -10,9 +10,9 @@
 #include "crypto/ids.h"
 #include "crypto/network.h"
 #include "crypto/secret.h"
-#include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/startup_error.h"
 #include "daemon/state/state_file.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 namespace {
@@ -24,7 +24,7 @@ constexpr std::size_t kTokenFileSize = 4096;
 
 // Of a file that begins with FAMILY and 2 the 2; 0: it does not begin so, or cannot be read.
 std::uint64_t named_version(const std::string& path, std::string_view family) {
-    const FileDescriptor fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    const os::FileDescriptor fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     std::array<char, 40> start;  // the longest family and a number
     const ssize_t size = fd.is_open() ? read(fd.get(), start.data(), start.size()) : 0;
     const std::string_view text(start.data(), static_cast<std::size_t>(std::max(size, ssize_t{0})));

@@ -5,11 +5,10 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
-#include <cstring>
 
 #include "crypto/hash.h"
-#include "daemon/loop/file_descriptor.h"
+#include "os/atomic_file.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 namespace {
@@ -22,27 +21,6 @@ std::string first_line(std::string_view kind, ByteView content) {
     const crypto::Hash hash = crypto::blake2b({content});
     return std::string(kStateFamily) + std::to_string(kStateFileVersion) + " " + std::string(kind) +
            " " + std::to_string(content.size()) + " " + crypto::to_hex(hash.view().first(8)) + "\n";
-}
-
-bool write_all(int fd, ByteView content) {
-    while (!content.empty()) {
-        const ssize_t written = write(fd, content.data(), content.size());
-        if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return false;
-        content = content.subspan(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
-// Errno, 0 for success.
-int write_new(const std::string& path, ByteView content, Durability durability) {
-    unlink(path.c_str());  // what a crash may have left
-    const FileDescriptor fd(
-        open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
-    if (!fd.is_open()) return errno;
-    if (!write_all(fd.get(), content)) return errno;
-    if (durability == Durability::synced && fsync(fd.get()) != 0) return errno;
-    return 0;
 }
 
 StateFileError error_of(int error) {
@@ -60,25 +38,6 @@ StateFileError error_of(int error) {
 }
 
 }  // namespace
-
-void sync_folder_of(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    const std::string folder = slash == path.npos ? "." : path.substr(0, slash + 1);
-    const FileDescriptor fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (fd.is_open()) fsync(fd.get());
-}
-
-std::string replace_file(const std::string& path, ByteView content, Durability durability) {
-    const std::string temporary = path + ".new";
-    int error = write_new(temporary, content, durability);
-    if (error == 0 && rename(temporary.c_str(), path.c_str()) != 0) error = errno;
-    if (error != 0) {
-        unlink(temporary.c_str());
-        return std::strerror(error);
-    }
-    if (durability == Durability::synced) sync_folder_of(path);
-    return "";
-}
 
 std::string_view explain(StateFileError error) {
     switch (error) {
@@ -102,7 +61,7 @@ std::string_view explain(StateFileError error) {
 
 Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t size_max) {
     // O_NONBLOCK: opening a pipe that somebody put there would otherwise wait for a writer.
-    const FileDescriptor fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    const os::FileDescriptor fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (!fd.is_open()) return error_of(errno);
     Bytes content;
     std::array<std::uint8_t, kBlockSize> block;
@@ -117,12 +76,13 @@ Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t siz
 }
 
 std::string write_state(const std::string& path, std::string_view kind, ByteView content,
-                        Durability durability) {
+                        os::Durability durability) {
     const std::string line = first_line(kind, content);
     const ByteView head = bytes_of(line);
     Bytes whole(head.begin(), head.end());
     whole.insert(whole.end(), content.begin(), content.end());
-    return replace_file(path, whole, durability);
+    const std::error_code error = os::replace_file(path, text_of(whole), 0600, durability);
+    return error ? error.message() : "";
 }
 
 Result<Bytes, StateFileError> read_state(const std::string& path, std::string_view kind,

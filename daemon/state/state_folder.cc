@@ -15,6 +15,7 @@
 #include "crypto/identity.h"
 #include "daemon/loop/startup_error.h"
 #include "daemon/state/newer_state.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::host {
 namespace {
@@ -115,7 +116,7 @@ StartProblem start_problem_of(int error) {
 
 }  // namespace
 
-StateFolder::StateFolder(const config::Config& config, Log& log)
+StateFolder::StateFolder(const config::Config& config, os::Log& log)
     : folder_(config.node.state_dir),
       network_file_(config.network.file.empty() ? path("network") : config.network.file),
       log_(log) {
@@ -127,7 +128,7 @@ StateFolder::StateFolder(const config::Config& config, Log& log)
 }
 
 void StateFolder::lock() {
-    lock_ = FileDescriptor(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    lock_ = os::FileDescriptor(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!lock_.is_open() || access(folder_.c_str(), R_OK | W_OK | X_OK) != 0)
         refuse("cannot use the state folder " + folder_, errno);
     if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
@@ -175,7 +176,8 @@ std::optional<crypto::Network> StateFolder::network() {
 
 bool StateFolder::save_network(const crypto::Network& network) {
     std::string line = crypto::encode_token(network) + "\n";
-    const std::string failure = replace_file(network_file_, bytes_of(line), Durability::synced);
+    const auto error = os::replace_file(network_file_, line, 0600, os::Durability::synced);
+    const std::string failure = error ? error.message() : "";
     crypto::wipe({reinterpret_cast<std::uint8_t*>(line.data()), line.size()});
     return note(network_file_, failure);
 }
@@ -198,7 +200,7 @@ std::uint64_t StateFolder::next_epoch(WallTime wall) {
     const std::uint64_t epoch = stored < UINT64_MAX ? std::max(stored + 1, wall.ms) : stored;
     const std::string text = std::to_string(epoch);
     if (note(path("epoch"),
-             write_state(path("epoch"), "epoch", bytes_of(text), Durability::synced)))
+             write_state(path("epoch"), "epoch", bytes_of(text), os::Durability::synced)))
         return epoch;
     log_.warning("",
                  "the epoch of this start could not be stored: messages may repeat after the "
@@ -231,21 +233,22 @@ StateFolder::Saved StateFolder::take_saved() {
 
 bool StateFolder::save_settled(ByteView saved) {
     return note(path("settled"),
-                write_state(path("settled"), "settled", saved, Durability::synced));
+                write_state(path("settled"), "settled", saved, os::Durability::synced));
 }
 
 bool StateFolder::save_deliveries(ByteView saved) {
     return note(path("deliveries"),
-                write_state(path("deliveries"), "deliveries", saved, Durability::synced));
+                write_state(path("deliveries"), "deliveries", saved, os::Durability::synced));
 }
 
 bool StateFolder::save_progress(ByteView saved) {
     return note(path("progress"),
-                write_state(path("progress"), "progress", saved, Durability::synced));
+                write_state(path("progress"), "progress", saved, os::Durability::synced));
 }
 
 bool StateFolder::save_members(ByteView saved) {
-    return note(path("members"), write_state(path("members"), "members", saved, Durability::lazy));
+    return note(path("members"),
+                write_state(path("members"), "members", saved, os::Durability::lazy));
 }
 
 std::string StateFolder::keeper_file(const crypto::NetworkId& network) const {
@@ -269,12 +272,12 @@ std::optional<crypto::Secret> StateFolder::keeper(const crypto::NetworkId& netwo
 
 bool StateFolder::save_keeper(const crypto::NetworkId& network, const crypto::Secret& keeper) {
     const std::string file = keeper_file(network);
-    return note(file, write_state(file, "keeper", keeper.view(), Durability::synced));
+    return note(file, write_state(file, "keeper", keeper.view(), os::Durability::synced));
 }
 
 Bytes StateFolder::decisions() { return read("decisions", kSavedMax).value_or(Bytes{}); }
 
-bool StateFolder::save_decisions(ByteView saved, Durability durability) {
+bool StateFolder::save_decisions(ByteView saved, os::Durability durability) {
     return note(path("decisions"),
                 write_state(path("decisions"), "decisions", saved, durability));
 }
@@ -282,19 +285,20 @@ bool StateFolder::save_decisions(ByteView saved, Durability durability) {
 Bytes StateFolder::values() { return read("values", kSavedMax).value_or(Bytes{}); }
 
 bool StateFolder::save_values(ByteView saved) {
-    return note(path("values"), write_state(path("values"), "values", saved, Durability::synced));
+    return note(path("values"),
+                write_state(path("values"), "values", saved, os::Durability::synced));
 }
 
 Bytes StateFolder::hosts() { return read("hosts", kSavedMax).value_or(Bytes{}); }
 
 bool StateFolder::save_hosts(ByteView saved) {
-    return note(path("hosts"), write_state(path("hosts"), "hosts", saved, Durability::lazy));
+    return note(path("hosts"), write_state(path("hosts"), "hosts", saved, os::Durability::lazy));
 }
 
 Bytes StateFolder::pass() { return read("pass", kSmallFileMax).value_or(Bytes{}); }
 
 bool StateFolder::save_pass(ByteView pass) {
-    return note(path("pass"), write_state(path("pass"), "pass", pass, Durability::synced));
+    return note(path("pass"), write_state(path("pass"), "pass", pass, os::Durability::synced));
 }
 
 std::vector<config::HostPort> StateFolder::seeds() {
@@ -314,7 +318,7 @@ bool StateFolder::save_seeds(const std::vector<config::HostPort>& seeds) {
     std::string text;
     for (const auto& seed : seeds) text += config::to_text(seed) + "\n";
     return note(path("seeds"),
-                write_state(path("seeds"), "seeds", bytes_of(text), Durability::synced));
+                write_state(path("seeds"), "seeds", bytes_of(text), os::Durability::synced));
 }
 
 bool StateFolder::is_network_exposed() const { return is_readable_by_others(network_file_); }

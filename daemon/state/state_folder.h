@@ -6,9 +6,9 @@
 
 #include "config/settings/config.h"
 #include "crypto/network.h"
-#include "daemon/loop/file_descriptor.h"
-#include "daemon/loop/log.h"
 #include "daemon/state/state_file.h"
+#include "os/file_descriptor.h"
+#include "os/log.h"
 
 namespace hearsay::host {
 
@@ -38,7 +38,7 @@ class StateFolder {
 public:
     // Makes the folder if need be and locks it: two daemons must not share an identity. Throws
     // StartupError, also for a folder with files of a newer version, which stays as it is.
-    StateFolder(const config::Config& config, Log& log);
+    StateFolder(const config::Config& config, os::Log& log);
 
     // Loaded, or made at the first start. Throws crypto::IdentityError or StartupError.
     crypto::Secret identity();
@@ -72,7 +72,7 @@ public:
     bool save_keeper(const crypto::NetworkId& network, const crypto::Secret& keeper);
     Bytes decisions();
     // Neighbours tell a host again what it has lost, but perhaps not its keeper.
-    bool save_decisions(ByteView saved, Durability durability);
+    bool save_decisions(ByteView saved, os::Durability durability);
     Bytes values();
     bool save_values(ByteView saved);
     std::string kept_file() const { return path("kept"); }
@@ -104,8 +104,8 @@ private:
 
     std::string folder_;
     std::string network_file_;
-    Log& log_;
-    FileDescriptor lock_;
+    os::Log& log_;
+    os::FileDescriptor lock_;
     bool was_in_use_ = false;  // by an earlier run
     std::uint64_t last_epoch_ = 0;
     std::string problem_;

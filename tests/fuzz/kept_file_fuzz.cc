@@ -12,7 +12,7 @@ using Records = KeptFile::Records;
 // One run of the daemon. Returns what it found at its start.
 KeptFile::Found read_and_append(const std::string& path, const Records& more) {
     static Loop loop;
-    static Log log(config::LogLevel::error);
+    static os::Log log(config::LogLevel::error);
     KeptFile::Found found;
     {
         KeptFile file(loop, log, path, {});

@@ -1,5 +1,6 @@
 #include "base/bytes.h"
 #include "base/insist.h"
+#include "base/utf8.h"
 #include "client/json_scan.h"
 #include "client/run_protocol.h"
 

@@ -6,6 +6,7 @@
 #include "addons/services/view/offers.h"
 #include "base/insist.h"
 #include "client/json_scan.h"
+#include "config/text/escape.h"
 
 // Service and duty records as members may set them, one a line: HOST held|set KEY VALUE.
 namespace hearsay::services {
@@ -52,7 +53,7 @@ void check_duty(const Picture& picture, const std::string& key) {
         INSIST(standing.term >= 0 && standing.term <= standings.front().term);
         INSIST(key != "duty/db" || standing.host == "a");
         set_value(rewritten, standing.host, true, key, standing.value());
-        standing.run = harmless(standing.run);
+        standing.run = config::harmless(standing.run);
     }
     INSIST(standings_in(rewritten, key) == standings);
     const std::vector<Ran> runs = runs_in(picture, key);

@@ -5,6 +5,7 @@
 #include "addons/files/store/draft.h"
 #include "addons/files/transfer/feeder.h"
 #include "addons/files/transfer/fetch.h"
+#include "os/listen.h"
 #include "tests/fuzz/program.h"
 #include "tests/fuzz/scratch.h"
 
@@ -42,11 +43,17 @@ struct Publisher {
     std::vector<Bytes> pieces;
 };
 
+FileDescriptor listen_on_free_port(Endpoint& address) {
+    os::Listener listener = os::listen_at(address, {"port"});
+    address = listener.address;
+    return std::move(listener.socket);
+}
+
 // Serves one connection after the other for as long as it lives.
 class Listener {
 public:
     Listener(Cable& cable, const std::function<void(FileDescriptor)>& serve)
-        : socket_(listen_at(address_)), thread_([this, serve] { run(serve); }) {
+        : socket_(listen_on_free_port(address_)), thread_([this, serve] { run(serve); }) {
         cable.peers.replace({{cable.tls.key(), {"sample", "sample", {address_}}}});
     }
     ~Listener() {

@@ -9,9 +9,11 @@
 
 namespace hearsay::files {
 
-void fail(const std::string& what) {
-    if (errno == ENOSPC) throw Trouble("the disk is full");
-    throw Trouble(what + ": " + std::generic_category().message(errno));
+void fail(const std::string& what) { fail(what, errno); }
+
+void fail(const std::string& what, int error) {
+    if (error == ENOSPC) throw Trouble("the disk is full");
+    throw Trouble(what + ": " + std::generic_category().message(error));
 }
 
 FileDescriptor open_file(const std::string& path, int flags, unsigned mode) {

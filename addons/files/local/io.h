@@ -5,14 +5,14 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "daemon/loop/file_descriptor.h"
+#include "os/file_descriptor.h"
 
 // Calls to the system that do all of their work, or say in words why not.
 namespace hearsay::files {
 
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
-using host::FileDescriptor;
+using os::FileDescriptor;
 
 // Ends one errand (a connection, a fetch, a command), never the service. Names stand in it as they
 // are: whoever prints it makes it printable.
@@ -22,6 +22,7 @@ struct Trouble : std::runtime_error {
 
 // Throws `what` with the words for errno behind it.
 [[noreturn]] void fail(const std::string& what);
+[[noreturn]] void fail(const std::string& what, int error);
 
 // Follows no link at the end of the path, and does not wait for a pipe.
 FileDescriptor open_file(const std::string& path, int flags, unsigned mode = 0644);

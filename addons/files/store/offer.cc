@@ -3,10 +3,10 @@
 #include <utf8proc.h>
 
 #include <climits>
-#include <ctime>
 
 #include "addons/files/local/line.h"
-#include "cli/shared/text.h"
+#include "config/text/escape.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::files {
 namespace {
@@ -25,17 +25,13 @@ std::string line_for(const Json& json) {
     return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-std::uint64_t wall_ms() {
-    return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
-}
-
 std::string landing_name(const std::string& typed) {
     utf8proc_uint8_t* const composed = utf8proc_NFC(bytes_of(typed).data());
     std::string name = composed == nullptr ? "" : reinterpret_cast<const char*>(composed);
     std::free(composed);
     if (name.empty() || name.size() > NAME_MAX || name == "." || name == ".." ||
         name == kWorkFolder || name.find('/') != std::string::npos ||
-        client::printable(typed) != typed)
+        config::printable(typed) != typed)
         throw Trouble("\"" + typed +
                       "\" cannot be the name: that is one line of up to 255 bytes without \"/\"; "
                       "give another with --as NAME");
@@ -79,10 +75,7 @@ bool Offer::is_newer_than(const Offer& other) const {
 }
 
 std::uint64_t Offer::created_ms() const {
-    std::tm time{};
-    const char* const rest = strptime(envelope.created.c_str(), "%Y-%m-%dT%H:%M:%S.", &time);
-    if (rest == nullptr) return 0;
-    return static_cast<std::uint64_t>(timegm(&time)) * 1000 + std::strtoul(rest, nullptr, 10);
+    return config::parse_timestamp(envelope.created).value_or(0);
 }
 
 std::uint64_t Offer::until_ms() const {

@@ -12,7 +12,6 @@ using client::Json;
 // What is no UTF-8 is replaced.
 std::string line_for(const Json& json);
 // Milliseconds since 1970.
-std::uint64_t wall_ms();
 
 // Under which a file lands: composed (NFC), so that two which look the same are. Throws Trouble if
 // it could lead elsewhere or break a line.

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/shared/text.h"
+#include "config/text/duration.h"
 
 namespace hearsay::files {
 
@@ -18,7 +18,7 @@ void need_disk(const std::string& folder, std::uint64_t size) {
     const std::uint64_t left = disk.f_bavail * disk.f_frsize;
     if (size + spared > left)
         throw Trouble("the disk is full: free " +
-                      client::bytes_text(static_cast<double>(size + spared - left)) + " more");
+                      config::bytes_text(static_cast<double>(size + spared - left)) + " more");
 }
 
 Pieces::Pieces(Places places, const Shape& shape, Found found)

@@ -1,25 +1,16 @@
 #include "addons/files/store/share.h"
 
-#include <fcntl.h>
-
 #include <cstdio>
-#include <ctime>
 #include <fstream>
 
-#include "cli/shared/text.h"
+#include "config/text/escape.h"
+#include "config/text/timestamp.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::files {
 namespace {
 
 constexpr const char* kStageNames[] = {"refused", "coming", "whole", "removed"};
-
-std::string time_text(std::uint64_t ms) {
-    const auto seconds = static_cast<std::time_t>(ms / 1000);
-    std::tm time{};
-    char text[32];
-    std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.", gmtime_r(&seconds, &time));
-    return text + std::to_string(1000 + ms % 1000).substr(1) + "Z";
-}
 
 Json facts_of(const Share& share) {
     Json json;
@@ -38,7 +29,8 @@ Json facts_of(const Share& share) {
 Json Share::shown() const {
     Json json = facts_of(*this);
     if (stage == Stage::coming && !problem.empty()) json["state"] = "stuck";
-    json["until"] = is_offered ? Json(time_text(offer.until_ms())) : Json();
+    json["until"] =
+        is_offered ? Json(config::time_text(static_cast<std::int64_t>(offer.until_ms()))) : Json();
     json["bytes"] = offer.shape ? offer.shape->size : 0;
     json["bytes_here"] = pieces ? pieces->bytes_here() : 0;
     json["path"] = stage == Stage::whole && !is_held ? Json(places.name) : Json();
@@ -57,11 +49,9 @@ void Share::save() const {
     json["owns_name"] = owns_name;
     json["notice"] = notice;
     json["offer"] = offer.payload();
-    const std::string fresh = places.record() + ".new";
-    write_at(open_file(fresh, O_WRONLY | O_CREAT | O_TRUNC), 0, bytes_of(line_for(json)));
-    make_durable(fresh);
-    move_path(fresh, places.record());
-    make_durable(places.work);
+    const std::string record = places.record();
+    if (const auto error = os::replace_file(record, line_for(json), 0644, os::Durability::synced))
+        fail("cannot write " + record, error.value());
 }
 
 Share Share::load(const std::string& work, const std::string& folder) {
@@ -88,7 +78,7 @@ Share Share::load(const std::string& work, const std::string& folder) {
 }
 
 void log_line(const std::string& text) {
-    std::fprintf(stderr, "%s\n", client::printable(text).c_str());
+    std::fprintf(stderr, "%s\n", config::printable(text).c_str());
 }
 
 }  // namespace hearsay::files

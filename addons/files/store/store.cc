@@ -8,7 +8,8 @@
 #include <set>
 
 #include "addons/files/local/line.h"
-#include "cli/shared/text.h"
+#include "config/text/duration.h"
+#include "os/clock.h"
 
 namespace hearsay::files {
 namespace {
@@ -224,7 +225,7 @@ void Store::end_draft(const std::string& draft, Clock::duration after) {
 
 bool Store::is_spent(const Share& share) const {
     if (share.stage == Stage::removed)
-        return wall_ms() > share.offer.created_ms() + kRemovalRememberedMs;
+        return os::unix_ms() > share.offer.created_ms() + kRemovalRememberedMs;
     if (share.stage == Stage::heard)
         return !share.is_offered || (share.is_held && !drafts_.contains(share.offer.draft));
     return !share.owns_name && Clock::now() > share.offered_at + kPartKept;
@@ -337,8 +338,8 @@ void Store::need_room(std::uint64_t room, std::uint64_t freed) const {
     const std::uint64_t left = room_ - std::min(room_, used() - freed);
     if (room > left)
         throw Trouble(
-            "it needs " + client::bytes_text(static_cast<double>(room)) + " and " +
-            client::bytes_text(static_cast<double>(left)) +
+            "it needs " + config::bytes_text(static_cast<double>(room)) + " and " +
+            config::bytes_text(static_cast<double>(left)) +
             " are left: raise files.room in hearsay.toml, or hearsay files --remove NAME");
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "addons/files/store/share.h"
+#include "os/clock.h"
 
 namespace hearsay::files {
 
@@ -81,7 +82,7 @@ private:
     std::list<Share> shares_;  // newest first
     std::map<std::string, Reservation> drafts_;
     std::uint64_t room_;
-    std::uint64_t serial_ = wall_ms() * 1000;  // for names that no earlier run has used
+    std::uint64_t serial_ = os::unix_ms() * 1000;  // for names that no earlier run has used
 };
 
 }  // namespace hearsay::files

@@ -8,7 +8,7 @@
 #include <openssl/ssl.h>
 #include <poll.h>
 
-#include "config/text/endpoint.h"
+#include "os/socket_address.h"
 
 namespace hearsay::files {
 namespace {
@@ -19,24 +19,6 @@ constexpr int kPeerLookMs = 200;  // how often a stream that waits sees whether 
 
 void set_option(const FileDescriptor& socket, int level, int option, int value) {
     setsockopt(socket.get(), level, option, &value, sizeof value);
-}
-
-FileDescriptor socket_for(const Endpoint& address, int flags) {
-    return FileDescriptor(
-        socket(address.is_ipv4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | flags, 0));
-}
-
-// `call` is bind or connect.
-int call_with(const Endpoint& address, const FileDescriptor& socket,
-              int (*call)(int, const sockaddr*, socklen_t)) {
-    if (address.is_ipv4()) {
-        sockaddr_in four{AF_INET, htons(address.port), {}, {}};
-        std::memcpy(&four.sin_addr, &address.address[12], sizeof four.sin_addr);
-        return call(socket.get(), reinterpret_cast<const sockaddr*>(&four), sizeof four);
-    }
-    sockaddr_in6 six{AF_INET6, htons(address.port), 0, {}, address.scope};
-    std::memcpy(&six.sin6_addr, address.address.data(), sizeof six.sin6_addr);
-    return call(socket.get(), reinterpret_cast<const sockaddr*>(&six), sizeof six);
 }
 
 PeerKey key_in(const X509* certificate) {
@@ -74,28 +56,13 @@ Tls::Tls() : context_(SSL_CTX_new(TLS_method()), SSL_CTX_free) {
     key_ = key_in(certificate.get());
 }
 
-FileDescriptor listen_at(Endpoint& address) {
-    FileDescriptor door = socket_for(address, 0);
-    if (!door.is_open() && address.with_port(0) == Endpoint{}) {  // a kernel without IPv6
-        address = Endpoint::ipv4(0, 0, 0, 0, address.port);
-        door = socket_for(address, 0);
-    }
-    set_option(door, SOL_SOCKET, SO_REUSEADDR, 1);
-    set_option(door, IPPROTO_IPV6, IPV6_V6ONLY, 0);
-    sockaddr_in6 bound{};  // has the port where sockaddr_in has it
-    socklen_t size = sizeof bound;
-    if (call_with(address, door, bind) != 0 || listen(door.get(), SOMAXCONN) != 0 ||
-        getsockname(door.get(), reinterpret_cast<sockaddr*>(&bound), &size) != 0)
-        fail("cannot listen on " + config::to_text(address) + " (files.port)");
-    address.port = ntohs(bound.sin6_port);
-    return door;
-}
-
 Stream Stream::dial(const Tls& tls, const Peers& peers, const PeerKey& key,
                     const Endpoint& address) {
-    FileDescriptor socket = socket_for(address, SOCK_NONBLOCK);
+    const int family = address.is_ipv4() ? AF_INET : AF_INET6;
+    const os::SocketAddress to(address, family);
+    FileDescriptor socket(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     pollfd ready{socket.get(), POLLOUT, 0};
-    if ((call_with(address, socket, connect) != 0 && errno != EINPROGRESS) ||
+    if ((connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS) ||
         poll(&ready, 1, kConnectMs) != 1 || ready.revents != POLLOUT)
         throw Broken("it cannot be reached");
     Stream stream(tls, peers, std::move(socket));

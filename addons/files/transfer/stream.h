@@ -24,9 +24,6 @@ private:
     PeerKey key_;
 };
 
-// Port 0 becomes the one that was chosen.
-FileDescriptor listen_at(Endpoint& address);
-
 // TLS 1.3 over TCP with one of the Peers, for as long as it is one. Calls block.
 class Stream {
 public:

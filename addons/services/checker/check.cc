@@ -12,6 +12,7 @@
 #include "addons/services/checker/probe.h"
 #include "addons/services/view/fields.h"
 #include "config/text/duration.h"
+#include "config/text/escape.h"
 #include "config/text/typed.h"
 
 namespace hearsay::services {
@@ -76,7 +77,7 @@ void Check::end_probe() {
 std::string Check::failure_for(int exit_code) const {
     if (exit_code == 0) return "";
     const std::string_view output = config::trimmed(output_);
-    const std::string line = harmless(config::trimmed(output.substr(0, output.find('\n'))));
+    const std::string line = config::harmless(config::trimmed(output.substr(0, output.find('\n'))));
     if (service_.check_command.empty() && !line.empty()) return line;
     return "exit " + std::to_string(exit_code) + (line.empty() ? "" : ": " + line);
 }

@@ -12,6 +12,7 @@
 #include "addons/services/names/table.h"
 #include "addons/services/view/offers.h"
 #include "config/text/endpoint.h"
+#include "os/atomic_file.h"
 
 namespace hearsay::services {
 namespace {
@@ -54,19 +55,15 @@ void NamesFile::advance() {
     }
     if (now < renew_at_) return;
     renew_at_ = now + kRenewPause;
-    if (!write(now))
-        std::fprintf(stderr, "cannot write %s: %s\n", path_.c_str(), std::strerror(errno));
+    if (const std::error_code error = write(now))
+        std::fprintf(stderr, "cannot write %s: %s\n", path_.c_str(), error.message().c_str());
 }
 
-bool NamesFile::write(Moment now) const {
-    const std::string draft = path_ + ".new";
+std::error_code NamesFile::write(Moment now) const {
     const std::string text = HEARSAY_NAMES_HEAD +
                              std::to_string((now + kGoodFor).time_since_epoch() / 1s) + "\n" +
                              lines_;
-    std::FILE* const file = std::fopen(draft.c_str(), "we");
-    if (file == nullptr) return false;
-    const bool is_written = fchmod(fileno(file), 0644) == 0 && std::fputs(text.c_str(), file) >= 0;
-    return std::fclose(file) == 0 && is_written && std::rename(draft.c_str(), path_.c_str()) == 0;
+    return os::replace_file(path_, text, 0644, os::Durability::lazy);
 }
 
 }  // namespace hearsay::services

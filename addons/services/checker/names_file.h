@@ -1,5 +1,7 @@
 #pragma once
 
+#include <system_error>
+
 #include "addons/services/view/lookout.h"
 
 namespace hearsay::services {
@@ -20,7 +22,7 @@ public:
     void advance();
 
 private:
-    bool write(Moment now) const;
+    std::error_code write(Moment now) const;
 
     std::string path_;
     Lookout& lookout_;

@@ -7,12 +7,11 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <list>
-#include <stdexcept>
 
 #include "addons/services/dns/answer.h"
 #include "config/text/endpoint.h"
+#include "os/listen.h"
 
 namespace hearsay::services {
 namespace {
@@ -20,35 +19,14 @@ namespace {
 constexpr std::size_t kQuerySizeMax = 1500;  // a name has 255 bytes; the rest is for EDNS
 constexpr std::size_t kCallersMax = 128;     // by TCP; the oldest makes way
 
-void switch_on(int fd, int level, int name) {
-    const int on = 1;
-    setsockopt(fd, level, name, &on, sizeof on);
-}
-
-int bind_to(int fd, const Endpoint& at) {
-    if (at.is_ipv4()) {
-        sockaddr_in address{AF_INET, htons(at.port), {}, {}};
-        std::memcpy(&address.sin_addr, &at.address[12], 4);
-        switch_on(fd, IPPROTO_IP, IP_PKTINFO);
-        return bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
-    }
-    sockaddr_in6 address{AF_INET6, htons(at.port), 0, {}, at.scope};
-    std::memcpy(&address.sin6_addr, at.address.data(), 16);
-    switch_on(fd, IPPROTO_IPV6, IPV6_V6ONLY);
-    switch_on(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO);
-    return bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
-}
-
-int listen_at(const Endpoint& at, int type) {
-    const int fd = socket(at.is_ipv4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK, 0);
-    if (fd >= 0) {
-        switch_on(fd, IPPROTO_IP, IP_FREEBIND);  // a bridge for containers may come later
-        if (type == SOCK_STREAM) switch_on(fd, SOL_SOCKET, SO_REUSEADDR);
-        if (bind_to(fd, at) == 0 && (type == SOCK_DGRAM || listen(fd, SOMAXCONN) == 0)) return fd;
-    }
-    const std::string why = std::strerror(errno);
-    throw std::runtime_error("cannot listen on " + config::to_text(at) + ": " + why +
-                             "; choose another --listen in /etc/default/hearsay-dns");
+// For as long as the process lives.
+int open_dns_socket(const Endpoint& at, int type) {
+    const os::ListenOptions options{.setting = "--listen in /etc/default/hearsay-dns",
+                                    .type = type,
+                                    .is_blocking = false,
+                                    .is_dual_stack = false,
+                                    .may_appear_later = true};  // as a bridge for containers does
+    return os::listen_at(at, options).socket.release();
 }
 
 // What the kernel tells of the address that was asked goes back with the reply, as its source.
@@ -117,7 +95,7 @@ void serve_dns(const std::vector<Endpoint>& addresses, const std::string& names_
     std::vector<pollfd> listening;  // UDP and TCP in turn
     for (const Endpoint& at : addresses) {
         for (const int type : {SOCK_DGRAM, SOCK_STREAM})
-            listening.push_back({listen_at(at, type), POLLIN, 0});
+            listening.push_back({open_dns_socket(at, type), POLLIN, 0});
         std::fprintf(stderr, "hearsay-dns: answers on %s\n", config::to_text(at).c_str());
     }
     for (std::list<Caller> callers;;) {

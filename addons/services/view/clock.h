@@ -1,7 +1,8 @@
 #pragma once
 
 #include <chrono>
-#include <ctime>
+
+#include "os/clock.h"
 
 namespace hearsay::services {
 
@@ -11,9 +12,10 @@ using Moment = std::chrono::time_point<std::chrono::steady_clock, Span>;
 
 // Goes on while this host is suspended, as the other hosts do.
 inline Moment moment_now() {
-    timespec time{};
-    clock_gettime(CLOCK_BOOTTIME, &time);
-    return Moment(Span(time.tv_sec * 1000 + time.tv_nsec / 1'000'000));
+    return Moment(std::chrono::floor<Span>(os::monotonic_now().time_since_epoch()));
 }
+
+// Signed, because records compare the times of different hosts.
+inline std::int64_t wall_ms() { return static_cast<std::int64_t>(os::unix_ms()); }
 
 }  // namespace hearsay::services

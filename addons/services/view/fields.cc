@@ -1,19 +1,17 @@
 #include "addons/services/view/fields.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
-#include <ctime>
 
 #include "client/json_scan.h"
-#include "config/text/encoding.h"
+#include "config/text/escape.h"
 
 namespace hearsay::services {
 namespace {
 
 std::string json_string(std::string_view text) {
     std::string result;
-    client::append_json_text(result, harmless(text));
+    client::append_json_text(result, config::harmless(text));
     return result;
 }
 
@@ -73,31 +71,6 @@ std::string json_list(const std::vector<std::string>& values) {
     std::string list = "[";
     for (const std::string& value : values) list.append(list.size() > 1 ? "," : "").append(value);
     return list + "]";
-}
-
-std::string harmless(std::string_view text) {
-    std::string result;
-    while (!text.empty()) {
-        const std::size_t size = config::utf8_size(text);
-        const std::string_view character = text.substr(0, size);
-        const bool is_control = character < " " || (character >= "\x7f" && character < "\xc2\xa0");
-        result += is_control ? "?" : character;
-        text.remove_prefix(std::max<std::size_t>(size, 1));
-    }
-    return result;
-}
-
-std::int64_t wall_ms() {
-    return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
-}
-
-std::string time_text(std::int64_t ms) {
-    const std::time_t seconds = ms / 1000;
-    std::tm parts{};
-    gmtime_r(&seconds, &parts);
-    char text[40] = "";
-    std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.", &parts);
-    return text + std::to_string(1000 + ms % 1000).substr(1) + "Z";
 }
 
 std::string random_token() {

@@ -31,12 +31,7 @@ private:
 };
 
 std::string json_list(const std::vector<std::string>& values);
-// Fit for a log and for JSON, as Fields::text makes it.
-std::string harmless(std::string_view text);
 
-// Milliseconds since 1970 on this host's clock, and those as RFC 3339.
-std::int64_t wall_ms();
-std::string time_text(std::int64_t ms);
 // Tells one run of a program from all others.
 std::string random_token();
 

@@ -5,6 +5,7 @@
 #include "addons/services/view/fields.h"
 #include "config/services/services.h"
 #include "config/text/endpoint.h"
+#include "config/text/timestamp.h"
 
 namespace hearsay::services {
 namespace {
@@ -49,7 +50,7 @@ std::optional<Offer> read_offer(const Picture& picture, const std::string& key,
     offer.addresses =
         addresses_among(address.empty() ? offer.host.addresses : std::vector{address}, offer.port);
     const std::int64_t since = number_at(said.text, "since");
-    offer.since = since == 0 ? said.since : time_text(since);
+    offer.since = since == 0 ? said.since : config::time_text(since);
     offer.is_allowed = picture.allows(id, key);
     offer.why_not = why_not_offered(picture, offer, said);
     return offer;

@@ -19,7 +19,7 @@ struct ReadersFile::Shared {
         const std::lock_guard lock(mutex);
         if (has_ended) return "";  // what the last one has written is newer
         has_ended = is_last;
-        return write_state(path, kReadersKind, content, Durability::lazy);
+        return write_state(path, kReadersKind, content, os::Durability::lazy);
     }
 
     const std::string path;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "base/utf8.h"
 #include "daemon/gossip/statements/clock.h"
 #include "wire/signed_bytes.h"
 
@@ -52,7 +53,7 @@ Bytes Board::save() const {
 
 std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
     if (!wire::is_valid_topic(order.key)) return refusals::kBadKey;
-    if (!wire::is_utf8(order.text)) return refusals::kBadValue;
+    if (!is_utf8(order.text)) return refusals::kBadValue;
     if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
     if (is_clock_skewed(core_, links_)) return refusals::kClockSkewedForValue;
     if (const auto refused = keeping_.refuse_own(order.key))

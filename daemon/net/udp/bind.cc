@@ -10,7 +10,7 @@
 #include "config/text/endpoint.h"
 #include "daemon/loop/startup_error.h"
 #include "daemon/net/udp/socket.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -67,7 +67,7 @@ bool has_only_group_sockets(std::uint16_t port) {
         std::getline(lines, line);  // the headings
         while (std::getline(lines, line)) {
             const auto local = parse_proc_udp_line(line);
-            if (local && local->port == port && !is_multicast(*local)) return false;
+            if (local && local->port == port && !os::is_multicast(*local)) return false;
         }
     }
     return true;
@@ -96,7 +96,7 @@ bool has_only_group_sockets(std::uint16_t port) {
     }
 }
 
-int bind_to(int fd, const SocketAddress& address) {
+int bind_to(int fd, const os::SocketAddress& address) {
     return bind(fd, address.get(), address.size) == 0 ? 0 : errno;
 }
 
@@ -123,29 +123,29 @@ std::optional<Endpoint> parse_proc_udp_line(std::string_view line) {
     return endpoint;
 }
 
-FileDescriptor bind_udp(const Endpoint& at, const BufferSizes& buffers) {
+os::FileDescriptor bind_udp(const Endpoint& at, const BufferSizes& buffers) {
     const int family = at.is_ipv4() ? AF_INET : AF_INET6;
-    FileDescriptor fd(socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    os::FileDescriptor fd(socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd.is_open()) {
         const int error = errno;
-        if (family == AF_INET6 && is_unspecified(at) && error == EAFNOSUPPORT)
+        if (family == AF_INET6 && os::is_unspecified(at) && error == EAFNOSUPPORT)
             return bind_udp(Endpoint::ipv4(0, 0, 0, 0, at.port), buffers);
         refuse(at, error);
     }
     if (family == AF_INET6)
-        set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, is_unspecified(at) ? 0 : 1);
+        set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, os::is_unspecified(at) ? 0 : 1);
     set_options(fd.get(), family);
     set_buffers(fd.get(), buffers);
 
     // Without SO_REUSEADDR first: of two daemons on one port the second must be told.
-    const SocketAddress address(at, family);
+    const os::SocketAddress address(at, family);
     int error = bind_to(fd.get(), address);
     if (error == EADDRINUSE && has_only_group_sockets(at.port)) {
         set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
         error = bind_to(fd.get(), address);
     }
     // "::" cannot be bound where IPv6 is switched off by sysctl.
-    if (error == EADDRNOTAVAIL && family == AF_INET6 && is_unspecified(at))
+    if (error == EADDRNOTAVAIL && family == AF_INET6 && os::is_unspecified(at))
         return bind_udp(Endpoint::ipv4(0, 0, 0, 0, at.port), buffers);
     if (error != 0) refuse(at, error);
     // Now that we have it alone, sockets bound to the beacon groups may share it.

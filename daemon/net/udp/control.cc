@@ -5,7 +5,7 @@
 
 #include <cstring>
 
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -40,11 +40,11 @@ ReceivedControl read_control(msghdr& header) {
     for (cmsghdr* c = CMSG_FIRSTHDR(&header); c != nullptr; c = CMSG_NXTHDR(&header, c)) {
         if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_PKTINFO) {
             const auto packet = payload_of<in6_pktinfo>(c);
-            result.to = {endpoint_of(packet.ipi6_addr, 0, packet.ipi6_ifindex),
+            result.to = {os::endpoint_of(packet.ipi6_addr, 0, packet.ipi6_ifindex),
                          packet.ipi6_ifindex};
         } else if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
             const auto packet = payload_of<in_pktinfo>(c);
-            result.to = {endpoint_of(packet.ipi_addr, 0),
+            result.to = {os::endpoint_of(packet.ipi_addr, 0),
                          static_cast<std::uint32_t>(packet.ipi_ifindex)};
         } else if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SO_RXQ_OVFL) {
             result.dropped = payload_of<std::uint32_t>(c);
@@ -57,16 +57,16 @@ ReceivedControl read_control(msghdr& header) {
 }
 
 std::size_t write_source(std::uint8_t* control, const Endpoint& to, const LocalAddress& from) {
-    if (is_unspecified(from.address) && from.interface == 0) return 0;
+    if (os::is_unspecified(from.address) && from.interface == 0) return 0;
     if (to.is_ipv4()) {
         in_pktinfo packet{};
         packet.ipi_ifindex = static_cast<int>(from.interface);
-        if (from.address.is_ipv4()) packet.ipi_spec_dst = ipv4_of(from.address);
+        if (from.address.is_ipv4()) packet.ipi_spec_dst = os::ipv4_of(from.address);
         return put(control, IPPROTO_IP, IP_PKTINFO, packet);
     }
     in6_pktinfo packet{};
     packet.ipi6_ifindex = from.interface;
-    if (!from.address.is_ipv4()) packet.ipi6_addr = ipv6_of(from.address);
+    if (!from.address.is_ipv4()) packet.ipi6_addr = os::ipv6_of(from.address);
     return put(control, IPPROTO_IPV6, IPV6_PKTINFO, packet);
 }
 

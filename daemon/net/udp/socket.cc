@@ -7,7 +7,7 @@
 #include <cstring>
 
 #include "base/insist.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 namespace hearsay::host {
 namespace {
@@ -22,9 +22,9 @@ int family_of(int fd) {
 }
 
 Endpoint bound_address_of(int fd) {
-    SocketAddress address;
+    os::SocketAddress address;
     INSIST(getsockname(fd, address.get(), &address.size) == 0);
-    return endpoint_of(address.get());
+    return os::endpoint_of(address.get());
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ UdpSocketCounts& UdpSocketCounts::operator+=(const UdpSocketCounts& other) {
     return *this;
 }
 
-UdpSocket::UdpSocket(Loop& loop, FileDescriptor fd,
+UdpSocket::UdpSocket(Loop& loop, os::FileDescriptor fd,
                      std::function<void(const Datagram&)> on_datagram, const UdpShape& shape)
     : fd_(std::move(fd)),
       family_(family_of(fd_.get())),
@@ -114,7 +114,7 @@ void UdpSocket::receive_message(std::size_t i) {
         counts_.too_large += count;
         return;
     }
-    Datagram datagram{endpoint_of(inbox_.from(i)), control.to, {}};
+    Datagram datagram{os::endpoint_of(inbox_.from(i)), control.to, {}};
     ByteView rest = inbox_.bytes(i);
     for (std::size_t left = count; left > 0; --left) {
         datagram.bytes = rest.first(std::min(step, rest.size()));
@@ -254,7 +254,7 @@ UdpSendQueue::Route& UdpSendQueue::route_for(const Endpoint& to, const LocalAddr
     if (route_count_ == routes_.size()) routes_.emplace_back();
     last_used_ = route_count_++;
     Route& route = routes_[last_used_];
-    route.address = SocketAddress(to, family_);
+    route.address = os::SocketAddress(to, family_);
     route.to = to;
     route.from = from;
     route.control_size = write_source(route.control.data(), to, from);

@@ -11,10 +11,10 @@
 
 #include "base/bytes.h"
 #include "base/endpoint.h"
-#include "daemon/loop/file_descriptor.h"
 #include "daemon/loop/loop.h"
 #include "daemon/net/udp/control.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/file_descriptor.h"
+#include "os/socket_address.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -108,7 +108,7 @@ private:
         std::uint16_t size = 0;  // of the whole datagram
     };
     struct Route {
-        SocketAddress address;
+        os::SocketAddress address;
         Endpoint to;
         LocalAddress from;
         alignas(cmsghdr) SendControl control;
@@ -204,7 +204,7 @@ public:
 
     // `fd` is a bound, non-blocking UDP socket as bind_udp() makes them. Memory: UdpShape::batch
     // times 8.4 KB, or kLargeBatch times 64 KiB; only what datagrams have reached is real.
-    UdpSocket(Loop& loop, FileDescriptor fd, std::function<void(const Datagram&)> on_datagram,
+    UdpSocket(Loop& loop, os::FileDescriptor fd, std::function<void(const Datagram&)> on_datagram,
               const UdpShape& shape = {});
     UdpSocket(const UdpSocket&) = delete;
     UdpSocket& operator=(const UdpSocket&) = delete;
@@ -236,7 +236,7 @@ private:
     void note_failed(int error);
     void watch();
 
-    FileDescriptor fd_;
+    os::FileDescriptor fd_;
     int family_;
     Endpoint bound_;
     std::function<void(const Datagram&)> on_datagram_;
@@ -257,7 +257,7 @@ struct BufferSizes {
 
 // A bound, non-blocking UDP socket with packet info, overflow counts and DF set up. "::" takes
 // IPv4 too, and becomes 0.0.0.0 where the kernel has no IPv6. Throws StartupError.
-FileDescriptor bind_udp(const Endpoint& at, const BufferSizes& buffers);
+os::FileDescriptor bind_udp(const Endpoint& at, const BufferSizes& buffers);
 // The size of the receive buffer as granted, in the measure of the request (the kernel doubles
 // it for its own bookkeeping).
 std::uint64_t receive_buffer_of(int fd);

@@ -4,6 +4,7 @@
 #include <random>
 #include <vector>
 
+#include "base/utf8.h"
 #include "tests/catch.h"
 
 namespace hearsay::client {

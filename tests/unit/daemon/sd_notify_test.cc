@@ -6,7 +6,7 @@
 
 #include <cstring>
 
-#include "daemon/loop/file_descriptor.h"
+#include "os/file_descriptor.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/temporary_folder.h"
 
@@ -36,7 +36,7 @@ public:
     }
 
 private:
-    FileDescriptor fd_;
+    os::FileDescriptor fd_;
 };
 
 }  // namespace

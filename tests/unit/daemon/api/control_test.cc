@@ -40,8 +40,8 @@ config::Api api_at(const std::string& path) {
 
 const std::function<void(std::string_view)> kQuiet = [](std::string_view) {};
 
-FileDescriptor connected(const std::string& path) {
-    FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+os::FileDescriptor connected(const std::string& path) {
+    os::FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     std::memcpy(address.sun_path, path.data(), path.size());
@@ -66,7 +66,7 @@ struct Fixture {
         for (int i = 0; i < count; ++i) loop.run_once();
     }
     // Everything that can be read without waiting; "<end>" at the end.
-    std::string read(const FileDescriptor& fd) {
+    std::string read(const os::FileDescriptor& fd) {
         turn();
         std::string all;
         std::array<char, 65536> buffer;
@@ -77,7 +77,7 @@ struct Fixture {
         }
         return size == 0 ? all + "<end>" : all;
     }
-    static void write(const FileDescriptor& fd, std::string_view bytes) {
+    static void write(const os::FileDescriptor& fd, std::string_view bytes) {
         REQUIRE(send(fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
                 static_cast<ssize_t>(bytes.size()));
     }
@@ -87,14 +87,14 @@ struct Fixture {
 
 TEST_CASE("requests over the socket are answered") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"ping\",\"id\":1}\n{\"op\":\"ping\",\"id\":2}\n");
     CHECK(f.read(client) == "{\"id\":1,\"ok\":true}\n{\"id\":2,\"ok\":true}\n");
 }
 
 TEST_CASE("a client that shuts its sending side down is answered and then closed") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"ping\"}\n");
     shutdown(client.get(), SHUT_WR);
     CHECK(f.read(client) == "{\"ok\":true}\n<end>");
@@ -103,7 +103,7 @@ TEST_CASE("a client that shuts its sending side down is answered and then closed
 
 TEST_CASE("who reads from the store is woken when there is more, and gets all of it") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"subscribe\",\"topics\":[\"t\"],\"ordered\":true}\n");
     CHECK(f.read(client) == "{\"ok\":true}\n");
     // Nobody says so: order may have waited for the time to pass.
@@ -120,8 +120,8 @@ TEST_CASE("who reads from the store is woken when there is more, and gets all of
 
 TEST_CASE("a message reaches every subscriber over its socket") {
     Fixture f;
-    const FileDescriptor one = connected(f.path);
-    const FileDescriptor two = connected(f.path);
+    const os::FileDescriptor one = connected(f.path);
+    const os::FileDescriptor two = connected(f.path);
     for (const auto* const client : {&one, &two}) {
         Fixture::write(*client, "{\"op\":\"subscribe\",\"topics\":[\"t\"]}\n");
         f.read(*client);
@@ -134,8 +134,8 @@ TEST_CASE("a message reaches every subscriber over its socket") {
 
 TEST_CASE("a reader that never reads costs a bounded queue and does not slow another") {
     Fixture f;
-    const FileDescriptor slow = connected(f.path);
-    const FileDescriptor quick = connected(f.path);
+    const os::FileDescriptor slow = connected(f.path);
+    const os::FileDescriptor quick = connected(f.path);
     for (const auto* const client : {&slow, &quick}) {
         Fixture::write(*client, "{\"op\":\"subscribe\",\"topics\":[\"t\"]}\n");
         f.read(*client);
@@ -152,11 +152,11 @@ TEST_CASE("a reader that never reads costs a bounded queue and does not slow ano
 
 TEST_CASE("a connection over the limit is told so and closed") {
     Fixture f(2);
-    const FileDescriptor one = connected(f.path);
-    std::vector<FileDescriptor> others;
+    const os::FileDescriptor one = connected(f.path);
+    std::vector<os::FileDescriptor> others;
     for (std::size_t i = 1; i < 2 + ApiPlaces::kKept; ++i) others.push_back(connected(f.path));
     f.turn(10);
-    const FileDescriptor three = connected(f.path);
+    const os::FileDescriptor three = connected(f.path);
     const std::string answer = f.read(three);
     CHECK_THAT(answer, Catch::Contains("too_many_clients") && Catch::EndsWith("<end>"));
     CHECK_THAT(answer, Catch::Contains("66 of them from the user "));
@@ -166,7 +166,7 @@ TEST_CASE("a connection over the limit is told so and closed") {
 
 TEST_CASE("a size that cannot be understood is answered and the connection closed") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"publish\",\"topic\":\"t\",\"size\":-1}\n");
     CHECK_THAT(f.read(client), Catch::Contains("bad_size") && Catch::EndsWith("<end>"));
     CHECK(f.control->client_count() == 0);
@@ -174,7 +174,7 @@ TEST_CASE("a size that cannot be understood is answered and the connection close
 
 TEST_CASE("leave is answered before the daemon stops") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"leave\"}\n");
     CHECK(f.read(client) == "{\"ok\":true}\n");
     CHECK(f.target->calls == std::vector<std::string>{"stop"});
@@ -183,7 +183,7 @@ TEST_CASE("leave is answered before the daemon stops") {
 TEST_CASE("a publish that waited is taken up when there is room") {
     Fixture f;
     f.target->room = 0;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"publish\",\"topic\":\"t\",\"size\":1}\nx");
     f.turn();
     CHECK(f.target->published.empty());
@@ -198,7 +198,7 @@ TEST_CASE("a publish that waited is taken up when there is room") {
 
 TEST_CASE("many more publishes than may wait are all answered") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     std::string requests;
     for (int i = 0; i < 3000; ++i) requests += "{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n";
     std::size_t sent = 0;
@@ -218,7 +218,7 @@ TEST_CASE("many more publishes than may wait are all answered") {
 
 TEST_CASE("stopping closes the connections and removes the socket") {
     Fixture f;
-    const FileDescriptor client = connected(f.path);
+    const os::FileDescriptor client = connected(f.path);
     f.turn();
     f.control->stop();
     CHECK(f.read(client) == "<end>");
@@ -249,13 +249,13 @@ TEST_CASE("one user's many connections shut out neither root nor others, nor the
 
 TEST_CASE("a socket file that somebody removes comes back by itself") {
     Fixture f;
-    const FileDescriptor before = connected(f.path);
+    const os::FileDescriptor before = connected(f.path);
     f.turn();
     std::filesystem::remove(f.path);
     const Instant start = Loop::now();
     while (!std::filesystem::exists(f.path) && Loop::now() - start < std::chrono::seconds(5))
         f.turn(1);
-    const FileDescriptor after = connected(f.path);
+    const os::FileDescriptor after = connected(f.path);
     for (const auto* const client : {&before, &after}) {
         Fixture::write(*client, "{\"op\":\"ping\"}\n");
         CHECK(f.read(*client) == "{\"ok\":true}\n");
@@ -303,7 +303,7 @@ TEST_CASE("a socket that nothing listens on is replaced") {
     TemporaryFolder folder;
     const config::Api api = api_at(folder.path + "/api.sock");
     {
-        FileDescriptor dead(socket(AF_UNIX, SOCK_STREAM, 0));
+        os::FileDescriptor dead(socket(AF_UNIX, SOCK_STREAM, 0));
         sockaddr_un address{};
         address.sun_family = AF_UNIX;
         std::memcpy(address.sun_path, api.socket.data(), api.socket.size());
@@ -345,8 +345,8 @@ TEST_CASE("a path too long for a socket is refused by name") {
 TEST_CASE("the kernel says who is connected") {
     int ends[2];
     REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
-    const FileDescriptor one(ends[0]);
-    const FileDescriptor two(ends[1]);
+    const os::FileDescriptor one(ends[0]);
+    const os::FileDescriptor two(ends[1]);
     Peer peer;
     REQUIRE(read_peer(one.get(), peer));
     CHECK(peer.uid == getuid());

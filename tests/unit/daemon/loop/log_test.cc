@@ -1,12 +1,12 @@
-#include "daemon/loop/log.h"
+#include "os/log.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
 #include <vector>
 
-#include "daemon/loop/file_descriptor.h"
-#include "daemon/loop/log_output.h"
+#include "os/file_descriptor.h"
+#include "os/log_output.h"
 #include "tests/catch.h"
 
 using namespace hearsay;
@@ -27,7 +27,7 @@ struct Fixture {
     Instant now{1h};
     bool has_room = true;
     std::vector<std::string> lines;
-    Log log;
+    os::Log log;
 };
 
 }  // namespace
@@ -114,13 +114,13 @@ TEST_CASE("a peer cannot forge a line", "[host][log]") {
 }
 
 TEST_CASE("the journal is known by device and inode", "[host][log]") {
-    const FileDescriptor fd(open("/dev/null", O_WRONLY));
+    const os::FileDescriptor fd(open("/dev/null", O_WRONLY));
     struct stat status {};
     REQUIRE(fstat(fd.get(), &status) == 0);
     const std::string stream = std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino);
-    REQUIRE(is_journal(fd.get(), stream.c_str()));
-    REQUIRE_FALSE(is_journal(fd.get(), "1:2"));
-    REQUIRE_FALSE(is_journal(fd.get(), nullptr));
+    REQUIRE(os::is_journal(fd.get(), stream.c_str()));
+    REQUIRE_FALSE(os::is_journal(fd.get(), "1:2"));
+    REQUIRE_FALSE(os::is_journal(fd.get(), nullptr));
 }
 
 TEST_CASE("lines that found no room are counted once there is some", "[host][log]") {
@@ -142,9 +142,9 @@ TEST_CASE("lines that found no room are counted once there is some", "[host][log
 TEST_CASE("a pipe that nobody reads takes what it has room for, and no time", "[host][log]") {
     int ends[2];
     REQUIRE(pipe(ends) == 0);
-    const FileDescriptor reader(ends[0]);
-    const FileDescriptor writer(ends[1]);
-    LogOutput output(writer.get());
+    const os::FileDescriptor reader(ends[0]);
+    const os::FileDescriptor writer(ends[1]);
+    os::LogOutput output(writer.get());
     const std::string line = std::string(999, 'x') + "\n";
     int written = 0;
     while (output.write(line)) ++written;

@@ -13,8 +13,8 @@ namespace {
 
 const Endpoint kLoopback = Endpoint::ipv4(127, 0, 0, 1, 99);
 
-Log silent_log() {
-    return Log(
+os::Log silent_log() {
+    return os::Log(
         config::LogLevel::debug, false, [] { return Instant{}; },
         [](std::string_view) { return true; });
 }
@@ -86,7 +86,7 @@ TEST_CASE("look-ups at once are bounded", "[host][resolver]") {
 
 TEST_CASE("numeric seeds are told once", "[host][seeds]") {
     Loop loop;
-    Log log = silent_log();
+    os::Log log = silent_log();
     std::vector<Endpoint> told;
     Seeds seeds(
         loop, log, [&](const Endpoint& at) { told.push_back(at); },
@@ -99,7 +99,7 @@ TEST_CASE("numeric seeds are told once", "[host][seeds]") {
 
 TEST_CASE("another engine is told all seeds again", "[host][seeds]") {
     Loop loop;
-    Log log = silent_log();
+    os::Log log = silent_log();
     int told = 0;
     Seeds seeds(
         loop, log, [&](const Endpoint&) { ++told; },
@@ -111,7 +111,7 @@ TEST_CASE("another engine is told all seeds again", "[host][seeds]") {
 
 TEST_CASE("a seed nobody could dial is not told", "[host][seeds]") {
     Loop loop;
-    Log log = silent_log();
+    os::Log log = silent_log();
     Seeds seeds(
         loop, log, [](const Endpoint&) { FAIL(); },
         [](const std::vector<Endpoint>&) { return false; });
@@ -121,7 +121,7 @@ TEST_CASE("a seed nobody could dial is not told", "[host][seeds]") {
 
 TEST_CASE("a seed by name is looked up", "[host][seeds]") {
     Loop loop;
-    Log log = silent_log();
+    os::Log log = silent_log();
     std::vector<Endpoint> told;
     Seeds seeds(
         loop, log,

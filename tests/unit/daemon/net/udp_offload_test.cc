@@ -6,7 +6,7 @@
 #include <random>
 
 #include "daemon/net/udp/socket.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 #include "tests/catch.h"
 #include "tests/support/skip.h"
 
@@ -169,7 +169,7 @@ TEST_CASE("segments longer than any datagram of ours are counted and dropped", "
     SKIP_UNLESS(setsockopt(fd, SOL_UDP, UDP_SEGMENT, &segment, sizeof segment) == 0,
                 "no UDP offload");
     const Bytes three(3 * static_cast<std::size_t>(segment), 1);
-    const SocketAddress to(a.udp.bound(), AF_INET);
+    const os::SocketAddress to(a.udp.bound(), AF_INET);
     REQUIRE(sendto(fd, three.data(), three.size(), 0, to.get(), to.size) ==
             static_cast<ssize_t>(three.size()));
     close(fd);

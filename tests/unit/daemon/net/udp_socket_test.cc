@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "daemon/loop/startup_error.h"
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 #include "tests/catch.h"
 
 using namespace hearsay;
@@ -167,7 +167,7 @@ TEST_CASE("a datagram longer than any of ours is counted and dropped", "[host][u
     Socket a(loop, kLoopback, {}, {.may_offload = GENERATE(false, true)});
     const Bytes large(UdpSocket::kDatagramMax + 1, 1);
     const int fd = socket(AF_INET, SOCK_DGRAM, 0);
-    const SocketAddress to(a.udp.bound(), AF_INET);
+    const os::SocketAddress to(a.udp.bound(), AF_INET);
     REQUIRE(sendto(fd, large.data(), large.size(), 0, to.get(), to.size) ==
             static_cast<ssize_t>(large.size()));
     REQUIRE(sendto(fd, large.data(), large.size() - 1, 0, to.get(), to.size) > 0);
@@ -243,7 +243,7 @@ TEST_CASE("what the kernel drops for want of room is counted", "[host][udp][nati
 }
 
 TEST_CASE("datagrams are never cut into fragments", "[host][udp]") {
-    const FileDescriptor fd = bind_udp(Endpoint{}, {});
+    const os::FileDescriptor fd = bind_udp(Endpoint{}, {});
     int v4 = -1;
     int v6 = -1;
     socklen_t size = sizeof v4;
@@ -254,7 +254,7 @@ TEST_CASE("datagrams are never cut into fragments", "[host][udp]") {
 }
 
 TEST_CASE("the receive buffer is told as it was granted", "[host][udp]") {
-    const FileDescriptor fd = bind_udp(kLoopback, {.receive = 100'000});
+    const os::FileDescriptor fd = bind_udp(kLoopback, {.receive = 100'000});
     REQUIRE(receive_buffer_of(fd.get()) == 100'000);
 }
 
@@ -288,12 +288,12 @@ TEST_CASE("socket addresses and endpoints are the same thing twice", "[host][udp
     link_local.port = 7;
     link_local.scope = 3;
     for (const Endpoint& endpoint : {kLoopback.with_port(5), loopback_v6(), link_local})
-        REQUIRE(endpoint_of(SocketAddress(endpoint, AF_INET6).get()) == endpoint);
-    REQUIRE(endpoint_of(SocketAddress(kLoopback.with_port(5), AF_INET).get()) ==
+        REQUIRE(os::endpoint_of(os::SocketAddress(endpoint, AF_INET6).get()) == endpoint);
+    REQUIRE(os::endpoint_of(os::SocketAddress(kLoopback.with_port(5), AF_INET).get()) ==
             kLoopback.with_port(5));
 }
 
 TEST_CASE("only link-local endpoints keep a scope", "[host][udp]") {
-    const in6_addr address = ipv6_of(loopback_v6());
-    REQUIRE(endpoint_of(address, 1, 9).scope == 0);
+    const in6_addr address = os::ipv6_of(loopback_v6());
+    REQUIRE(os::endpoint_of(address, 1, 9).scope == 0);
 }

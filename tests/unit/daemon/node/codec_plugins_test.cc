@@ -5,8 +5,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "daemon/loop/log.h"
 #include "daemon/loop/startup_error.h"
+#include "os/log.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/temporary_folder.h"
 #include "wire/codec_plugin.h"
@@ -35,8 +35,9 @@ struct Made {
 
 Made make(std::vector<std::string> codecs, std::vector<std::string> plugins) {
     Made made;
-    Log log(config::LogLevel::info, false, [] { return Instant{}; },
-            [&](std::string_view line) { return made.log += line, true; });
+    os::Log log(
+        config::LogLevel::info, false, [] { return Instant{}; },
+        [&](std::string_view line) { return made.log += line, true; });
     config::Wire wire;
     wire.codecs = std::move(codecs);
     wire.plugins = std::move(plugins);

@@ -4,9 +4,9 @@
 
 #include "crypto/network.h"
 #include "crypto/random.h"
-#include "daemon/loop/log.h"
 #include "daemon/loop/loop.h"
 #include "daemon/node/findings.h"
+#include "os/log.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/temporary_folder.h"
 

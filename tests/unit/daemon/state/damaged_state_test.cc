@@ -72,8 +72,8 @@ struct UsedFolder {
     TemporaryFolder folder;
     config::Config config;
     std::vector<std::string> lines;
-    Log log{config::LogLevel::warning, false, [] { return Instant{}; },
-            [this](std::string_view line) { return lines.emplace_back(line), true; }};
+    os::Log log{config::LogLevel::warning, false, [] { return Instant{}; },
+                [this](std::string_view line) { return lines.emplace_back(line), true; }};
     bool is_in_network = false;
     std::string saved;
     std::uint64_t epoch = 0;

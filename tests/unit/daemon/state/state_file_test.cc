@@ -50,7 +50,7 @@ TEST_CASE("a state file comes back as it was written", "[host][state]") {
     const TemporaryFolder folder;
     Bytes content(1000);
     for (std::size_t i = 0; i < content.size(); ++i) content[i] = static_cast<std::uint8_t>(i);
-    REQUIRE(write_state(folder / "s", "things", content, Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", content, os::Durability::synced).empty());
     const auto read = read_state(folder / "s", "things", 1000);
     REQUIRE(read);
     REQUIRE(*read == content);
@@ -58,7 +58,7 @@ TEST_CASE("a state file comes back as it was written", "[host][state]") {
 
 TEST_CASE("an empty state file is whole", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", {}, Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", {}, os::Durability::lazy).empty());
     const auto read = read_state(folder / "s", "things", 0);
     REQUIRE(read);
     REQUIRE(read->empty());
@@ -66,7 +66,7 @@ TEST_CASE("an empty state file is whole", "[host][state]") {
 
 TEST_CASE("a state file is nobody else's to read", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("x"), Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("x"), os::Durability::synced).empty());
     struct stat status {};
     REQUIRE(stat((folder / "s").c_str(), &status) == 0);
     REQUIRE((status.st_mode & 0777) == 0600);
@@ -81,7 +81,7 @@ TEST_CASE("a state file that is not there is told apart from a damaged one", "[h
 
 TEST_CASE("every changed byte of a state file is noticed", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), os::Durability::lazy).empty());
     const std::string good = text_in(folder / "s");
     for (std::size_t i = 0; i < good.size(); ++i) {
         std::string bad = good;
@@ -94,7 +94,7 @@ TEST_CASE("every changed byte of a state file is noticed", "[host][state]") {
 
 TEST_CASE("a state file cut at any place is noticed", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), os::Durability::lazy).empty());
     const std::string good = text_in(folder / "s");
     for (std::size_t size = 0; size < good.size(); ++size) {
         overwrite(folder / "s", good.substr(0, size));
@@ -104,7 +104,7 @@ TEST_CASE("a state file cut at any place is noticed", "[host][state]") {
 
 TEST_CASE("a state file of one kind is not taken for another", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("7"), Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("7"), os::Durability::lazy).empty());
     REQUIRE(read_state(folder / "s", "epoch", 10).error() == StateFileError::damaged);
 }
 
@@ -117,11 +117,11 @@ TEST_CASE("a file beyond the limit is refused, one at the limit is read", "[host
 
 TEST_CASE("when the disk is full the old file stays and nothing is left behind", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("old"), Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("old"), os::Durability::synced).empty());
     {
         const FileSizeLimit limit(4096);
         const Bytes large(100'000, 1);
-        REQUIRE_THAT(write_state(folder / "s", "things", large, Durability::synced),
+        REQUIRE_THAT(write_state(folder / "s", "things", large, os::Durability::synced),
                      Catch::Contains("File too large"));
     }
     REQUIRE(*read_state(folder / "s", "things", 10) == Bytes{'o', 'l', 'd'});
@@ -131,13 +131,13 @@ TEST_CASE("when the disk is full the old file stays and nothing is left behind",
 TEST_CASE("what a crash left half-written is replaced", "[host][state]") {
     const TemporaryFolder folder;
     overwrite(folder / "s.new", "half");
-    REQUIRE(write_state(folder / "s", "things", bytes_of("new"), Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("new"), os::Durability::lazy).empty());
     REQUIRE(read_state(folder / "s", "things", 10));
     REQUIRE_FALSE(std::filesystem::exists(folder / "s.new"));
 }
 
 TEST_CASE("a folder that is not there is told in words", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE_THAT(replace_file(folder / "no/s", bytes_of("x"), Durability::synced),
+    REQUIRE_THAT(write_state(folder / "no/s", "things", bytes_of("x"), os::Durability::synced),
                  Catch::Contains("No such file"));
 }

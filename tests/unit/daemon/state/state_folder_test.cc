@@ -25,8 +25,8 @@ struct Fixture {
     TemporaryFolder folder;
     config::Config config;
     std::vector<std::string> lines;
-    Log log{config::LogLevel::debug, false, [] { return Instant{}; },
-            [this](std::string_view line) { return lines.emplace_back(line), true; }};
+    os::Log log{config::LogLevel::debug, false, [] { return Instant{}; },
+                [this](std::string_view line) { return lines.emplace_back(line), true; }};
 };
 
 int exit_code_of(const std::function<void()>& action) {

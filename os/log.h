@@ -9,7 +9,7 @@
 #include "base/time.h"
 #include "config/settings/config.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 // Lines for the operator, on standard error. Under systemd each begins with its priority as
 // sd-daemon(3) wants it, else with the level in words. Never holds secrets or payloads.
@@ -21,12 +21,13 @@ namespace hearsay::host {
 // line of their own once there is room again.
 class Log {
 public:
-    // Clock and output are given by tests; they default to Loop::now() and standard error.
+    // Clock and output are given by tests; they default to monotonic_now() and standard error.
     explicit Log(config::LogLevel level);
     Log(config::LogLevel level, bool with_priority, std::function<Instant()> clock,
         std::function<bool(std::string_view line)> write);  // false: no room, the line is lost
 
     void set_level(config::LogLevel level) { level_ = level; }
+    void omit_level_names() { has_level_names_ = false; }
 
     // `cause` names the kind of line for the limit; empty: no limit.
     void error(std::string_view cause, std::string_view text);
@@ -49,6 +50,7 @@ private:
 
     config::LogLevel level_;
     bool with_priority_;
+    bool has_level_names_ = true;
     std::function<Instant()> clock_;
     std::function<bool(std::string_view)> write_;
     std::uint64_t lost_ = 0;  // since the last line that found room
@@ -58,8 +60,4 @@ private:
 // Whether `fd` is the journal's, as systemd says in $JOURNAL_STREAM ("device:inode").
 bool is_journal(int fd, const char* journal_stream);
 
-// The text with control characters replaced: one line stays one line whatever a peer calls
-// itself.
-std::string printable(std::string_view text);
-
-}  // namespace hearsay::host
+}  // namespace hearsay::os

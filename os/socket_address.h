@@ -5,7 +5,7 @@
 
 #include "base/endpoint.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 // An Endpoint as the kernel wants it. A socket of AF_INET6 takes IPv4 endpoints in their mapped
 // form; one of AF_INET takes nothing else than IPv4.
@@ -34,4 +34,4 @@ bool is_multicast(const Endpoint& endpoint);
 // 0.0.0.0 or ::
 bool is_unspecified(const Endpoint& endpoint);
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 // Owns a file descriptor; -1 is none.
 class FileDescriptor {
@@ -22,6 +22,7 @@ public:
 
     int get() const { return fd_; }
     bool is_open() const { return fd_ >= 0; }
+    int release() { return std::exchange(fd_, -1); }
     void reset() {
         if (fd_ >= 0) close(fd_);
         fd_ = -1;
@@ -31,4 +32,4 @@ private:
     int fd_;
 };
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -1,4 +1,4 @@
-#include "daemon/net/udp/socket_address.h"
+#include "os/socket_address.h"
 
 #include <arpa/inet.h>
 
@@ -6,7 +6,7 @@
 
 #include "base/insist.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 SocketAddress::SocketAddress(const Endpoint& endpoint, int family) {
     if (family == AF_INET) {
@@ -77,4 +77,4 @@ bool is_unspecified(const Endpoint& endpoint) {
     return endpoint.address == any_v4.address || endpoint.address == Endpoint{}.address;
 }
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -1,4 +1,4 @@
-#include "daemon/loop/log.h"
+#include "os/log.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -6,10 +6,11 @@
 #include <cstdlib>
 #include <memory>
 
-#include "daemon/loop/log_output.h"
-#include "daemon/loop/loop.h"
+#include "config/text/escape.h"
+#include "os/clock.h"
+#include "os/log_output.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 namespace {
 
 using config::LogLevel;
@@ -39,7 +40,7 @@ std::function<bool(std::string_view)> to_stderr() {
 }  // namespace
 
 Log::Log(LogLevel level)
-    : Log(level, is_journal(STDERR_FILENO, std::getenv("JOURNAL_STREAM")), Loop::now,
+    : Log(level, is_journal(STDERR_FILENO, std::getenv("JOURNAL_STREAM")), monotonic_now,
           to_stderr()) {}
 
 Log::Log(LogLevel level, bool with_priority, std::function<Instant()> clock,
@@ -69,8 +70,8 @@ void Log::info_lazily(std::string_view cause, const std::function<std::string()>
 void Log::write(LogLevel level, std::string_view cause, std::string_view text) {
     const auto note = admit(level, cause);
     if (!note) return;
-    std::string line(prefix_of(level, with_priority_));
-    line += printable(text);
+    std::string line(with_priority_ || has_level_names_ ? prefix_of(level, with_priority_) : "");
+    line += config::harmless(text);
     line += *note;
     line += '\n';
     tell_lost();
@@ -107,13 +108,4 @@ bool is_journal(int fd, const char* journal_stream) {
     return std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino) == journal_stream;
 }
 
-std::string printable(std::string_view text) {
-    std::string result(text);
-    for (char& c : result) {
-        const auto byte = static_cast<unsigned char>(c);
-        if (byte < 0x20 || byte == 0x7f) c = '?';
-    }
-    return result;
-}
-
-}  // namespace hearsay::host
+}  // namespace hearsay::os

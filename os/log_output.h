@@ -2,9 +2,9 @@
 
 #include <string_view>
 
-#include "daemon/loop/file_descriptor.h"
+#include "os/file_descriptor.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 // Writes lines to a file descriptor, which stays its owner's, without ever waiting for whoever
 // reads them: a pager that was left, a stopped terminal, a log collector that hangs.
@@ -27,4 +27,4 @@ private:
     bool is_line_open_ = false;  // only a part of the last one has found room
 };
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -1,4 +1,4 @@
-#include "daemon/loop/log_output.h"
+#include "os/log_output.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -11,7 +11,7 @@
 #include <climits>
 #include <string>
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 LogOutput::LogOutput(int fd) : fd_(fd) {
     struct stat status {};
@@ -51,4 +51,4 @@ bool LogOutput::write(std::string_view line) {
     return !is_line_open_;
 }
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+// Other people's text, made safe for a terminal, a log or a shell.
+namespace hearsay::config {
+
+// One line: control characters and bytes that are not UTF-8 become \n, \r, \t or \xNN.
+std::string printable(std::string_view text);
+// The same characters become '?', so the text never grows.
+std::string harmless(std::string_view text);
+// Printable, and quoted if a shell needs that.
+std::string shell_word(const std::string& word);
+
+}  // namespace hearsay::config

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <string>
+#include <string_view>
+#include <system_error>
+
+#include "os/file_descriptor.h"
+
+// Replaces a file so that readers see the old content or the new, never a part. The new content
+// is written to a draft, PATH.new, which is then renamed. A file has one writer at a time.
+namespace hearsay::os {
+
+enum class Durability {
+    synced,  // on disk when the call returns: file and folder
+    lazy,    // whole or not there after a crash, but it may be the older one; does not wait
+};
+
+// After an error the old file is still there, unless only the sync of the folder failed.
+[[nodiscard]] std::error_code replace_file(const std::string& path, std::string_view content,
+                                           mode_t mode, Durability durability);
+
+// The single steps, for content that is written in parts. The draft has `mode` from the start,
+// whatever the umask. If it is not open, errno says why.
+FileDescriptor open_draft(const std::string& path, mode_t mode);
+[[nodiscard]] std::error_code write_all(int fd, std::string_view content);
+[[nodiscard]] std::error_code commit_draft(const std::string& path);
+void discard_draft(const std::string& path);
+// Puts the file's name on disk.
+[[nodiscard]] std::error_code sync_folder_of(const std::string& path);
+
+}  // namespace hearsay::os
