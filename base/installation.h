@@ -32,6 +32,15 @@ struct Installation {
     std::string handlers_run() const { return run + "/hearsay-handlers"; }
     std::string names_file() const { return run + "/hearsay-services/names"; }
 
+    // For the commands that messages recommend; config/text/hint.h has more.
+    std::string sudo() const { return is_of_user ? "" : "sudo "; }
+    std::string start_command(const std::string& unit) const {
+        return is_of_user ? program_of(unit) + " --user" : "sudo systemctl start " + unit;
+    }
+    static std::string program_of(const std::string& unit) {
+        return unit == "hearsay" ? "hearsayd" : unit;
+    }
+
     // The places where this user's may be, the best first: cron and `su` give another environment
     // than a login. None without a home. Never in /tmp, where anybody could be there first.
     static std::vector<Installation> all_of_user() {

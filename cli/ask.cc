@@ -8,7 +8,7 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -145,9 +145,8 @@ void ask(const Globals& globals, const AskOptions& options) {
     const std::size_t answered = collect(visit, globals, options, reach, others);
     tell_too_old(reach);
     if (!others.away.empty())
-        tell_hosts(
-            "not there to be asked:",
-            all_of(others.away) + config::advice("; if gone for good: sudo hearsay forget HOST"));
+        tell_hosts("not there to be asked:", all_of(others.away) + "; if gone for good: " +
+                                                 config::hint::sudo() + "hearsay forget HOST");
     tell_hosts("failed or left while they were asked:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();

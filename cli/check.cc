@@ -4,7 +4,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -35,11 +35,12 @@ Conclusion conclusion_of(const Json& status, int wanted) {
                                        (wanted == 1 ? " member alive" : " members alive")};
     const Json& findings = status["health"];
     if (!findings.empty())
-        return {Verdict::warning,
-                printable(findings[0].get<std::string>()) +
-                    (findings.size() == 1 ? ""
-                                          : " (and " + std::to_string(findings.size() - 1) +
-                                                config::advice(" more: sudo hearsay status)"))};
+        return {
+            Verdict::warning,
+            printable(findings[0].get<std::string>()) +
+                (findings.size() == 1 ? ""
+                                      : " (and " + std::to_string(findings.size() - 1) +
+                                            " more: " + config::hint::sudo() + "hearsay status)")};
     const int links = status["links"].get<int>();
     return {Verdict::ok, std::to_string(alive) +
                              (alive == 1 ? " member alive, " : " members alive, ") +

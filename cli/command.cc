@@ -13,7 +13,7 @@
 #include "cli/shared/serf_names.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
 #include "config/version.h"
@@ -25,9 +25,13 @@ constexpr const char* kFooter =
     "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 hearsayd is not running.\n"
     "More: man hearsay. Options of a verb: hearsay VERB --help.";
 
-constexpr const char* kTokenIsSeen =
-    "a token is no argument: every user of this host sees those, and the shell keeps them. Run "
-    "`sudo hearsay network join` and paste it when asked; take this one out of the shell's history";
+std::string token_is_seen() {
+    return "a token is no argument: every user of this host sees those, and the shell keeps them. "
+           "Run `" +
+           config::hint::sudo() +
+           "hearsay network join` and paste it when asked; take this one out of the shell's "
+           "history";
+}
 
 void build(CLI::App& app, Globals& globals) {
     app.name("hearsay");
@@ -125,7 +129,7 @@ void tell(std::string text) {
         const std::size_t end = text.find_first_of(" \n", token);
         text.replace(token, std::min(end, text.size()) - token, "(a token)");
     }
-    std::fprintf(stderr, "hearsay: %s\n", config::advice(text).c_str());
+    std::fprintf(stderr, "hearsay: %s\n", text.c_str());
 }
 
 bool has_option(const CLI::App& app, const std::string& word) {
@@ -247,7 +251,7 @@ int usage_error(const CLI::App& verb, const std::vector<std::string>& words,
     std::string path;
     for (const CLI::App* level = &verb; level != nullptr; level = level->get_parent())
         path = level->get_name() + (path.empty() ? "" : " ") + path;
-    tell((has_token(words) ? kTokenIsSeen : text) + "\nSee: " + path + " --help");
+    tell((has_token(words) ? token_is_seen() : text) + "\nSee: " + path + " --help");
     return kExitUsage;
 }
 

@@ -7,6 +7,7 @@
 #include "cli/verbs.h"
 #include "config/commit.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -38,7 +39,7 @@ void connect_to(const Globals& globals, const ControlOptions& options) {
     check_name(options.target);
     tell_port_doubt(options.target);
     visit.ask("connect", {{"address", options.target}});
-    advise("Dialling. If it answers it appears in: sudo hearsay links\n");
+    advise("Dialling. If it answers it appears in: " + config::hint::sudo() + "hearsay links\n");
 }
 
 std::string commit_text(const Json& commit) {

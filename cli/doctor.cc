@@ -1,12 +1,13 @@
 #include <cstdio>
 
+#include "base/installation.h"
 #include "cli/doctor/diagnosis.h"
 #include "cli/doctor/local_facts.h"
 #include "cli/handler_facts.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -35,8 +36,7 @@ Json rules_of(Visit& visit) {
 
 std::vector<std::string> commands_to_start(const Stop& stop) {
     if (stop.text.find("hearsayd --user") != std::string::npos) return {"hearsayd --user"};
-    return {config::advice("sudo systemctl start hearsay"),
-            config::advice("sudo journalctl -u hearsay -n 20")};
+    return {config::hint::start(), config::hint::show_daemon_log()};
 }
 
 Examination examine(const Globals& globals) {
@@ -54,7 +54,6 @@ Examination examine(const Globals& globals) {
         return result;
     }
     for (Finding& finding : diagnose(result.facts, read_local_facts())) {
-        for (std::string& command : finding.commands) command = config::advice(command);
         (finding.is_note ? result.notes : result.findings).push_back(std::move(finding));
     }
     for (Finding& finding : handler_findings(Installation::current().handlers_folder()))

@@ -9,8 +9,8 @@
 #include "cli/exec/spawn.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/text.h"
-#include "config/for_user.h"
 #include "config/text/glob.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -107,10 +107,10 @@ std::vector<Finding> problems_of_host(const config::Handler& handler) {
                                 "sudo adduser --system " + handler.user));
     if (user != nullptr && is_there && !may_run(*user, about))
         found.push_back(finding(handler, handler.user + " may not run " + program,
-                                "sudo chmod a+x " + program));
+                                config::hint::sudo() + "chmod a+x " + program));
     if (is_there && (about.st_mode & S_IWOTH) != 0)
-        found.push_back(
-            finding(handler, "everybody may write " + program, "sudo chmod o-w " + program));
+        found.push_back(finding(handler, "everybody may write " + program,
+                                config::hint::sudo() + "chmod o-w " + program));
     return found;
 }
 
@@ -142,7 +142,7 @@ std::vector<Finding> unheard_handlers(const std::string& folder, const Json& rul
                 one.text += one.commands.empty() ? " the role " : " and the role ";
                 for (const std::string& role : roles)
                     one.text += (&role == &roles[0] ? "" : " or ") + role;
-                one.commands.push_back(config::advice("sudo hearsay network role ") + roles[0] +
+                one.commands.push_back(config::hint::sudo() + "hearsay network role " + roles[0] +
                                        " HOST");
             }
             found.push_back(std::move(one));

@@ -11,6 +11,7 @@
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/handlers/handlers.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -77,9 +78,8 @@ void show_handlers(const Globals& globals, const HandlersOptions& options) {
         const bool has_files =
             !config::load_handlers(Installation::current().handlers_folder()).empty();
         if (has_files || file != usual)
-            throw Stop{kExitNotRunning,
-                       "hearsay-handlers does not run: `sudo systemctl start "
-                       "hearsay-handlers`"};
+            throw Stop{kExitNotRunning, "hearsay-handlers does not run: `" +
+                                            config::hint::start("hearsay-handlers") + "`"};
         status = {{"handlers", Json::array()}, {"problems", Json::array()}};
     }
     if (options.is_json)

@@ -7,7 +7,7 @@
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
 namespace hearsay::client {
@@ -70,8 +70,8 @@ void ban(const Globals& globals, const KeepingOptions& options) {
     visit.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
     const Json rules = visit.ask("network.rules");
     advise(printable(options.host) +
-           " is out, on every host. Tokens handed out so far let nobody in any more; a new "
-           "one: sudo hearsay network token --new\n");
+           " is out, on every host. Tokens handed out so far let nobody in any more; a new one: " +
+           config::hint::sudo() + "hearsay network token --new\n");
     const std::string recent = names_of(rules["hosts"], is_recent);
     if (!recent.empty())
         std::fprintf(stderr, "Came in the last 7 days and stays in: %s\n", recent.c_str());
@@ -104,8 +104,8 @@ void allow(const Globals& globals, const KeepingOptions& options) {
 std::string joining_text(const Json& rules) {
     if (!rules["closed"].get<bool>()) return "with the token";
     if (rules["invitations"].empty())
-        return config::advice(
-            "nobody, until `sudo hearsay network token --new`; others wait to be accepted");
+        return "nobody, until `" + config::hint::sudo() +
+               "hearsay network token --new`; others wait to be accepted";
     const Json& until = rules["invitations"].front()["until"];
     return "with the newest token" + (until.is_null() ? "" : " until " + printed(until)) +
            "; others wait to be accepted";
@@ -113,7 +113,7 @@ std::string joining_text(const Json& rules) {
 
 std::string keeper_text(const Json& rules) {
     if (rules["keeper"].is_null())
-        return config::advice("nobody: sudo hearsay network keeper create");
+        return "nobody: " + config::hint::sudo() + "hearsay network keeper create";
     const std::string hosts =
         names_of(rules["hosts"], [](const Json& host) { return host["keeps"].get<bool>(); });
     const std::string key = printed(rules["keeper"]).substr(0, 16);
@@ -156,10 +156,10 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     } else if (!options.key.empty()) {
         request["keeper"] = options.key;
     } else if (options.step == "follow") {
-        throw Stop{
-            kExitUsage,
-            "say whose: sudo hearsay network keeper follow KEY, as `sudo hearsay network keeper` "
-            "prints it on the host that keeps the network"};
+        throw Stop{kExitUsage,
+                   "say whose: " + config::hint::sudo() +
+                       "hearsay network keeper follow KEY, as `" + config::hint::sudo() +
+                       "hearsay network keeper` prints it on the host that keeps the network"};
     }
     const Json reply = Visit(globals).ask("network.keeper", request);
     if (options.is_json) return print_json(reply);
@@ -167,7 +167,8 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
         std::printf("%s\n", printed(reply["token"]).c_str());
         advise(
             "Whoever has this line decides who belongs to the network. Put it into a safe as the "
-            "recovery line, or on another host: sudo hearsay network keeper import\n");
+            "recovery line, or on another host: " +
+            config::hint::sudo() + "hearsay network keeper import\n");
         return;
     }
     if (!reply["keeper"].is_null())
@@ -180,11 +181,11 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     if (options.is_recovery)
         advise(
             "The line is right, and this host keeps the network. To put out a host that was "
-            "lost: sudo hearsay network ban HOST\n");
+            "lost: " +
+            config::hint::sudo() + "hearsay network ban HOST\n");
     if (options.step == "create" && !reply["proven"].get<bool>())
-        advise(
-            "This host keeps the network now. On each other host, once: sudo hearsay "
-            "network keeper follow and that key\n");
+        advise("This host keeps the network now. On each other host, once: " +
+               config::hint::sudo() + "hearsay network keeper follow and that key\n");
 }
 
 using KeepingRun = void (*)(const Globals&, const KeepingOptions&);

@@ -6,7 +6,7 @@
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -33,11 +33,15 @@ void print_token(const Json& reply, bool is_json) {
 void create(const Globals& globals, const NetworkOptions& options) {
     const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
     print_token(reply, options.is_json);
-    advise("Whoever has this token can join. On the other hosts: sudo hearsay network join\n");
+    advise("Whoever has this token can join. On the other hosts: " + config::hint::sudo() +
+           "hearsay network join\n");
     if (!reply.contains("recovery") || options.is_json) return;
     advise(
-        "\nThe recovery line, for the day this host is lost. Print it or put it into a safe;\n"
-        "whoever has it decides who belongs (sudo hearsay network keeper --recover):\n  " +
+        "\nThe recovery line, for the day this host is lost. Print it or put it into a "
+        "safe;\nwhoever has it decides who belongs (" +
+        config::hint::sudo() +
+        "hearsay network keeper --recover):\n"
+        "  " +
         reply["recovery"].get<std::string>() + "\n");
 }
 
@@ -56,7 +60,7 @@ void join(const Globals& globals, const NetworkOptions& options) {
         Visit(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
     if (options.is_json) return print_json(reply);
     advise("Joined the network \"" + printable(reply["network"]["name"].get<std::string>()) +
-           "\". Who is there: sudo hearsay members\n");
+           "\". Who is there: " + config::hint::sudo() + "hearsay members\n");
 }
 
 void show_network(const Globals& globals, const NetworkOptions& options) {
@@ -64,10 +68,9 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
     if (options.is_json) return print_json(reply);
     const Json& network = reply["network"];
     if (network.is_null()) {
-        std::puts(
-            config::advice(
-                "no network yet: sudo hearsay network create NAME, or sudo hearsay network join")
-                .c_str());
+        std::puts(("no network yet: " + config::hint::sudo() + "hearsay network create NAME, or " +
+                   config::hint::sudo() + "hearsay network join")
+                      .c_str());
         return;
     }
     std::printf(
@@ -98,9 +101,8 @@ void invite(Visit& visit, const NetworkOptions& options) {
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
     print_token(visit.ask("network.invite", request), options.is_json);
-    advise(
-        "Whoever has this token can join, and nobody with an older one. On the new host: "
-        "sudo hearsay network join\n");
+    advise("Whoever has this token can join, and nobody with an older one. On the new host: " +
+           config::hint::sudo() + "hearsay network join\n");
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
@@ -121,8 +123,9 @@ void token(const Globals& globals, const NetworkOptions& options) {
     print_token(reply, options.is_json);
     if (is_let_in_by_hand(visit))
         advise(
-            "Who joins with it waits to be accepted. One that lets in at once, on a host "
-            "that keeps the network: sudo hearsay network token --new\n");
+            "Who joins with it waits to be accepted. One that lets in at once, on a host that "
+            "keeps the network: " +
+            config::hint::sudo() + "hearsay network token --new\n");
 }
 
 // Until the goodbye is said: then the host can join another network.

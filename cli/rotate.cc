@@ -5,6 +5,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "config/text/hint.h"
 
 // `network rotate`: changes the secret, over the network or in three steps by hand.
 namespace hearsay::client {
@@ -68,7 +69,7 @@ void print_rotated(Json reply, const Json& lacking, const RotateOptions& options
 void tell_cut_off(const Json& lacking) {
     if (lacking.empty()) return;
     advise("Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
-           ". There, with this token: sudo hearsay network join\n");
+           ". There, with this token: " + config::hint::sudo() + "hearsay network join\n");
 }
 
 Json wait_for_everybody(Visit& visit, Milliseconds wait) {
@@ -92,10 +93,11 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
         throw Stop{kExitRefused,
                    "the old secret still counts, as these are not known to have the new one: " +
                        with_reasons(lacking) +
-                       "\nWho comes back gets it; an older hearsay needs this token: sudo hearsay "
-                       "network join"
-                       "\nThen run this again. To go on without them, or with an older hearsay: "
-                       "sudo hearsay network rotate --force"};
+                       "\nWho comes back gets it; an older hearsay needs this token: " +
+                       config::hint::sudo() +
+                       "hearsay network join\n"
+                       "Then run this again. To go on without them, or with an older hearsay: " +
+                       config::hint::sudo() + "hearsay network rotate --force"};
     }
     Json behind;
     for (const char* const step : {"use", "retire"}) {
@@ -121,9 +123,10 @@ Json look_before_finish(Visit& visit, const RotateOptions& options) {
     if (!living.empty())
         throw Stop{kExitRefused,
                    "nothing was changed, as this would cut off " + with_reasons(living) +
-                       "\nBring them what `sudo hearsay network token` prints, or let `sudo "
-                       "hearsay network rotate` do it all."
-                       "\nIf it is meant: sudo hearsay network rotate finish --force"};
+                       "\nBring them what `" + config::hint::sudo() +
+                       "hearsay network token` prints, or let `" + config::hint::sudo() +
+                       "hearsay network rotate` do it all.\nIf it is meant: " +
+                       config::hint::sudo() + "hearsay network rotate finish --force"};
     return hosts_that_stay(visit, may_lack_secret, {});
 }
 
@@ -132,18 +135,20 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
     const Json lacking =
         options.step == "finish" ? look_before_finish(visit, options) : Json::array();
     print_rotated(visit.ask("network.rotate", {{"step", options.step}}), lacking, options);
-    const char* next =
+    std::string next =
         "Only the secret of this token is left, the first one this host had: the new one if it was "
-        "promoted, else the old one. On every other host, with this token: sudo hearsay network "
-        "join\n";
+        "promoted, else the old one. On every other host, with this token: " +
+        config::hint::sudo() + "hearsay network join\n";
     if (options.step == "add")
-        next =
-            "On every other host, with this token: sudo hearsay network join\n"
-            "Then here: sudo hearsay network rotate promote\n";
+        next = "On every other host, with this token: " + config::hint::sudo() +
+               "hearsay network join\n"
+               "Then here: " +
+               config::hint::sudo() + "hearsay network rotate promote\n";
     if (options.step == "promote")
-        next =
-            "On every other host, with this token: sudo hearsay network join\n"
-            "Three minutes later, here: sudo hearsay network rotate finish\n";
+        next = "On every other host, with this token: " + config::hint::sudo() +
+               "hearsay network join\n"
+               "Three minutes later, here: " +
+               config::hint::sudo() + "hearsay network rotate finish\n";
     advise(next);
     tell_cut_off(lacking);
 }

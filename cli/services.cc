@@ -16,7 +16,7 @@
 #include "addons/duties/once.h"
 #include "addons/services/process/child.h"
 #include "addons/services/view/offers.h"
-#include "config/for_user.h"
+#include "base/installation.h"
 #include "config/text/timestamp.h"
 
 namespace hearsay::client {
@@ -66,10 +66,12 @@ std::string services_text(const Json& reply, const Painter& paint) {
              since_text(offer["since"]), is_well ? "well" : "out: " + listed_text(offer, "why")},
             is_well ? Color::green : Color::red, 4);
     }
+    const Installation& own = Installation::current();
+    const std::string needed =
+        own.is_of_user ? "`hearsay-services --user`" : "the package hearsay-services";
     std::string text = table.empty()
-                           ? config::advice(
-                                 "No host offers a service. That takes the package "
-                                 "hearsay-services and a file in /etc/hearsay/services.d.\n")
+                           ? "No host offers a service. That takes " + needed + " and a file in " +
+                                 printable(own.services_folder()) + ".\n"
                            : table.text(paint);
     for (const Json& problem : reply["problems"])
         text +=

@@ -6,7 +6,7 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -146,18 +146,20 @@ void print_status(const Json& status, const Painter& paint) {
     print_field("network", network_words(status["network"]) + keeper_words(status));
     if (status["network"].is_null())
         std::fputs(
-            config::advice(
-                "           This host talks to nobody yet. Either of these changes that:\n"
-                "             sudo hearsay network create NAME   begins one and prints its token\n"
-                "             sudo hearsay network join          joins one; asks for its token\n")
+            ("           This host talks to nobody yet. Either of these changes that:\n"
+             "             " +
+             config::hint::sudo() +
+             "hearsay network create NAME   begins one and prints its token\n"
+             "             " +
+             config::hint::sudo() + "hearsay network join          joins one; asks for its token\n")
                 .c_str(),
             stdout);
     if (status.value("needs_recovery_line", false))
         std::fputs(
-            config::advice(
-                "           Only one host keeps it, and no recovery line is known to be put away. "
-                "There:\n"
-                "             sudo hearsay network keeper export   prints it, for a safe\n")
+            ("           Only one host keeps it, and no recovery line is known to be put away. "
+             "There:\n"
+             "             " +
+             config::hint::sudo() + "hearsay network keeper export   prints it, for a safe\n")
                 .c_str(),
             stdout);
     std::string addresses;

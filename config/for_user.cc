@@ -41,36 +41,4 @@ void make_private_folder(const std::string& folder) {
                                  "set HOME to a folder of this user");
 }
 
-std::string advice(std::string text) {
-    const Installation& own = Installation::current();
-    if (!own.is_of_user) return text;
-    // What begins like a later one stands first.
-    const std::pair<std::string_view, std::string> changes[] = {
-        {"sudo systemctl start hearsay-handlers", "hearsay-handlers --user"},
-        {"sudo systemctl enable --now hearsay-files", "hearsay-files --user"},
-        {"sudo systemctl start hearsay", "hearsayd --user"},
-        {"sudo systemctl stop hearsay && sudo rm", "hearsay leave && sleep 2 && rm"},
-        {"sudo systemctl restart hearsay", "hearsay leave && sleep 2 && hearsayd --user"},
-        {"sudo systemctl reload hearsay", "hearsay reload"},
-        {"systemctl status hearsay-services", "pgrep -af hearsay-services"},
-        {"systemctl status hearsay", "pgrep -af hearsayd"},
-        {"sudo journalctl -u hearsay-files", "what hearsay-files has printed"},
-        {"sudo journalctl -u hearsay -n 20", "# see what hearsayd has printed"},
-        {"`sudo journalctl -u hearsay`", "what hearsayd has printed"},
-        {"sudo journalctl -u hearsay", "what hearsayd has printed"},
-        {"sudo journalctl -fu hearsay", "hearsay events"},
-        {"sudo install -d -o _hearsay-files", "mkdir -p"},
-        {"sudoedit /etc/hearsay/hearsay.toml", "${EDITOR:-vi} '" + own.config_file() + "'"},
-        {"the package hearsay-services and a file in /etc",
-         "`hearsay-services --user` and a file in " + own.config},
-        {"sudo hearsay", "hearsay"},
-        {"sudo chmod", "chmod"},
-        {"sudo mv", "mv"},
-    };
-    for (const auto& [from, to] : changes)
-        for (auto at = text.find(from); at != text.npos; at = text.find(from, at + to.size()))
-            text.replace(at, from.size(), to);
-    return text;
-}
-
 }  // namespace hearsay::config

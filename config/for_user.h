@@ -15,8 +15,4 @@ void take_user_option(int& count, char** words);
 // With those above it, for this user alone. Throws std::runtime_error.
 void make_private_folder(const std::string& folder);
 
-// Advice is written for the system's service. This is the same for the current installation: a
-// user's has no unit, and `sudo hearsay` would not find it.
-std::string advice(std::string text);
-
 }  // namespace hearsay::config

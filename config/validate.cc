@@ -5,6 +5,7 @@
 #include "config/keys.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "config/text/problem.h"
 #include "config/text/range.h"
 #include "crypto/ids.h"
@@ -162,9 +163,8 @@ private:
         if (!config_.network.file.empty()) path("network.file", config_.network.file);
         const std::string& keeper = config_.network.keeper;
         if (!keeper.empty() && !crypto::node_id_from_text(keeper))
-            add("network.keeper",
-                in_quotes(keeper) +
-                    " is no key; `sudo hearsay network keeper` prints the 52 characters");
+            add("network.keeper", in_quotes(keeper) + " is no key; `" + hint::sudo() +
+                                      "hearsay network keeper` prints the 52 characters");
         for (const Tag& tag : node.tags) {
             if (!is_valid_tag_key(tag.key))
                 add("node.tags", in_quotes(tag.key) + " is no tag; 1 to 32 of a-z 0-9 . _ -",

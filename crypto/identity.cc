@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/installation.h"
 #include "crypto/hash.h"
 #include "crypto/ids.h"
 #include "crypto/random.h"
@@ -76,8 +77,8 @@ std::string give_to_us(const std::string& path) {
 }
 
 std::string set_aside(const std::string& path) {
-    return "restore it from a backup, or let a new identity be made after: sudo mv " +
-           quoted(path) + " " + quoted(path + ".damaged");
+    return "restore it from a backup, or let a new identity be made after: " +
+           Installation::current().sudo() + "mv " + quoted(path) + " " + quoted(path + ".damaged");
 }
 
 [[noreturn]] void fail_to_open(const std::string& path, int error) {
@@ -87,10 +88,12 @@ std::string set_aside(const std::string& path) {
                  quoted(path) + ")\" " + quoted(path));
     if (error == EACCES || error == EPERM)
         fail(path, "this user (" + std::to_string(::geteuid()) + ") may not read it",
-             "give it to this user: " + give_to_us(path) + " && sudo chmod 0600 " + quoted(path));
+             "give it to this user: " + give_to_us(path) + " && " + Installation::current().sudo() +
+                 "chmod 0600 " + quoted(path));
     if (error == ENOENT || error == ENOTDIR)
         fail(path, "there is none",
-             "the daemon makes one when it starts: sudo systemctl start hearsay");
+             "the daemon makes one when it starts: " +
+                 Installation::current().start_command("hearsay"));
     fail(path, std::string("cannot be opened: ") + std::strerror(error),
          "look at it: sudo stat " + quoted(path));
 }
@@ -98,7 +101,8 @@ std::string set_aside(const std::string& path) {
 void check_ownership(const std::string& path, const struct stat& status) {
     if (!S_ISREG(status.st_mode))
         fail(path, "is not a regular file",
-             "move it away: sudo mv " + quoted(path) + " " + quoted(path + ".moved"));
+             "move it away: " + Installation::current().sudo() + "mv " + quoted(path) + " " +
+                 quoted(path + ".moved"));
     if (status.st_uid != ::geteuid())
         fail(path,
              "belongs to user " + std::to_string(status.st_uid) + ", not to this one (" +
@@ -110,7 +114,7 @@ void check_ownership(const std::string& path, const struct stat& status) {
                  give_to_us(path));
     if ((status.st_mode & 077) != 0)
         fail(path, "others than its owner have access to it, so its key may be known to them",
-             "close it: sudo chmod 0600 " + quoted(path));
+             "close it: " + Installation::current().sudo() + "chmod 0600 " + quoted(path));
 }
 
 SecretText read_line(const std::string& path, int fd) {
@@ -187,8 +191,8 @@ Secret load_from(const std::string& path, int fd) {
                  quoted(folder));
     if (error == EACCES || error == EPERM)
         fail(path, "this user (" + std::to_string(::geteuid()) + ") may not make it",
-             "give the folder to this user: " + give_to_us(folder) + " && sudo chmod 0700 " +
-                 quoted(folder));
+             "give the folder to this user: " + give_to_us(folder) + " && " +
+                 Installation::current().sudo() + "chmod 0700 " + quoted(folder));
     if (error == ENOSPC || error == EDQUOT)
         fail_for_now(path, "the disk is full", "free some space: df -h " + quoted(folder));
     if (error == EROFS)

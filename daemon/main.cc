@@ -162,13 +162,13 @@ int start(int count, char** words) {
         run(loaded.config, file);
         return 0;
     } catch (const StartupError& error) {
-        log.error("", with_confinement(config::advice(error.what())));
+        log.error("", with_confinement(error.what()));
         return error.exit_code();
     } catch (const crypto::IdentityError& error) {
-        log.error("", with_confinement(config::advice(error.what())));
+        log.error("", with_confinement(error.what()));
         return error.may_pass ? kExitCannotCreate : kExitConfig;
     } catch (const std::exception& error) {
-        log.error("", with_confinement(config::advice(error.what())));
+        log.error("", with_confinement(error.what()));
         return kExitOsError;
     }
 }

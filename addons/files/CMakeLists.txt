@@ -5,7 +5,7 @@ pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
 file(GLOB FILES_LOCAL_SOURCES CONFIGURE_DEPENDS local/*.cc)
 add_library(hearsay_files_local STATIC ${FILES_LOCAL_SOURCES})
 hearsay_unite(hearsay_files_local)
-target_link_libraries(hearsay_files_local PUBLIC hearsay_base)
+target_link_libraries(hearsay_files_local PUBLIC hearsay_os)
 
 # hearsay-files, but for main(), so that tests can look at its parts.
 file(GLOB FILES_SOURCES CONFIGURE_DEPENDS *.cc store/*.cc transfer/*.cc)

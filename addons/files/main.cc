@@ -49,7 +49,7 @@ config::Config wait_for_config(const std::string& socket) {
         execvp(words[0], words);
         fail("cannot start anew");
     } catch (const std::exception& error) {
-        log_line(std::string("hearsay-files: ") + config::advice(error.what()));
+        log_line(std::string("hearsay-files: ") + error.what());
     }
     _exit(1);
 }

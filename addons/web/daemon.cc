@@ -11,7 +11,7 @@
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
 #include "client/hearsay.hpp"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 #include "platform/metrics/metrics.h"
 
 namespace hearsay::web {
@@ -39,7 +39,7 @@ Problem problem_of(const client::Error& error) {
         case HEARSAY_NOT_RUNNING:
         case HEARSAY_CLOSED:
             return {"hearsayd is not running on this host",
-                    {"sudo systemctl start hearsay", "sudo journalctl -u hearsay -n 20"}};
+                    {config::hint::start(), config::hint::show_daemon_log()}};
         case HEARSAY_NO_PERMISSION:
             return {std::string("hearsay-web may not ask hearsayd: its user has to be in the group "
                                 "of the socket. ") +
@@ -47,7 +47,7 @@ Problem problem_of(const client::Error& error) {
                     {"systemctl cat hearsay-web", "sudo ls -l /run/hearsay"}};
         case HEARSAY_TIMEOUT:
             return {"hearsayd runs on this host, but does not answer",
-                    {"systemctl status hearsay", "sudo journalctl -u hearsay -n 20"}};
+                    {config::hint::status(), config::hint::show_daemon_log()}};
         case HEARSAY_OK:
         case HEARSAY_REFUSED:
         case HEARSAY_BAD_ARGUMENT:
@@ -55,7 +55,7 @@ Problem problem_of(const client::Error& error) {
         case HEARSAY_SYSTEM:
             break;
     }
-    return {error.what(), {"systemctl status hearsay"}};
+    return {error.what(), {config::hint::status()}};
 }
 
 Json member_of(const Json& member) {
@@ -144,7 +144,6 @@ std::string Daemon::state() {
         return text_of(state_of(client, links_));
     } catch (const client::Error& error) {
         Problem problem = problem_of(error);
-        for (std::string& command : problem.commands) command = config::advice(command);
         return text_of({{"running", false},
                         {"findings", Json::array({{{"severity", "error"},
                                                    {"text", problem.text},

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/doctor/firewall.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -94,7 +95,7 @@ private:
             add("no_interface",
                 "no interface of this host carries beacons: none is up, has an address and can "
                 "multicast",
-                {"ip -brief address", "sudo hearsay connect HOST"});
+                {"ip -brief address", config::hint::sudo() + "hearsay connect HOST"});
     }
 
     void datagrams() {

@@ -16,6 +16,7 @@
 #include "base/installation.h"
 #include "cli/doctor/firewall/ruleset.h"
 #include "cli/doctor/firewall/xtables.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -79,7 +80,8 @@ void read_ruleset(LocalFacts& facts) {
         // Of what makes rules, ufw and docker need the one, and firewalld is the other.
         if (!is_installed("iptables") && !is_installed("firewalld")) return;
         facts.ruleset_problem = "nft, which shows its rules, is not installed";
-        facts.ruleset_remedy = "sudo apt install nftables && sudo hearsay doctor";
+        facts.ruleset_remedy =
+            "sudo apt install nftables && " + config::hint::sudo() + "hearsay doctor";
         return;
     }
     const auto text = output_of("nft -j list ruleset");
@@ -105,7 +107,8 @@ void read_legacy_rules(LocalFacts& facts, const std::string& family) {
     if (const auto saved = output_of(family + "tables-legacy-save"))
         return add_legacy_rules(facts.ruleset, family, *saved);
     facts.ruleset_problem = "it has tables of iptables-legacy, which is not there to show them";
-    facts.ruleset_remedy = "sudo apt install iptables && sudo hearsay doctor";
+    facts.ruleset_remedy =
+        "sudo apt install iptables && " + config::hint::sudo() + "hearsay doctor";
 }
 
 }  // namespace

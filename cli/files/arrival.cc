@@ -5,14 +5,13 @@
 
 #include "addons/files/local/line.h"
 #include "cli/shared/sending.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
 
 std::string words_for_state(const std::string& state, const std::string& problem) {
-    if (state == "no_service")
-        return config::advice("takes no files: sudo systemctl enable --now hearsay-files");
+    if (state == "no_service") return "takes no files: " + config::hint::enable("hearsay-files");
     if (state == "too_old") return "its hearsay is too old for files: upgrade it";
     if (state == "replaced") return "something newer has taken that name";
     if (state == "unheard") return "has not heard of it, or it is withdrawn";

@@ -1,6 +1,7 @@
 #include "cli/shared/files_desk.h"
 
 #include "config/load.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 
@@ -8,7 +9,7 @@ config::Config config_in_force(Client& daemon) {
     const Json shown = Json::parse(daemon.request(R"({"op":"config.show"})"));
     const config::Loaded loaded = config::load_text(shown.value("text", ""), "hearsayd");
     if (!loaded.is_good())
-        throw files::Trouble("hearsayd is of another version: sudo systemctl restart hearsay");
+        throw files::Trouble("hearsayd is of another version: " + config::hint::restart_daemon());
     return loaded.config;
 }
 

@@ -4,29 +4,31 @@
 #include <string>
 #include <string_view>
 
+#include "config/text/hint.h"
+
 namespace hearsay::client {
 
 // For a verb that only Serf has: what to type here, as docs/SERF.md tells it. Else empty.
 inline std::string in_place_of_serf(std::string_view verb) {
     struct Name {
         std::string_view serf;
-        std::string_view here;
+        std::string here;
     };
-    constexpr std::array<Name, 11> kNames{{
-        {"agent", "sudo systemctl start hearsay"},
+    const std::array<Name, 11> names{{
+        {"agent", config::hint::start()},
         {"event", "hearsay publish"},
         {"force-leave", "hearsay forget"},
         {"info", "hearsay status"},
-        {"join", "sudo hearsay network join"},
-        {"keygen", "sudo hearsay network create"},
-        {"keys", "sudo hearsay network rotate"},
-        {"monitor", "sudo journalctl -fu hearsay"},
+        {"join", config::hint::sudo() + "hearsay network join"},
+        {"keygen", config::hint::sudo() + "hearsay network create"},
+        {"keys", config::hint::sudo() + "hearsay network rotate"},
+        {"monitor", config::hint::follow_daemon()},
         {"query", "hearsay ask"},
         {"reachability", "hearsay doctor"},
         {"rtt", "hearsay ping"},
     }};
-    for (const Name& name : kNames)
-        if (name.serf == verb) return "; for Serf's, type: " + std::string(name.here);
+    for (const Name& name : names)
+        if (name.serf == verb) return "; for Serf's, type: " + name.here;
     return {};
 }
 

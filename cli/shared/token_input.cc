@@ -12,6 +12,7 @@
 
 #include "cli/shared/visit.h"
 #include "config/text/encoding.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -95,7 +96,8 @@ std::string read_token(const std::string& file) {
     if (token.find_first_not_of(" \t") == std::string::npos)
         throw Stop{kExitRefused,
                    "no token: paste it when asked, or give it on standard input. On a host that is "
-                   "in the network, `sudo hearsay network token` prints it"};
+                   "in the network, `" +
+                       config::hint::sudo() + "hearsay network token` prints it"};
     return token;
 }
 

@@ -11,9 +11,10 @@
 #include "client/handle.h"
 #include "client/json_scan.h"
 
+#include "base/installation.h"
 #include "base/utf8.h"
 #include "cli/shared/screen.h"
-#include "config/for_user.h"
+#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
@@ -37,7 +38,7 @@ bool is_listened_on(const std::string& path) {
 
 std::string removed(const std::string& path) {
     return "hearsayd is running, but somebody has removed its socket " + path +
-           ".\nIt makes it again within a second: try again, or see `sudo journalctl -u hearsay`";
+           ".\nIt makes it again within a second: try again, or see " + config::hint::log_of();
 }
 
 // JSON is UTF-8, and what is typed need not be.
@@ -77,9 +78,10 @@ std::string not_running(const std::string& reason, const std::string& path) {
         return "hearsayd is not running: this kernel or container cannot give it its sandbox. To "
                "do without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
                "/usr/share/hearsay/no-sandbox.conf && sudo systemctl daemon-reload";
-    return "hearsayd is not running: " + reason +
-           ".\nStart it with: sudo systemctl start hearsay   (or give another --socket)"
-           "\nWhy it stopped: sudo journalctl -u hearsay -n 20";
+    return "hearsayd is not running: " + reason + ".\nStart it with: " + config::hint::start() +
+           "   (or give another --socket)\n"
+           "Why it stopped: " +
+           config::hint::show_daemon_log();
 }
 
 std::string no_permission(const std::string& path) {
@@ -92,7 +94,7 @@ std::string no_permission(const std::string& path) {
 
 std::string no_answer(const std::string& path) {
     return "hearsayd does not answer on " + path +
-           ".\nSee what it does: systemctl status hearsay; sudo journalctl -u hearsay";
+           ".\nSee what it does: " + config::hint::status() + "; " + config::hint::log_of();
 }
 
 }  // namespace
@@ -110,7 +112,7 @@ void Globals::decide_installation() const {
         if (each.socket() == path) Installation::current() = each;
 }
 
-void advise(const std::string& text) { std::fputs(config::advice(text).c_str(), stderr); }
+void advise(const std::string& text) { std::fputs(text.c_str(), stderr); }
 
 void tell_slowed(const std::string& why) {
     static std::chrono::steady_clock::time_point quiet_until;
@@ -135,7 +137,8 @@ Stop stop_for(const Error& error, const std::string& path) {
             if (error.name() == "unknown_op")
                 return {kExitRefused,
                         "hearsayd is older than this command and cannot do that; when it is "
-                        "upgraded: sudo systemctl restart hearsay"};
+                        "upgraded: " +
+                            config::hint::restart_daemon()};
             break;
         case HEARSAY_OK:
         case HEARSAY_BAD_ARGUMENT:

@@ -33,7 +33,7 @@ struct Globals {
     void decide_installation() const;
 };
 
-// Prints what to do next to standard error, in words that fit the installation.
+// Prints what to do next to standard error.
 void advise(const std::string& text);
 // Prints there which host slows publishing, if one does; at most once a minute.
 void tell_slowed(const std::string& why);

@@ -10,6 +10,7 @@
 #include "config/read_files.h"
 #include "config/text/duration.h"
 #include "config/text/encoding.h"
+#include "config/text/hint.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
@@ -311,10 +312,9 @@ HandlerFile judge(const FileText& file) {
     if (!file.name.ends_with(".toml")) result.problems.push_back({file.name, 0, 0, "", kNotRead});
     struct stat about {};
     if (stat(file.name.c_str(), &about) == 0 && (about.st_mode & S_IWOTH) != 0)
-        result.problems.push_back(
-            {file.name, 0, 0, "",
-             "everybody may write it, and so run commands as others: `sudo chmod o-w " + file.name +
-                 "`"});
+        result.problems.push_back({file.name, 0, 0, "",
+                                   "everybody may write it, and so run commands as others: `" +
+                                       hint::sudo() + "chmod o-w " + file.name + "`"});
     return result;
 }
 

@@ -11,6 +11,7 @@
 #include "config/text/duration.h"
 #include "config/text/encoding.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
 #include "config/toml_value.h"
@@ -126,8 +127,8 @@ std::string why_unusable(const FileText& file) {
     if (std::ranges::count(file.text, '.') > kDotsInServiceMax) return "has more than 4096 dots";
     struct stat about {};
     if (stat(file.name.c_str(), &about) != 0 || (about.st_mode & S_IWOTH) == 0) return "";
-    return "everybody may write it, and so run commands as others: `sudo chmod o-w " + file.name +
-           "`";
+    return "everybody may write it, and so run commands as others: `" + hint::sudo() +
+           "chmod o-w " + file.name + "`";
 }
 
 ServiceFile read_service(const FileText& file) {

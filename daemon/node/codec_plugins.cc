@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "config/text/hint.h"
 #include "daemon/loop/startup_error.h"
 #include "os/log.h"
 #include "wire/codec_check.h"
@@ -28,8 +29,8 @@ std::string file_problem(const std::string& path) {
                                : std::string("cannot be read: ") + std::strerror(errno);
     if (!S_ISREG(facts.st_mode)) return "is no file but a folder or a device";
     if ((facts.st_mode & S_IWOTH) != 0)
-        return "every user of this host can replace it; take that right away (`sudo chmod o-w " +
-               path + "`)";
+        return "every user of this host can replace it; take that right away (`" +
+               config::hint::sudo() + "chmod o-w " + path + "`)";
     return {};
 }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "config/for_user.h"
 #include "config/text/glob.h"
+#include "config/text/hint.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -16,7 +16,7 @@ using SlowHost = gossip::DeliverySnapshot::SlowHost;
 constexpr Duration kLasting = std::chrono::seconds(10);
 
 std::string edit_command(const std::string& what) {
-    return "sudoedit /etc/hearsay/hearsay.toml   # " + what;
+    return config::hint::edit_config() + "   # " + what;
 }
 
 std::string rate_text(std::uint32_t rate) { return std::to_string(rate / 1000) + " kB/s"; }
@@ -99,7 +99,7 @@ void find_slow_hosts(const gossip::Snapshot& snapshot, std::vector<Finding>& fin
                             "publishing no longer waits for " + some_of(outrun) +
                                 ": a host below " + rate_text(gossip::DeliverySnapshot::kRateMin) +
                                 " gets gaps instead",
-                            {"sudo hearsay doctor   # there", make_leaf}});
+                            {config::hint::sudo() + "hearsay doctor   # there", make_leaf}});
     if (const std::string text = slow_uplink_text(snapshot, kLasting); !text.empty())
         findings.push_back(
             {"slow_uplink", Severity::notice, text, {"hearsay top   # which topics fill it"}});
@@ -115,7 +115,8 @@ void find_topology_problems(const gossip::Snapshot& snapshot, const config::Floo
              Severity::notice,
              "this leaf has no hub, so it receives and relays all topics: the hosts that it "
              "reaches are leaves, too old, or have no room for another leaf",
-             {"hearsay members", "sudo hearsay connect HOST   # an up-to-date full host"}});
+             {"hearsay members",
+              config::hint::sudo() + "hearsay connect HOST   # an up-to-date full host"}});
     if (!flood.site_tag.empty() && !snapshot.members.empty() &&
         std::ranges::count(snapshot.members.front().tags, flood.site_tag, &config::Tag::key) == 0)
         findings.push_back(
@@ -194,8 +195,7 @@ Finding uncovered_finding(const std::vector<std::string>& patterns) {
             "programs subscribe to " + some_of(patterns) +
                 ", which flood.topics does not cover: outside it this leaf receives only kept "
                 "messages and those addressed to it",
-            {config::advice(edit_command("flood.topics")),
-             config::advice("sudo systemctl reload hearsay")}};
+            {edit_command("flood.topics"), config::hint::reload_daemon()}};
 }
 
 std::string loss_text(const gossip::MissedBatches& missed) {

@@ -4,9 +4,10 @@
 #include <cstdlib>
 #include <set>
 
-#include "config/for_user.h"
+#include "base/installation.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
@@ -27,7 +28,6 @@ constexpr Duration kMemberShown = 10min;
 constexpr Duration kHeardLongEnough = 8s;
 constexpr std::uint64_t kSeedFailures = 2;
 
-constexpr const char* kEdit = "sudoedit /etc/hearsay/hearsay.toml";
 constexpr const char* kWatchPort = "sudo tcpdump -ni any udp port ";
 
 bool is_fresh(const std::optional<gossip::TurnedAway>& away, Duration shown) {
@@ -67,8 +67,9 @@ public:
             find_keeping_problems(facts_, findings_);
         } else {
             error("no_network", "this host is in no network yet, so it talks to nobody",
-                  {"sudo hearsay network create NAME   # on the first host",
-                   "sudo hearsay network join          # with the token of an existing network"});
+                  {config::hint::sudo() + "hearsay network create NAME   # on the first host",
+                   config::hint::sudo() +
+                       "hearsay network join          # with the token of an existing network"});
         }
         host();
         std::stable_sort(findings_.begin(), findings_.end(),
@@ -98,11 +99,11 @@ private:
             note("open_network",
                  "the network " + *facts_.status.network +
                      " is open: anyone on the LAN can join it, read it and publish",
-                 {"sudo hearsay network leave && sudo hearsay network create NAME   # a closed "
-                  "one"});
+                 {config::hint::sudo() + "hearsay network leave && " + config::hint::sudo() +
+                  "hearsay network create NAME   # a closed one"});
         if (!facts_.exposed_network_file.empty())
             note("secret_exposed", "other users of this host can read the network's secrets",
-                 {"sudo chmod 0600 " + facts_.exposed_network_file});
+                 {config::hint::sudo() + "chmod 0600 " + facts_.exposed_network_file});
     }
 
     void strangers() {
@@ -112,24 +113,29 @@ private:
                   "nobody of the network " + *facts_.status.network + " is heard, but " +
                       config::to_text(seen.wrong_network->at) +
                       " is in another one; networks of one name may still be two",
-                  {"sudo hearsay network show    # on both hosts: one id, one network",
-                   "sudo hearsay network token   # on a host that is in the right one",
-                   "sudo hearsay network leave && sudo hearsay network join   # on the other"});
+                  {config::hint::sudo() +
+                       "hearsay network show    # on both hosts: one id, one network",
+                   config::hint::sudo() +
+                       "hearsay network token   # on a host that is in the right one",
+                   config::hint::sudo() + "hearsay network leave && " + config::hint::sudo() +
+                       "hearsay network join   # on the other"});
         if (is_fresh(seen.wrong_secret, kMemberShown))
-            error("wrong_secret",
-                  config::to_text(seen.wrong_secret->at) +
-                      " speaks for this network, but under another secret: it was rotated there "
-                      "or here only",
-                  {"sudo hearsay network token   # on a host with the new secret",
-                   "sudo hearsay network join    # on the other, with that token"});
+            error(
+                "wrong_secret",
+                config::to_text(seen.wrong_secret->at) +
+                    " speaks for this network, but under another secret: it was rotated there "
+                    "or here only",
+                {config::hint::sudo() + "hearsay network token   # on a host with the new secret",
+                 config::hint::sudo() + "hearsay network join    # on the other, with that token"});
         if (is_fresh(seen.no_common_codec, kMemberShown))
-            error("no_common_codec",
-                  "no link is possible with " + config::to_text(seen.no_common_codec->at) +
-                      ", which reads the codec " + facts_.their_codecs + ", this host " +
-                      facts_.our_codecs,
-                  {"sudo hearsay config show | grep codecs   # on both hosts: one in common is "
-                   "needed",
-                   kEdit});
+            error(
+                "no_common_codec",
+                "no link is possible with " + config::to_text(seen.no_common_codec->at) +
+                    ", which reads the codec " + facts_.their_codecs + ", this host " +
+                    facts_.our_codecs,
+                {config::hint::sudo() +
+                     "hearsay config show | grep codecs   # on both hosts: one in common is needed",
+                 config::hint::edit_config()});
     }
 
     // Nobody can tell then which of the two is right.
@@ -179,12 +185,13 @@ private:
                      "beacons of " + config::to_text(heard.at) +
                          " are heard, but it does not answer: UDP port " + port_ +
                          " is blocked there or on the way",
-                     {"sudo hearsay doctor   # there: it looks at that host's packet filter",
+                     {config::hint::sudo() +
+                          "hearsay doctor   # there: it looks at that host's packet filter",
                       kWatchPort + port_ + " and host " + bare_address_of(heard.at)});
         if (!config_.discovery.beacon) return;
         if (!facts_.beacon_problem.empty())
             error("beacons_fail", facts_.beacon_problem,
-                  {"ip -brief address", "sudo systemctl restart hearsay"});
+                  {"ip -brief address", config::hint::restart_daemon()});
         for (const std::string& name : facts_.missing_interfaces) no_interface(name);
         std::uint32_t told = 0;  // an interface has an entry for each of its addresses
         for (const gossip::Interface& interface : facts_.interfaces)
@@ -200,7 +207,7 @@ private:
         error("no_interface",
               "beacons are to use the interface " + missing +
                   " (discovery.interfaces), which does not exist; there are " + others,
-              {kEdit, "sudo systemctl reload hearsay"});
+              {config::hint::edit_config(), config::hint::reload_daemon()});
     }
 
     // Neighbours on the same wire, whose beacons do not come.
@@ -212,15 +219,15 @@ private:
         for (const gossip::NeighbourSnapshot& link : facts_.discovery.neighbours) {
             if (link.interface != interface.index || link.age <= silence_max()) continue;
             const std::string address = config::to_text(link.at);
-            warn(
-                "multicast_blocked",
-                "the link to " + address + " runs over " + interface.name +
-                    ", but no beacon was heard there" + (last ? " for " + rounded(*last) : "") +
-                    ": multicast does not pass (a switch with IGMP snooping and no querier, "
-                    "Wi-Fi client isolation, a packet filter), or beacons are off at the others; "
-                    "hosts that start find nobody this way",
-                {"sudo tcpdump -ni " + interface.name + " udp port 4327 and multicast",
-                 "sudo hearsay network join --seed " + address + "   # on hosts that find nobody"});
+            warn("multicast_blocked",
+                 "the link to " + address + " runs over " + interface.name +
+                     ", but no beacon was heard there" + (last ? " for " + rounded(*last) : "") +
+                     ": multicast does not pass (a switch with IGMP snooping and no querier, "
+                     "Wi-Fi client isolation, a packet filter), or beacons are off at the others; "
+                     "hosts that start find nobody this way",
+                 {"sudo tcpdump -ni " + interface.name + " udp port 4327 and multicast",
+                  config::hint::sudo() + "hearsay network join --seed " + address +
+                      "   # on hosts that find nobody"});
             return true;
         }
         return false;
@@ -231,15 +238,17 @@ private:
             const std::string& name = seed.host.host;
             if (seed.addresses.empty())
                 warn("seed_unknown", "no address is known for the seed " + name,
-                     {"getent hosts " + name, kEdit + std::string("   # discovery.seeds"),
-                      "sudo hearsay network join --seed HOST   # replaces one given this way"});
+                     {"getent hosts " + name,
+                      config::hint::edit_config() + std::string("   # discovery.seeds"),
+                      config::hint::sudo() +
+                          "hearsay network join --seed HOST   # replaces one given this way"});
             else if (!is_linked(seed, facts_.snapshot) &&
                      failures_of(seed, facts_.snapshot) >= kSeedFailures)
                 warn("seed_silent",
                      "the seed " + config::to_text(seed.host) +
                          " does not answer: no hearsayd of this network and secret runs there, or "
                          "its UDP port is blocked there or on the way",
-                     {"sudo hearsay doctor   # on " + name, "ping -c 3 " + name,
+                     {config::hint::sudo() + "hearsay doctor   # on " + name, "ping -c 3 " + name,
                       kWatchPort + port_ + "   # on both hosts"});
         }
     }
@@ -249,15 +258,16 @@ private:
         const config::Discovery& ways = config_.discovery;
         if (!ways.beacon && facts_.seeds.empty() && facts_.snapshot.scan.ranges.empty())
             error("no_way", "beacons are off and no seed is known, so this host finds nobody",
-                  {"sudo hearsay connect HOST",
-                   kEdit + std::string("   # discovery.beacon or seeds")});
+                  {config::hint::sudo() + "hearsay connect HOST",
+                   config::hint::edit_config() + std::string("   # discovery.beacon or seeds")});
         error(
             "alone",
             "alone for " + rounded(*facts_.alone_for) + ": no other host of the network " +
                 *facts_.status.network + " is alive" +
                 (ways.beacon ? "" : ", and discovery.beacon is off"),
-            {"sudo hearsay doctor         # here and on another host: looks for what is in the way",
-             "sudo hearsay connect HOST   # a host on another subnet"});
+            {config::hint::sudo() +
+                 "hearsay doctor         # here and on another host: looks for what is in the way",
+             config::hint::sudo() + "hearsay connect HOST   # a host on another subnet"});
     }
 
     void kept() {
@@ -279,14 +289,14 @@ private:
                   "the receive buffer has " + config::format_size(facts_.status.receive_buffer) +
                       " instead of " + config::format_size(wanted) +
                       ", which net.core.rmem_max limits: bursts may be lost",
-                  {"sudo sysctl -w net.core.rmem_max=" + std::to_string(wanted) +
-                   " && sudo systemctl restart hearsay"});
+                  {"sudo sysctl -w net.core.rmem_max=" + std::to_string(wanted) + " && " +
+                   config::hint::restart_daemon()});
         if (facts_.dropped_lately > 0)
             error("drops",
                   "the kernel dropped " + std::to_string(facts_.dropped_lately) +
                       " datagrams in the last minute: the host is overloaded, or the receive "
                       "buffer too small",
-                  {"top", kEdit + std::string("   # listen.receive_buffer")});
+                  {"top", config::hint::edit_config() + std::string("   # listen.receive_buffer")});
         if (const Duration lag = facts_.status.loop_lag_max; lag >= kLagWorthTelling)
             note("late",
                  "this daemon was up to " + rounded(lag) +
@@ -351,15 +361,12 @@ Finding duplicate_finding(const std::optional<Endpoint>& at, Duration ago,
                 (ago < 1s ? ""
                           : ", unless that was done in the last " +
                                 rounded(std::chrono::ceil<std::chrono::seconds>(ago))),
-            {"sudo systemctl stop hearsay && sudo rm " + state_dir +
-             "/identity && sudo systemctl start hearsay   # on one of the two"}};
+            {config::hint::stop_daemon() + " && " + config::hint::sudo() + "rm " + state_dir +
+             "/identity && " + config::hint::start() + "   # on one of the two"}};
 }
 
 std::vector<Finding> find_problems(const NodeFacts& facts, const config::Config& config) {
-    std::vector<Finding> findings = Judge(facts, config).judge();
-    for (Finding& finding : findings)
-        for (std::string& command : finding.commands) command = config::advice(std::move(command));
-    return findings;
+    return Judge(facts, config).judge();
 }
 
 }  // namespace hearsay::host

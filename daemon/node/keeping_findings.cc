@@ -2,6 +2,7 @@
 #include <array>
 #include <ctime>
 
+#include "config/text/hint.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {
@@ -46,13 +47,14 @@ void judge_this_host(const KeepingSnapshot& keeping, const crypto::NodeId& self,
                             Severity::error,
                             "this host was put out of the network" +
                                 day_of_decision(keeping, self) + ", and nobody talks to it",
-                            {"sudo hearsay network unban HOST   # " + where}});
+                            {config::hint::sudo() + "hearsay network unban HOST   # " + where}});
     if (keeping.own == gossip::Standing::waiting)
-        findings.push_back({"waiting",
-                            Severity::error,
-                            "this host was not let into the network yet: its token is an old one",
-                            {"sudo hearsay network accept HOST   # " + where,
-                             "sudo hearsay network join          # or here, with a new token"}});
+        findings.push_back(
+            {"waiting",
+             Severity::error,
+             "this host was not let into the network yet: its token is an old one",
+             {config::hint::sudo() + "hearsay network accept HOST   # " + where,
+              config::hint::sudo() + "hearsay network join          # or here, with a new token"}});
     if (keeping.refused_topic)
         findings.push_back({"no_role",
                             Severity::notice,
@@ -75,7 +77,7 @@ void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& finding
             {"hosts_wait",
              Severity::notice,
              hosts_text(waiting, "a host waits to be let in", "hosts wait to be let in"),
-             {"sudo hearsay network accept HOST", "hearsay network rules"}});
+             {config::hint::sudo() + "hearsay network accept HOST", "hearsay network rules"}});
     const auto old =
         names_of(keeping, [](const auto& host) { return host.is_too_old && host.is_here; });
     if (keeping.is_closed && !old.empty())

@@ -2,6 +2,7 @@
 #include <cstdlib>
 
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
 
@@ -72,19 +73,19 @@ void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>
     if (const auto failed = failed_in(snapshot, labels); !failed.empty())
         note("member_failed",
              some_of(failed) + (failed.size() == 1 ? " has failed" : " have failed"),
-             {"systemctl status hearsay   # there"});
+             {config::hint::status() + "   # there"});
     if (const auto odd = odd_clocks_in(snapshot, labels); !odd.empty())
         note("member_clock", "clocks of neighbours are off: " + some_of(odd),
              {"sudo timedatectl set-ntp true   # there"});
     const auto shared = find_shared_names(snapshot);
     for (std::size_t i = 0; i < std::min(shared.size(), kNamed); ++i)
         note("shared_name", sharers_text(shared[i], snapshot, labels),
-             {"sudoedit /etc/hearsay/hearsay.toml   # node.name: one of its own for each host",
-              "sudo systemctl restart hearsay       # there"});
+             {config::hint::edit_config() + "   # node.name: one of its own for each host",
+              config::hint::restart_daemon() + "       # there"});
     if (shared.size() > kNamed)
         note("shared_name",
              std::to_string(shared.size() - kNamed) + " more names are shared by several members",
-             {"sudo hearsay members"});
+             {config::hint::sudo() + "hearsay members"});
 }
 
 }  // namespace hearsay::host

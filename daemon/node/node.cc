@@ -8,10 +8,11 @@
 #include <variant>
 
 #include "base/insist.h"
-#include "config/for_user.h"
+#include "base/installation.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "config/validate.h"
 #include "config/version.h"
 #include "crypto/keeping.h"
@@ -59,7 +60,7 @@ Node::Node(Loop& loop, const config::Config& config, std::string config_file)
     if (p.network) {
         p.start_engine();
     } else {
-        p.log.info("", config::advice(std::string(refusals::kNoNetwork.sentence)));
+        p.log.info("", refusals::kNoNetwork.text(config::hint::sudo()));
         p.read_interfaces();
     }
     p.keep_house();

@@ -8,7 +8,6 @@
 #include <variant>
 
 #include "base/insist.h"
-#include "config/for_user.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/text/endpoint.h"
@@ -535,8 +534,8 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             has_duplicate = true;
             if (event.at.is_dialable()) duplicate_at = event.at;
             duplicate_seen = Loop::now();
-            return log.error(cause, config::advice(sentence_of(duplicate_finding(
-                                        duplicate_at, {}, config.node.state_dir))));
+            return log.error(
+                cause, sentence_of(duplicate_finding(duplicate_at, {}, config.node.state_dir)));
         case EventKind::equivocation:
             return log.warning(cause, member() + " signed two different batches with one number");
         case EventKind::clock_skew:

@@ -12,6 +12,7 @@
 
 #include "base/installation.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "crypto/identity.h"
 #include "daemon/loop/startup_error.h"
 #include "daemon/state/newer_state.h"
@@ -158,7 +159,8 @@ std::optional<crypto::Network> StateFolder::network() {
                                    std::string(explain(content.error())) +
                                    (content.error() == StateFileError::no_permission
                                         ? "; correct its owner and mode (0600)"
-                                        : "; move it away and run `sudo hearsay network join`"));
+                                        : "; move it away and run `" + config::hint::sudo() +
+                                              "hearsay network join`"));
         // Who leaves a network forgets these too.
         if (exists(path("members")) || exists(path("settled")))
             tell_loss("network", explain(StateFileError::not_there));
@@ -169,8 +171,8 @@ std::optional<crypto::Network> StateFolder::network() {
     if (!network)
         throw StartupError(kExitConfig, "the network file " + network_file_ + " " +
                                             std::string(explain(network.error())) +
-                                            "; put a whole token there, or delete it and run "
-                                            "`sudo hearsay network join`");
+                                            "; put a whole token there, or delete it and run `" +
+                                            config::hint::sudo() + "hearsay network join`");
     return std::move(*network);
 }
 

@@ -9,12 +9,15 @@
 #include <cstdio>
 
 #include "base/byte_io.h"
+#include "config/text/hint.h"
 
 namespace hearsay::files {
 namespace {
 
-constexpr const char* kEnded =
-    "hearsay-files has ended or does not answer; see: sudo journalctl -u hearsay-files";
+std::string service_is_gone() {
+    return "hearsay-files has ended or does not answer; see: " +
+           config::hint::log_of("hearsay-files");
+}
 
 // By way of a descriptor, as the path of a socket has at most 107 bytes and that of a folder more.
 struct SocketPath {
@@ -48,8 +51,8 @@ Line Line::to_service_in(const std::string& folder, std::chrono::seconds patienc
     if (path.work.is_open() && connect(line.socket_.get(), path.get(), sizeof path.address) == 0)
         return line;
     if (errno == EACCES) throw Trouble("you may not use " + folder + ": use sudo");
-    throw Closed(
-        "hearsay-files is not running here; start it: sudo systemctl enable --now hearsay-files");
+    throw Closed("hearsay-files is not running here; start it: " +
+                 config::hint::enable("hearsay-files"));
 }
 
 Line::Line(FileDescriptor socket, std::chrono::seconds patience) : socket_(std::move(socket)) {
@@ -78,7 +81,7 @@ void Line::write(ByteView bytes) {
     while (!bytes.empty()) {
         const ssize_t put = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
         if (put < 0 && errno == EINTR) continue;
-        if (put <= 0) throw Closed(kEnded);
+        if (put <= 0) throw Closed(service_is_gone());
         bytes = bytes.subspan(static_cast<std::size_t>(put));
     }
 }
@@ -88,7 +91,7 @@ void Line::read(std::size_t size) {
     for (std::size_t done = 0; done < size;) {
         const ssize_t got = recv(socket_.get(), received_.data() + done, size - done, MSG_WAITALL);
         if (got < 0 && errno == EINTR) continue;
-        if (got <= 0) throw Closed(kEnded);
+        if (got <= 0) throw Closed(service_is_gone());
         done += static_cast<std::size_t>(got);
     }
 }

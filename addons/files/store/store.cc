@@ -9,6 +9,7 @@
 
 #include "addons/files/local/line.h"
 #include "config/text/duration.h"
+#include "config/text/hint.h"
 #include "os/clock.h"
 
 namespace hearsay::files {
@@ -41,7 +42,8 @@ Store::Store(std::string folder, std::uint64_t room)
         make_folder(folder_, 0755);
         make_folder(work_, 0750);
     } catch (const Trouble& trouble) {
-        throw Trouble(trouble.what() + ("; try: sudo install -d -o _hearsay-files " + folder_));
+        throw Trouble(trouble.what() +
+                      ("; try: " + config::hint::make_folder(folder_, "_hearsay-files")));
     }
     lock_ = open_file(work_, O_RDONLY);
     if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0)

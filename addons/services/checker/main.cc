@@ -79,7 +79,7 @@ int start(int count, char** words) {
     try {
         serve(places);
     } catch (const std::exception& error) {
-        std::fprintf(stderr, "hearsay-services: %s\n", config::advice(error.what()).c_str());
+        std::fprintf(stderr, "hearsay-services: %s\n", error.what());
         return 1;
     }
 }

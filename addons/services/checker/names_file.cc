@@ -12,6 +12,7 @@
 #include "addons/services/names/table.h"
 #include "addons/services/view/offers.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
 #include "os/atomic_file.h"
 
 namespace hearsay::services {
@@ -40,7 +41,7 @@ NamesFile::NamesFile(std::string path, Lookout& lookout)
                                  "; run it as root or with --user, or give another --names");
     if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
     close(lock_);
-    throw std::runtime_error("it runs already: `systemctl status hearsay-services`");
+    throw std::runtime_error("it runs already: `" + config::hint::status("hearsay-services") + "`");
 }
 
 NamesFile::~NamesFile() { close(lock_); }

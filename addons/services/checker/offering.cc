@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "addons/services/view/offers.h"
+#include "config/text/hint.h"
 
 namespace hearsay::services {
 namespace {
@@ -71,7 +72,8 @@ void Offering::tell() {
     // Not the mistake itself: it quotes a file that other hosts have no business with.
     std::string problem;
     if (!mistakes_.empty())
-        problem = mistakes_[0].file + " has a mistake; there: `sudo hearsay config check`";
+        problem = mistakes_[0].file + " has a mistake; there: `" + config::hint::sudo() +
+                  "hearsay config check`";
     for (const auto& [key, check] : checks_) {
         lookout_.leave(key, value_for(check));
         if (const std::string refusal = lookout_.refusal(key); !refusal.empty())

@@ -7,6 +7,7 @@
 
 #include "base/installation.h"
 #include "client/json_scan.h"
+#include "config/text/hint.h"
 
 namespace hearsay::services {
 namespace {
@@ -128,8 +129,8 @@ void Lookout::handle_members(std::string_view reply) {
     is_refreshing_ = false;
     has_changed_ = true;
     if (picture_.self().empty())
-        return disconnect(
-            {HEARSAY_REFUSED, "this host is in no network: `sudo hearsay network join`"});
+        return disconnect({HEARSAY_REFUSED, "this host is in no network: `" + config::hint::sudo() +
+                                                "hearsay network join`"});
     const std::string_view self = list_at(reply, "members").front();
     if (text_at(self, "state") == "left")
         return disconnect({HEARSAY_CLOSED, "hearsayd is leaving"});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/text/hint.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 
@@ -185,7 +186,8 @@ void Answer::refuse(Refusal error) {
             if (host.has_little_room) names += (names.empty() ? "" : ", ") + host.name;
     if (!names.empty()) refusal.message += ": " + names;
     if (error == refusals::kNotKeeper && !is_any_here)
-        refusal.message += ". If that is lost for good: `sudo hearsay network keeper --recover`";
+        refusal.message += ". If that is lost for good: `" + config::hint::sudo() +
+                           "hearsay network keeper --recover`";
     refuse(refusal);
 }
 

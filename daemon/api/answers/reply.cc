@@ -1,13 +1,11 @@
 #include "daemon/api/answers/reply.h"
 
-#include "config/for_user.h"
+#include "config/text/hint.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
 
-ApiError error_of(Refusal refusal) {
-    return {refusal.code, config::advice(std::string(refusal.sentence))};
-}
+ApiError error_of(Refusal refusal) { return {refusal.code, refusal.text(config::hint::sudo())}; }
 
 std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<std::string>& more) {
     for (const std::string& pattern : more) {

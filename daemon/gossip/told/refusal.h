@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace hearsay::gossip {
@@ -8,6 +9,16 @@ namespace hearsay::gossip {
 struct Refusal {
     std::string_view code;      // for programs: docs/API.md lists them
     std::string_view sentence;  // for people: the cause, and what to do
+
+    // The sentence with `sudo` in place of each "{sudo}": the core does not know how it is
+    // installed.
+    std::string text(std::string_view sudo) const {
+        constexpr std::string_view kSlot = "{sudo}";
+        std::string result(sentence);
+        for (std::size_t at = 0; (at = result.find(kSlot, at)) != std::string::npos;)
+            result.replace(at, kSlot.size(), sudo);
+        return result;
+    }
     bool operator==(const Refusal&) const = default;
 };
 
@@ -78,14 +89,14 @@ inline constexpr Refusal kNoRoleForKey{
 
 // ---- networks, addresses, tags
 inline constexpr Refusal kNoNetwork{"no_network",
-                                    "this host is in no network yet: run `sudo hearsay network "
-                                    "create NAME` or `sudo hearsay network join`"};
+                                    "this host is in no network yet: run `{sudo}hearsay network "
+                                    "create NAME` or `{sudo}hearsay network join`"};
 inline constexpr Refusal kAlreadyInNetwork{
     "already_in_network",
-    "this host is in another network: leave that first with `sudo hearsay network leave`"};
+    "this host is in another network: leave that first with `{sudo}hearsay network leave`"};
 inline constexpr Refusal kBadToken{"bad_token",
                                    "that is no network token, or part of it is missing or changed: "
-                                   "copy the whole line that `sudo hearsay network token` prints"};
+                                   "copy the whole line that `{sudo}hearsay network token` prints"};
 inline constexpr Refusal kBadName{"bad_name",
                                   "a network's name has 1 to 32 of the characters a-z, 0-9 and -"};
 inline constexpr Refusal kCannotWriteState{
@@ -96,7 +107,7 @@ inline constexpr Refusal kTooManySecrets{
     "too_many_secrets", "a network has at most 3 secrets: finish the rotation under way first"};
 inline constexpr Refusal kNoSecondSecret{
     "no_second_secret",
-    "the network has only one secret: add one with `sudo hearsay network rotate add`"};
+    "the network has only one secret: add one with `{sudo}hearsay network rotate add`"};
 inline constexpr Refusal kNetworkIsOpen{
     "network_is_open", "the secret of an open network follows from its name: it cannot be changed"};
 inline constexpr Refusal kBadAddress{"bad_address", "that is no address or name of a host"};
@@ -111,23 +122,23 @@ inline constexpr Refusal kTagsTooLarge{"bad_tag",
 // ---- who belongs
 inline constexpr Refusal kNoKeeper{
     "no_keeper",
-    "nobody keeps this network yet: run `sudo hearsay network keeper create` on one host, and on "
+    "nobody keeps this network yet: run `{sudo}hearsay network keeper create` on one host, and on "
     "the others what that prints"};
 inline constexpr Refusal kNotKeeper{"not_keeper",
                                     "this host does not keep the network: run it on one that does"};
 inline constexpr Refusal kHasKeeper{
-    "has_keeper", "somebody keeps this network already: see `sudo hearsay network keeper`"};
+    "has_keeper", "somebody keeps this network already: see `{sudo}hearsay network keeper`"};
 inline constexpr Refusal kOtherKeeper{
     "other_keeper",
-    "that is not the key that keeps this network: see `sudo hearsay network keeper`"};
+    "that is not the key that keeps this network: see `{sudo}hearsay network keeper`"};
 inline constexpr Refusal kBadKeeperKey{
     "bad_keeper_key",
-    "that is no keeper key, or part of it is missing or changed: copy the whole line that `sudo "
+    "that is no keeper key, or part of it is missing or changed: copy the whole line that `{sudo}"
     "hearsay network keeper export` prints"};
 inline constexpr Refusal kOwnBan{
     "own_ban",
     "this host keeps the network: once it is out, only another host that keeps it can let it in "
-    "again. If that is meant: `sudo hearsay network ban HOST --yes`"};
+    "again. If that is meant: `{sudo}hearsay network ban HOST --yes`"};
 inline constexpr Refusal kTooManyHosts{
     "too_many_hosts", "a network has at most 4096 hosts that were let in by name: ban some first"};
 inline constexpr Refusal kTooManyRoles{"bad_role",
@@ -136,7 +147,7 @@ inline constexpr Refusal kBadRole{"bad_role",
                                   "a role has 1 to 32 of the characters a-z, 0-9 and -"};
 inline constexpr Refusal kTooManyRules{"too_many_rules",
                                        "a network has at most 256 rules for topics: lift one first "
-                                       "with `sudo hearsay network allow TOPIC --everyone`"};
+                                       "with `{sudo}hearsay network allow TOPIC --everyone`"};
 inline constexpr Refusal kListFull{
     "too_many_hosts",
     "the list of hosts that were ever let in, put out or given a role is full, and nothing was "
@@ -147,7 +158,7 @@ inline constexpr Refusal kTooManyForOlder{
     "would drop one in force: upgrade it first"};
 inline constexpr Refusal kJoinToRecover{
     "no_network",
-    "this host is in no network yet: run `sudo hearsay network join` first, with what `sudo "
+    "this host is in no network yet: run `{sudo}hearsay network join` first, with what `{sudo}"
     "hearsay network token` prints on any member"};
 inline constexpr Refusal kBadRecoveryLine{
     "bad_keeper_key",
@@ -155,14 +166,14 @@ inline constexpr Refusal kBadRecoveryLine{
     "hearsay-keeper1- and has 74 characters"};
 inline constexpr Refusal kRotateByHand{
     "no_keeper",
-    "nobody keeps this network, so its secret is changed by hand: `sudo hearsay network rotate "
+    "nobody keeps this network, so its secret is changed by hand: `{sudo}hearsay network rotate "
     "add`, then promote, then finish, each brought to all hosts before the next"};
 inline constexpr Refusal kNoOffer{"no_offer",
                                   "no new secret is on its way, or who belongs has changed since: "
-                                  "run `sudo hearsay network rotate` again"};
+                                  "run `{sudo}hearsay network rotate` again"};
 inline constexpr Refusal kStillThere{"still_there",
                                      "only a host that has left or failed can be forgotten: put "
-                                     "one that lives out with `sudo hearsay network ban`"};
+                                     "one that lives out with `{sudo}hearsay network ban`"};
 
 }  // namespace refusals
 }  // namespace hearsay::gossip
