@@ -17,6 +17,7 @@
 #include "cli/verbs.h"
 #include "client/json_scan.h"
 #include "client/run_protocol.h"
+#include "os/signals.h"
 
 namespace hearsay::client {
 namespace {
@@ -135,9 +136,7 @@ volatile sig_atomic_t run_signal = 0;
 
 // Without SA_RESTART: a second one ends the wait for an answer at the terminal.
 void note_run_signals() {
-    struct sigaction action {};
-    action.sa_handler = [](int number) { run_signal = number; };
-    for (const int number : {SIGINT, SIGTERM}) sigaction(number, &action, nullptr);
+    os::on_signals({SIGINT, SIGTERM}, [](int number) { run_signal = number; });
 }
 
 bool wants_run_stopped() {

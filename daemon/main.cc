@@ -11,7 +11,6 @@
 #include "config/for_user.h"
 #include "config/keys.h"
 #include "config/load.h"
-#include "config/version.h"
 #include "crypto/identity.h"
 #include "crypto/random.h"
 #include "daemon/api/control.h"
@@ -22,12 +21,11 @@
 #include "daemon/loop/startup_error.h"
 #include "daemon/node/node.h"
 #include "daemon/service.h"
+#include "os/arguments.h"
 #include "os/log.h"
 
 namespace hearsay::host {
 namespace {
-
-constexpr int kExitUsage = 64;  // sysexits.h
 
 constexpr const char* kUsage =
     "Usage: hearsayd [--user] [--config FILE] [--check]\n"
@@ -47,28 +45,10 @@ struct Arguments {
 
 // The exit code when there is nothing more to do.
 std::optional<int> parse(int count, char** words, Arguments& arguments) {
-    for (int i = 1; i < count; ++i) {
-        const std::string_view word = words[i];
-        if (word == "--config" && i + 1 < count) {
-            arguments.config_file = words[++i];
-        } else if (word.starts_with("--config=")) {
-            arguments.config_file = word.substr(9);
-        } else if (word == "--user") {
-            arguments.is_for_user = true;
-        } else if (word == "--check") {
-            arguments.is_check = true;
-        } else if (word == "--version") {
-            std::printf("hearsayd %s\n", config::kVersion);
-            return 0;
-        } else if (word == "--help") {
-            std::fputs(kUsage, stdout);
-            return 0;
-        } else {
-            std::fprintf(stderr, "hearsayd: unknown argument %s\n%s", words[i], kUsage);
-            return kExitUsage;
-        }
-    }
-    return std::nullopt;
+    const std::vector options{os::text_option("config", arguments.config_file),
+                              os::flag_option("user", arguments.is_for_user),
+                              os::flag_option("check", arguments.is_check)};
+    return os::parse_arguments({"hearsayd", kUsage, options}, count, words);
 }
 
 // Nothing can go on without, and nobody up the stack could do more than this.

@@ -77,7 +77,7 @@ MAY_INCLUDE = {
 for user in ("cli", "cli/exec", "addons/handlers", "addons/web"):
     MAY_INCLUDE[user] |= {"addons/duties", "addons/services/process", "addons/services/view"}
 for user in MAY_INCLUDE:
-    if user.startswith(("addons", "cli/")):
+    if user.startswith(("addons", "cli")):
         MAY_INCLUDE[user] |= {"base", "config/text", "os"}
 # Third-party headers, and the only folders allowed to see each.
 OWNERS = {

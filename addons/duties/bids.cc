@@ -1,10 +1,9 @@
 #include "addons/duties/bids.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "addons/duties/duty.h"
-#include "config/text/escape.h"
+#include "os/service_log.h"
 
 namespace hearsay::services {
 namespace {
@@ -151,8 +150,7 @@ void Bids::publish(const char* what, const std::vector<std::string>& items, Span
 
 void Bids::tell_refusal(const std::string& refusal) {
     if (std::exchange(refusal_, refusal) == refusal || refusal.empty()) return;
-    std::fprintf(stderr, "hearsay: %s: cannot tell the other hosts who runs it: %s\n",
-                 config::harmless(name_).c_str(), refusal.c_str());
+    os::log_warning("hearsay: " + name_ + ": cannot tell the other hosts who runs it: " + refusal);
 }
 
 // Not while something waits, which may be what is forgotten.

@@ -6,6 +6,7 @@
 #include "addons/files/transfer/door.h"
 #include "config/text/endpoint.h"
 #include "os/listen.h"
+#include "os/service_log.h"
 
 namespace hearsay::files {
 
@@ -21,7 +22,8 @@ void Service::run() {
     listen_for_peers();
     open_door(Line::listen_in(first_config_.files.folder), 0, {32, 32},
               [this](FileDescriptor socket) { serve_desk(store_, feeder_, std::move(socket)); });
-    log_line("files land in " + first_config_.files.folder + "; TCP port " + std::to_string(port_));
+    os::log_info("files land in " + first_config_.files.folder + "; TCP port " +
+                 std::to_string(port_));
     while (true) {
         try {
             connect();
@@ -59,7 +61,7 @@ void Service::connect() {
     all.since_ms = static_cast<std::uint32_t>(30 * 24h / 1ms);
     daemon_.subscribe({kOffersTopic}, all);
     daemon_.answer({kOffersTopic});
-    if (!std::exchange(complaint_, "").empty()) log_line("hearsayd is there");
+    if (!std::exchange(complaint_, "").empty()) os::log_info("hearsayd is there");
 }
 
 bool Service::turn() {
@@ -158,8 +160,6 @@ Json Service::progress(const Json& about) const {
     return answer;
 }
 
-void Service::complain(const std::string& problem) {
-    if (std::exchange(complaint_, problem) != problem) log_line(problem);
-}
+void Service::complain(const std::string& problem) { os::log_new_warning(complaint_, problem); }
 
 }  // namespace hearsay::files

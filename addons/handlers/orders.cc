@@ -7,9 +7,9 @@
 #include <fstream>
 #include <sstream>
 
-#include "addons/handlers/log.h"
 #include "config/text/escape.h"
 #include "os/atomic_file.h"
+#include "os/service_log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -94,8 +94,8 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
         return save(order.id, {"failed", "not begun: too many commands run here"});
     std::string line;
     for (const std::string& word : order.words) line += " " + config::shell_word(word);
-    tell(rule.handler.name + ": run " + order.id + " of " + config::printable(event.label) + " (" +
-         event.publisher.substr(0, 16) + "), as " + rule.handler.user + ":" + line);
+    os::log_info(rule.handler.name + ": run " + order.id + " of " + config::printable(event.label) +
+                 " (" + event.publisher.substr(0, 16) + "), as " + rule.handler.user + ":" + line);
     Running& running =
         running_[order.id] = {&rule,
                               {"running", "", -1, rule.handler.user},
@@ -130,8 +130,11 @@ void Orders::end(const std::string& id, const client::ExecEnd& how) {
     mark_cut(run.report.output, run.left_out);
     save(id, run.report);
     Rule& rule = *run.rule;
-    tell(rule.handler.name + ": run " + id + " " +
-         (how.failure.empty() ? "ended well" : run.report.why));
+    const std::string title = rule.handler.name + ": run " + id + " ";
+    if (how.failure.empty())
+        os::log_info(title + "ended well");
+    else
+        os::log_warning(title + run.report.why);
     --rule.orders_running;
     ++rule.runs;
     if (!how.failure.empty()) ++rule.failed;
@@ -180,7 +183,7 @@ void Orders::save(const std::string& id, const RunReport& report) {
     while (files.size() >= kReportsMax) fs::remove(files.extract(files.begin()).mapped(), error);
     if (const auto failure =
             os::replace_file(file_of(id), report.text(), 0600, os::Durability::synced)) {
-        tell("the report of run " + id + " is in memory only: " + failure.message());
+        os::log_warning("the report of run " + id + " is in memory only: " + failure.message());
         if (unsaved_.size() >= kRunningMax) unsaved_.erase(unsaved_.begin());
         unsaved_[id] = report;
     }
@@ -206,7 +209,8 @@ bool Orders::tell_asker(Untold& untold) {
     } catch (const client::Error& error) {
         untold.try_at = Clock::now() + kHold;
         if (error.code() != HEARSAY_REFUSED || error.name() == "leaving") return false;
-        tell("the report of run " + untold.run + " is on this host alone: " + error.what());
+        os::log_warning("the report of run " + untold.run +
+                        " is on this host alone: " + error.what());
     }
     untold.on_told();
     return true;

@@ -1,10 +1,10 @@
 #include "addons/handlers/output.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "config/text/escape.h"
+#include "os/service_log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -21,8 +21,8 @@ void Output::finish() {
     }
     if (!line_.empty()) show_line();
     if (left_out_ > 0 && !is_answer_)
-        std::printf("%s: printed %zu bytes more\n", name_.c_str(), std::exchange(left_out_, 0));
-    std::fflush(stdout);
+        os::log_info(name_ + ": printed " + std::to_string(std::exchange(left_out_, 0)) +
+                     " bytes more");
 }
 
 void Output::keep(std::string_view text) {
@@ -38,12 +38,11 @@ void Output::show(std::string_view text) {
         if (c != '\n') line_ += c;
         if (c == '\n' || line_.size() >= kLineMax) show_line();
     }
-    std::fflush(stdout);
 }
 
 void Output::show_line() {
     last_line_ = config::printable(line_);
-    std::printf("%s: %s\n", name_.c_str(), last_line_.c_str());
+    os::log_info(name_ + ": " + last_line_);
     shown_ += name_.size() + line_.size() + 3;
     line_.clear();
 }

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "addons/handlers/log.h"
 #include "addons/handlers/whole_file.h"
 #include "cli/shared/json.h"
 #include "client/json_scan.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
+#include "os/service_log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -101,8 +101,8 @@ void Runner::weed(Rule& rule) {
         return true;
     });
     if (count > 0)
-        tell(rule.handler.name + (rule.is_removed ? ": removed; " : ": changed; ") +
-             std::to_string(count) + " messages that waited do not run");
+        os::log_warning(rule.handler.name + (rule.is_removed ? ": removed; " : ": changed; ") +
+                        std::to_string(count) + " messages that waited do not run");
 }
 
 void Runner::end_missed(std::uint64_t since_ms) {
@@ -174,8 +174,9 @@ void Runner::ask_for_names() {
             continue;
         }
         if (!is_known && one.event->name.empty())
-            tell("the name of " + one.event->publisher + " is unknown: no handler that names " +
-                 "hosts in `from` runs for " + one.event->job.about);
+            os::log_warning("the name of " + one.event->publisher +
+                            " is unknown: no handler that names " + "hosts in `from` runs for " +
+                            one.event->job.about);
         hand_out(one.event, one.since_ms);
     }
 }
@@ -228,8 +229,8 @@ void Runner::answer(const Event& event, const std::string& text, bool has_failed
     try {
         client_.reply(event.id, text, has_failed);
     } catch (const client::Error& error) {  // the daemon has ended, and forgotten the question
-        tell("no answer to " + config::printable(event.topic) + " of " +
-             config::printable(event.label) + ": " + error.what());
+        os::log_warning("no answer to " + config::printable(event.topic) + " of " +
+                        config::printable(event.label) + ": " + error.what());
     }
 }
 
@@ -239,13 +240,13 @@ void Runner::add(Rule& rule, const std::shared_ptr<Event>& event) {
     has_news_ = true;
     if (state == Journal::State::begun && !rule.handler.again) {
         ++rule.cut_off;
-        tell(rule.handler.name + ": the run for " + event->job.about +
-             " was cut off, and does not run again: `again = true` would let it");
+        os::log_warning(rule.handler.name + ": the run for " + event->job.about +
+                        " was cut off, and does not run again: `again = true` would let it");
         return journal_.end(event->id, rule.handler.name);
     }
     const bool was_loop = rule.loop.is_loop();
     if (event->is_own) event->is_echo |= rule.loop.note_own(event->created_ms);
-    if (rule.loop.is_loop() && !was_loop) tell(loop_text(rule));
+    if (rule.loop.is_loop() && !was_loop) os::log_warning(loop_text(rule));
     if (wait_in(rule, event)) event->owed.insert(&rule);
 }
 
@@ -270,8 +271,9 @@ void Runner::drop(Rule& rule) {
     const auto now = Clock::now();
     if (now - told_drops_ < 1s) return;
     told_drops_ = now;
-    tell(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
-         " messages wait, and " + std::to_string(rule.dropped) + " found no room and were dropped");
+    os::log_warning(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
+                    " messages wait, and " + std::to_string(rule.dropped) +
+                    " found no room and were dropped");
 }
 
 std::shared_ptr<Event> Runner::take_next(Rule& rule) {
@@ -294,8 +296,8 @@ bool Runner::drop_stale(Rule& rule) {
                 hearsay_request(client_.get(), request.c_str(), &reply) != HEARSAY_OK)
                 return false;
             if (client::json_member(reply, "kept") != "[]") break;
-            tell(rule.handler.name + ": " + event->job.about +
-                 " is kept no more, and does not run");
+            os::log_warning(rule.handler.name + ": " + event->job.about +
+                            " is kept no more, and does not run");
             finish(*event, &rule);
         } else if (Clock::now() < event->job.until) {
             break;
@@ -348,8 +350,8 @@ void Runner::end(Run& run, const std::string& failure) {
     if (!run.event->is_question) journal_.end(run.event->id, run.name);
     if (!failure.empty()) {
         ++rule.failed;
-        tell(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
-             config::printable(run.event->label));
+        os::log_warning(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
+                        config::printable(run.event->label));
     }
     if (!run.event->is_question) return finish(*run.event, &rule);
     answer(run, failure);

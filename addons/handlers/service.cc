@@ -6,13 +6,12 @@
 #include <array>
 #include <map>
 
-#include "addons/handlers/log.h"
 #include "addons/handlers/status.h"
 #include "cli/shared/missing.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "client/json_scan.h"
-#include "config/text/escape.h"
+#include "os/service_log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -77,7 +76,7 @@ Service::Service(const Places& places)
 
 void Service::run() {
     for (const std::string& run : journal_.take_lost(unix_ms()))
-        tell("this run was cut off, and its message has expired: " + run);
+        os::log_warning("this run was cut off, and its message has expired: " + run);
     connect();
     while (true) {
         look_around();
@@ -90,9 +89,9 @@ void Service::run() {
         else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
             runner_.take(*item);
         else if (item->kind == HEARSAY_GAP)
-            tell(client::missing_text(*item));
+            os::log_warning(client::missing_text(*item));
     }
-    tell("this program has been replaced, and is started anew");
+    os::log_info("this program has been replaced, and is started anew");
 }
 
 // However long it takes, as after a boot.
@@ -103,7 +102,7 @@ void Service::connect() {
         try {
             return client_.connect(places_.socket);
         } catch (const client::Error& error) {
-            if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+            os::log_new_warning(told_, error.what());
         }
         std::vector<pollfd> descriptors;
         runner_.add_descriptors(descriptors);
@@ -128,14 +127,15 @@ void Service::look_around() {
     if (answered != answered_) answer_topics(answered);
     catch_up();
     if (!runner_.owes_missed()) folder_.settle();
-    if (!journal_.problem().empty() && std::exchange(told_, journal_.problem()) != told_)
-        tell(journal_.problem() + ": after a restart commands may run twice");
+    if (!journal_.problem().empty())
+        os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");
 }
 
 void Service::tell_folder() {
-    for (const config::Problem& problem : folder_.problems()) tell(config::to_text(problem));
-    for (const std::string& warning : folder_.warnings()) tell(config::printable(warning));
-    tell(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
+    for (const config::Problem& problem : folder_.problems())
+        os::log_warning(config::to_text(problem));
+    for (const std::string& warning : folder_.warnings()) os::log_warning(warning);
+    os::log_info(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
 }
 
 void Service::listen_to_topics() {
@@ -148,10 +148,11 @@ void Service::listen_to_topics() {
             client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
         else
             client_.subscribe(added);
-        if (const std::string text = client::uncovered_text(client_); !text.empty()) tell(text);
+        if (const std::string text = client::uncovered_text(client_); !text.empty())
+            os::log_warning(text);
         topics_.insert(added.begin(), added.end());
     } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
-        if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+        os::log_new_warning(told_, error.what());
         connect();
         topics_.clear();  // it knows nothing of them
         answered_.clear();
@@ -168,7 +169,7 @@ void Service::catch_up() {
     try {
         for (const auto& [since_ms, topics] : topics_since) read_missed(topics, since_ms);
     } catch (const client::Error& error) {  // at the next look, then
-        if (std::exchange(told_, error.what()) != error.what()) tell(error.what());
+        os::log_new_warning(told_, error.what());
     }
 }
 
@@ -178,7 +179,8 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
     for (std::size_t count = 0;; ++count) {
         const bool is_patient = Clock::now() < patient_until;
         if (!is_patient && count >= kMissedCountMax) {
-            tell("messages may be missing here: too many came since a handler's file was written");
+            os::log_warning(
+                "messages may be missing here: too many came since a handler's file was written");
             break;
         }
         auto item = past.next(is_patient ? kQuietMs : 0);
@@ -191,7 +193,7 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
         // That the daemon was started after the file was written is no news.
         if (item->kind == HEARSAY_GAP &&
             client::json_member(item->line, "reason") != R"("restarted")")
-            tell(client::missing_text(*item));
+            os::log_warning(client::missing_text(*item));
     }
     runner_.end_missed(since_ms);
 }
@@ -201,8 +203,7 @@ void Service::answer_topics(const std::set<std::string>& topics) {
         client_.answer({topics.begin(), topics.end()});
         answered_ = topics;
     } catch (const client::Error& error) {
-        if (std::exchange(told_, error.what()) != error.what())
-            tell(std::string("questions are not answered: ") + error.what());
+        os::log_new_warning(told_, std::string("questions are not answered: ") + error.what());
     }
 }
 
@@ -212,7 +213,7 @@ void Service::write_news() {
     const std::string file = places_.run + "/status";
     const std::error_code error = write_status(file, runner_.rules(), folder_);
     if (std::exchange(status_error_, error) != error && error)
-        tell("cannot write " + file + ": " + error.message());
+        os::log_warning("cannot write " + file + ": " + error.message());
 }
 
 void Service::wait() {

@@ -10,9 +10,9 @@
 namespace hearsay::handlers {
 
 struct Places {
-    std::string handlers = Installation::current().handlers_folder();
-    std::string state = Installation::current().handlers_state();
-    std::string run = Installation::current().handlers_run();
+    std::string handlers;
+    std::string state;
+    std::string run;
     std::string socket;  // of the daemon; "": the usual one
 };
 

@@ -2,9 +2,9 @@
 
 #include <fstream>
 
-#include "addons/handlers/log.h"
 #include "cli/shared/files_desk.h"
 #include "config/text/escape.h"
+#include "os/service_log.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -53,7 +53,7 @@ void read_whole_file(client::Client& daemon, Event& event) try {
                        {"HEARSAY_PUBLISHER", event.publisher},
                        {"HEARSAY_CREATED", record.value("created", "")}};
 } catch (const std::exception& error) {
-    tell(std::string("no handler runs for a file that has come: ") + error.what());
+    os::log_warning(std::string("no handler runs for a file that has come: ") + error.what());
 }
 
 }  // namespace hearsay::handlers

@@ -1,11 +1,10 @@
 #include "addons/files/store/share.h"
 
-#include <cstdio>
 #include <fstream>
 
-#include "config/text/escape.h"
 #include "config/text/timestamp.h"
 #include "os/atomic_file.h"
+#include "os/service_log.h"
 
 namespace hearsay::files {
 namespace {
@@ -40,7 +39,7 @@ Json Share::shown() const {
 }
 
 void Share::log(const std::string& what) const {
-    log_line(offer.name + " of " + offer.envelope.label + ": " + what);
+    os::log_info(offer.name + " of " + offer.envelope.label + ": " + what);
 }
 
 void Share::save() const {
@@ -75,10 +74,6 @@ Share Share::load(const std::string& work, const std::string& folder) {
                                                     : Pieces::Found::under_name;
     share.pieces = std::make_shared<Pieces>(share.places, share.offer.shape.value(), found);
     return share;
-}
-
-void log_line(const std::string& text) {
-    std::fprintf(stderr, "%s\n", config::printable(text).c_str());
 }
 
 }  // namespace hearsay::files

@@ -42,7 +42,4 @@ struct Share {
     static Share load(const std::string& work, const std::string& folder);
 };
 
-// A line for the journal.
-void log_line(const std::string& text);
-
 }  // namespace hearsay::files

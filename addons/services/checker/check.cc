@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
 #include <system_error>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "config/text/duration.h"
 #include "config/text/escape.h"
 #include "config/text/typed.h"
+#include "os/service_log.h"
 
 namespace hearsay::services {
 
@@ -97,8 +97,10 @@ void Check::judge(std::string failure, Moment now) {
         return;
     why_not_ = std::move(failure);
     reason_stands_until_ = now + kReasonPause;
-    std::fprintf(stderr, "%s: %s\n", service_.name.c_str(),
-                 why_not_.empty() ? "well" : why_not_.c_str());
+    if (why_not_.empty())
+        os::log_info(service_.name + ": well");
+    else
+        os::log_warning(service_.name + ": " + why_not_);
 }
 
 void Check::add_descriptors(std::vector<pollfd>& descriptors) const {

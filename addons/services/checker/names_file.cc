@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 
 #include "addons/services/names/table.h"
@@ -14,6 +13,7 @@
 #include "config/text/endpoint.h"
 #include "config/text/hint.h"
 #include "os/atomic_file.h"
+#include "os/service_log.h"
 
 namespace hearsay::services {
 namespace {
@@ -57,7 +57,7 @@ void NamesFile::advance() {
     if (now < renew_at_) return;
     renew_at_ = now + kRenewPause;
     if (const std::error_code error = write(now))
-        std::fprintf(stderr, "cannot write %s: %s\n", path_.c_str(), error.message().c_str());
+        os::log_warning("cannot write " + path_ + ": " + error.message());
 }
 
 std::error_code NamesFile::write(Moment now) const {

@@ -1,10 +1,10 @@
 #include "addons/services/checker/offering.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "addons/services/view/offers.h"
 #include "config/text/hint.h"
+#include "os/service_log.h"
 
 namespace hearsay::services {
 namespace {
@@ -41,8 +41,7 @@ void Offering::read_folder() {
             good.insert(last_good_.extract(file.file));
     }
     if (mistakes != mistakes_)
-        for (const config::Problem& mistake : mistakes)
-            std::fprintf(stderr, "%s\n", config::to_text(mistake).c_str());
+        for (const config::Problem& mistake : mistakes) os::log_warning(config::to_text(mistake));
     mistakes_ = std::move(mistakes);
     last_good_ = std::move(good);
 
@@ -79,8 +78,7 @@ void Offering::tell() {
         if (const std::string refusal = lookout_.refusal(key); !refusal.empty())
             problem = "cannot offer " + check.service().name + ": " + refusal;
     }
-    if (problem != problem_ && !problem.empty()) std::fprintf(stderr, "%s\n", problem.c_str());
-    problem_ = problem;
+    os::log_new_warning(problem_, problem);
     if (checks_.empty() && problem.empty()) {
         if (text_at(picture.said_by(picture.self(), kCheckerKey), "run") == run_)
             lookout_.unset(kCheckerKey);

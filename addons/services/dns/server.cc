@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <list>
 
 #include "addons/services/dns/answer.h"
 #include "config/text/endpoint.h"
 #include "os/listen.h"
+#include "os/service_log.h"
 
 namespace hearsay::services {
 namespace {
@@ -96,7 +96,7 @@ void serve_dns(const std::vector<Endpoint>& addresses, const std::string& names_
     for (const Endpoint& at : addresses) {
         for (const int type : {SOCK_DGRAM, SOCK_STREAM})
             listening.push_back({open_dns_socket(at, type), POLLIN, 0});
-        std::fprintf(stderr, "hearsay-dns: answers on %s\n", config::to_text(at).c_str());
+        os::log_info("hearsay-dns: answers on " + config::to_text(at));
     }
     for (std::list<Caller> callers;;) {
         std::vector<pollfd> entries = listening;

@@ -1,0 +1,47 @@
+#include "os/signals.h"
+
+#include <poll.h>
+#include <sys/signalfd.h>
+
+#include <cerrno>
+#include <system_error>
+
+namespace hearsay::os {
+
+Signals::Signals(std::initializer_list<int> always, std::initializer_list<int> unless_ignored) {
+    sigset_t wanted;
+    sigemptyset(&wanted);
+    for (const int number : always) sigaddset(&wanted, number);
+    for (const int number : unless_ignored) {
+        struct sigaction inherited {};
+        sigaction(number, nullptr, &inherited);
+        if (inherited.sa_handler != SIG_IGN) sigaddset(&wanted, number);
+    }
+    fd_ = FileDescriptor(signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
+    if (!fd_.is_open())
+        throw std::system_error(errno, std::generic_category(), "cannot watch signals");
+    sigprocmask(SIG_BLOCK, &wanted, nullptr);
+}
+
+std::optional<Signals::Signal> Signals::take() {
+    signalfd_siginfo info{};
+    if (read(fd_.get(), &info, sizeof info) <= 0) return std::nullopt;
+    return Signal{static_cast<int>(info.ssi_signo), static_cast<pid_t>(info.ssi_pid),
+                  info.ssi_code == SI_KERNEL};
+}
+
+Signals::Signal Signals::wait() {
+    while (true) {
+        if (const auto signal = take()) return *signal;
+        pollfd entry{fd_.get(), POLLIN, 0};
+        poll(&entry, 1, -1);
+    }
+}
+
+void on_signals(std::initializer_list<int> numbers, void (*handler)(int)) {
+    struct sigaction action {};
+    action.sa_handler = handler;
+    for (const int number : numbers) sigaction(number, &action, nullptr);
+}
+
+}  // namespace hearsay::os

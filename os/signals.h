@@ -1,0 +1,37 @@
+#pragma once
+
+#include <csignal>
+#include <initializer_list>
+#include <optional>
+
+#include "os/file_descriptor.h"
+
+namespace hearsay::os {
+
+// Signals as events for poll(). They stay blocked after destruction, so that one more cannot cut
+// short a process that is ending. Threads that start later inherit the block.
+class Signals {
+public:
+    struct Signal {
+        int number;
+        pid_t sender;
+        bool is_from_kernel;  // as from a terminal, which signals its whole foreground group
+    };
+
+    // Those of `unless_ignored` stay ignored if our parent set that, as nohup does for SIGHUP.
+    // Throws std::system_error.
+    explicit Signals(std::initializer_list<int> always,
+                     std::initializer_list<int> unless_ignored = {});
+
+    int fd() const { return fd_.get(); }
+    std::optional<Signal> take();
+    Signal wait();
+
+private:
+    FileDescriptor fd_;
+};
+
+// For a program without a poll() loop. The signal interrupts a blocking call.
+void on_signals(std::initializer_list<int> numbers, void (*handler)(int));
+
+}  // namespace hearsay::os
