@@ -5,6 +5,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -28,7 +29,7 @@ std::vector<std::string> command_words(const std::vector<std::string>& typed) {
 
 void answer(const Globals& globals, const AnswerOptions& options) {
     const std::vector<std::string> words = command_words(options.command);
-    if (const std::string why = why_not_run(words.front()); !why.empty())
+    if (const std::string why = os::why_not_run(words.front()); !why.empty())
         throw Stop{kExitUsage, why};
     std::vector<std::string> topics;
     for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));

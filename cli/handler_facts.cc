@@ -6,11 +6,11 @@
 
 #include <algorithm>
 
-#include "cli/exec/spawn.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/text.h"
 #include "config/text/glob.h"
 #include "config/text/hint.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -91,7 +91,7 @@ std::vector<Finding> problems_of_host(const config::Handler& handler) {
                                          : "; each word of `run` stands in quotes of its own"),
                                 "ls -l " + shell_word(program)));
     if (program.starts_with('/')) {
-        if (const std::string flaw = flaw_of_script(program); !flaw.empty())
+        if (const std::string flaw = os::flaw_of_script(program); !flaw.empty())
             found.push_back(finding(handler, "cannot run " + printable(program) + ": " + flaw,
                                     "head -1 " + shell_word(program) + " | cat -A"));
         if (const std::string word = word_for_a_shell(handler.run); !word.empty())

@@ -41,7 +41,8 @@ std::string last_text(const Json& handler) {
         std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
     return age_text(now - last["at"].get<double>()) + " ago, " +
            printable(last["ended"].get<std::string>()) + ", " +
-           age_text(last["seconds"].get<double>());
+           age_text(last["seconds"].get<double>()) +
+           (last.value("killed_leftovers", false) ? ", background processes killed" : "");
 }
 
 void print_handlers(const Json& status, const Painter& paint) {

@@ -92,6 +92,15 @@ public:
         return outputs + failures;
     }
 
+    // What hosts say beyond an exit code: that they have killed background processes.
+    void tell_notes() const {
+        for (const auto& [labels, report] : groups()) {
+            const std::string plain = "ended with " + std::to_string(report.exit_code);
+            if (report.exit_code >= 0 && report.why.size() > plain.size())
+                advise("hearsay: " + some_of(labels) + ": " + printable(report.why) + "\n");
+        }
+    }
+
 private:
     // bench7 before bench12.
     static bool is_before(const std::string& a, const std::string& b) {
@@ -206,6 +215,7 @@ void tell_next_steps(const RunOptions& options, std::string id, const RunTally& 
     if (id.find('/') == std::string::npos)  // one that is kept knows for whom it is
         for (const std::string& word : options.to) id += " --to " + shell_word(word);
     std::fflush(stdout);
+    tally.tell_notes();
     if (!tally.with({"refused"}).empty())
         std::fputs(
             "hearsay: a host allows it in /etc/hearsay/handlers.d/run.toml: man hearsay-handlers\n",

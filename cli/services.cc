@@ -5,7 +5,6 @@
 #include <csignal>
 #include <cstdio>
 
-#include "cli/exec/exec.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/screen.h"
 #include "cli/shared/visit.h"
@@ -14,10 +13,10 @@
 
 #include "addons/duties/hold.h"
 #include "addons/duties/once.h"
-#include "addons/services/process/child.h"
 #include "addons/services/view/offers.h"
 #include "base/installation.h"
 #include "config/text/timestamp.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -132,7 +131,8 @@ int run_once(const DutyOptions& options, services::Lookout& lookout) {
     if (within < std::chrono::seconds(1) || within > std::chrono::days(31))
         throw CLI::ValidationError("--within", options.within + " is out of bounds; 1s to 31d");
     const auto ran = services::find_who_runs(options.duty, within, lookout);
-    if (!ran) return services::become_program(options.duty.command);
+    const std::vector<std::string>& words = options.duty.command;
+    if (!ran) return os::report_exec_error(words[0], os::exec_program(words, true));
     if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
         std::fprintf(stderr, "hearsay: %s: %s has begun it at %s; calls within %s count as one\n",
                      options.duty.name.c_str(), printable(ran->label).c_str(),
@@ -168,8 +168,8 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
                 "\"" + printable(duty.name) +
                     "\" is no name: 1 to 64 letters a-z, digits and . _ - @, before the command");
         // Before it stands, so that a host that has the program gets the duty.
-        if (const std::string why = why_not_run(duty.command.front()); !why.empty())
-            throw Stop{127, why};
+        if (const std::string why = os::why_not_run(duty.command.front()); !why.empty())
+            throw Stop{os::kExitNotFound, why};
         setenv("HEARSAY_DUTY", duty.name.c_str(), 1);
         services::Lookout lookout(globals.socket,
                                   {duty.key(), duty.key() + std::string(services::kRanSuffix)});

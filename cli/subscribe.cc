@@ -12,6 +12,7 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -212,7 +213,7 @@ void check(const SubscribeOptions& options) {
         throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
-    if (const std::string why = why_not_run(exec_options(options).words.front()); !why.empty())
+    if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())
         std::fprintf(stderr, "hearsay: %s; the first that comes ends this unless it is mended\n",
                      why.c_str());
     if (const std::string hint = shell_hint(*options.exec); !hint.empty())

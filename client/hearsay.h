@@ -208,7 +208,7 @@ typedef struct hearsay_run_host {
     const char* status; /* "asked", "waiting", "running", then an end: docs/API.md, "run" */
     int is_over;        /* nothing more comes of this host, unless the run is stopped */
     int exit_code;      /* -1: there is none */
-    const char* why;    /* of a failure, for people */
+    const char* why;    /* for people: the failure, or that background processes were killed */
     const char* output; /* errors too; any bytes, with a zero byte behind them */
     size_t output_size;
 } hearsay_run_host;

@@ -1,41 +1,23 @@
 #include "addons/duties/hold.h"
 
 #include <poll.h>
-#include <signal.h>
-#include <sys/signalfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 
 #include "addons/duties/contender.h"
-#include "addons/services/process/child.h"
 #include "config/text/escape.h"
 #include "config/text/timestamp.h"
+#include "os/process/child.h"
+#include "os/signals.h"
 
 namespace hearsay::services {
 namespace {
-
-// Not those that whoever started us ignores, as nohup does.
-int catch_signals_to_end() {
-    sigset_t ends;
-    sigemptyset(&ends);
-    for (const int number : {SIGTERM, SIGINT, SIGHUP}) {
-        struct sigaction found {};
-        sigaction(number, nullptr, &found);
-        if (found.sa_handler != SIG_IGN) sigaddset(&ends, number);
-    }
-    sigprocmask(SIG_BLOCK, &ends, nullptr);
-    return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
-}
 
 class Holder {
 public:
     Holder(const Duty& duty, Span grace, Lookout& lookout)
         : duty_(duty), grace_(grace), lookout_(lookout), contender_(duty, lookout) {}
-    ~Holder() { close(signals_); }
-    Holder(const Holder&) = delete;
-    Holder& operator=(const Holder&) = delete;
 
     int run() {
         while (true) {
@@ -47,7 +29,7 @@ public:
             if (!command_ && exit_code_) return *exit_code_;
             if (!command_) wait_for_turn();
             pollfd entries[] = {{lookout_.fd(), POLLIN, 0},
-                                {signals_, POLLIN, 0},
+                                {signals_.fd(), POLLIN, 0},
                                 {command_ ? command_->fd() : -1, POLLIN, 0}};
             poll(entries, 3, contender_.wait_ms());
         }
@@ -55,8 +37,8 @@ public:
 
 private:
     void handle_signals() {
-        for (signalfd_siginfo info{}; read(signals_, &info, sizeof info) > 0;) {
-            if (exit_code_ && info.ssi_signo == SIGINT) kill_at_ = moment_now();
+        while (const auto signal = signals_.take()) {
+            if (exit_code_ && signal->number == SIGINT) kill_at_ = moment_now();
             exit_code_ = exit_code_.value_or(0);
         }
     }
@@ -83,7 +65,10 @@ private:
         if (!why_lost().empty() || !contender_.refusal().empty()) return contender_.stand_anew();
         if (contender_.all().empty() || contender_.all().front() != contender_.own()) return;
         tell("this host holds it");
-        command_.emplace([this] { return become_program(duty_.command); });
+        command_.emplace(os::ChildOptions{.scope = os::Scope::session,
+                                          .words = duty_.command,
+                                          .inherits_descriptors = true,
+                                          .has_shell_fallback = true});
     }
 
     void tell_why_waiting() {
@@ -99,12 +84,12 @@ private:
     void look_after_command() {
         if (!kill_at_) {
             std::string why = exit_code_ ? "told to end" : why_lost();
-            if (const auto code = command_->exit_code(); code && !exit_code_) {
-                exit_code_ = code;
-                why = "the command has ended with " + std::to_string(*code);
+            if (const auto exit = command_->exit(); exit && !exit_code_) {
+                exit_code_ = exit->code;
+                why = "the command has ended with " + std::to_string(exit->code);
             }
             if (why.empty()) return;
-            command_->ask_to_end();
+            command_->terminate();
             kill_at_ = moment_now() + grace_;
             tell("letting go: " + why);
         }
@@ -154,10 +139,10 @@ private:
     Span grace_;
     Lookout& lookout_;
     Contender contender_;
-    int signals_ = catch_signals_to_end();
+    os::Signals signals_{{}, {SIGTERM, SIGINT, SIGHUP}};
     std::vector<Standing>
         passed_over_;  // they had their turn: preferred or not, they don't take it
-    std::optional<Child> command_;
+    std::optional<os::Child> command_;
     std::optional<Moment> kill_at_;
     std::optional<int> exit_code_;
     std::string told_;

@@ -1,5 +1,4 @@
 #include "addons/handlers/service.h"
-#include "cli/shared/visit.h"
 #include "config/for_user.h"
 #include "os/service_log.h"
 #include "os/service_main.h"
@@ -29,7 +28,7 @@ void serve(const Arguments& arguments) try {
         for (const std::string& folder : {places.state, places.run})
             config::make_private_folder(folder);
     Service(places).run();
-} catch (const client::Stop&) {
+} catch (const os::JobPool::Terminated&) {
     return;  // a signal has asked for it
 }
 

@@ -42,7 +42,7 @@ void mark_cut(std::string& text, std::uint64_t left_out) {
 
 }  // namespace
 
-Orders::Orders(client::Client& client, Journal& journal, client::ExecPool& pool,
+Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool,
                const std::string& state)
     : client_(client), journal_(journal), pool_(pool), folder_(state + "/reports/") {}
 
@@ -100,41 +100,41 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
         running_[order.id] = {&rule,
                               {"running", "", -1, rule.handler.user},
                               {unix_ms(), 0, "", event.topic, event.label, order.id, ""}};
-    client::ExecJob job;
+    os::Job job;
     job.environment = {{"HEARSAY_KIND", "run"},
                        {"HEARSAY_ID", order.id},
                        {"HEARSAY_PUBLISHER", event.publisher},
                        {"HEARSAY_NAME", event.label}};
     job.about = order.id;
-    job.words = order.words;
-    job.user = rule.handler.user;
-    job.timeout = std::chrono::ceil<std::chrono::milliseconds>(rule.handler.timeout);
+    Duration timeout = rule.handler.timeout;
     if (order.timeout_s != 0 &&
-        order.timeout_s <= static_cast<std::uint64_t>(job.timeout.count()) / 1000)
-        job.timeout = std::chrono::seconds(order.timeout_s);
+        order.timeout_s <= static_cast<std::uint64_t>(timeout / std::chrono::seconds(1)))
+        timeout = std::chrono::seconds(order.timeout_s);
     job.on_output = [&running](std::string_view text) {
         running.left_out += cut_middle(running.report.output += text, kOutputMax);
         return true;
     };
-    job.on_end = [this, id = order.id](const client::ExecEnd& how) { end(id, how); };
+    job.on_end = [this, id = order.id](const os::JobEnd& how) { end(id, how); };
     ++rule.orders_running;
     has_news_ = true;
-    pool_.add(std::move(job));
+    pool_.start(std::move(job), child_for(rule.handler, order.words), timeout);
 }
 
-void Orders::end(const std::string& id, const client::ExecEnd& how) {
+void Orders::end(const std::string& id, const os::JobEnd& how) {
     Running run = std::move(running_.extract(id).mapped());
     run.report.status = how.failure.empty() ? "ok" : "failed";
     run.report.why = run.last.ended = run.is_stopped ? "was stopped" : how.failure;
-    run.report.exit_code = how.exit_code;
+    run.report.exit_code = how.exit ? how.exit->code : -1;
+    run.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
+    if (run.last.killed_leftovers)
+        run.report.why += std::string(how.failure.empty() ? "" : " and ") + kLeftoversNote;
     mark_cut(run.report.output, run.left_out);
     save(id, run.report);
     Rule& rule = *run.rule;
     const std::string title = rule.handler.name + ": run " + id + " ";
     if (how.failure.empty())
         os::log_info(title + "ended well");
-    else
-        os::log_warning(title + run.report.why);
+    if (!run.report.why.empty()) os::log_warning(title + run.report.why);
     --rule.orders_running;
     ++rule.runs;
     if (!how.failure.empty()) ++rule.failed;

@@ -29,8 +29,7 @@ public:
     // An answer waits so long for the end, which is less than who asks waits for the answer.
     static constexpr std::chrono::seconds kHold{2};
 
-    Orders(client::Client& client, Journal& journal, client::ExecPool& pool,
-           const std::string& state);
+    Orders(client::Client& client, Journal& journal, os::JobPool& pool, const std::string& state);
 
     // `rule` is the one that allows its host; null: none does.
     void answer(const Event& question, Rule* rule);
@@ -67,14 +66,14 @@ private:
     std::string file_of(std::string id) const;
     void save(const std::string& id, const client::RunReport& report);
     void begin(const client::RunOrder& order, const Event& event, Rule& rule);
-    void end(const std::string& id, const client::ExecEnd& how);
+    void end(const std::string& id, const os::JobEnd& how);
     void stop(const std::string& id);
     void reply(const std::string& question, const client::RunReport& report);
     bool tell_asker(Untold& untold);
 
     client::Client& client_;
     Journal& journal_;
-    client::ExecPool& pool_;
+    os::JobPool& pool_;
     std::string folder_;
     std::map<std::string, Running> running_;
     std::map<std::string, client::RunReport> unsaved_;

@@ -46,6 +46,14 @@ std::uint64_t Event::remembered_ms() const {
     return created_ms - std::min(created_ms, unix_ms()) + lifetime_ms + kWeekMs;
 }
 
+os::ChildOptions child_for(const config::Handler& handler, const std::vector<std::string>& words) {
+    return {.scope = os::Scope::contained,
+            .words = words,
+            .user = handler.user,
+            .enters_home = true,
+            .has_shell_fallback = words.at(0).find('/') == std::string::npos};
+}
+
 std::string loop_text(const Rule& rule) {
     return rule.handler.name + ": a loop: its command publishes on its own topic, " +
            config::printable(rule.handler.topic) + "; it is slowed to one run a second";

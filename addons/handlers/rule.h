@@ -10,9 +10,9 @@
 
 #include "addons/duties/bids.h"
 #include "addons/handlers/loop_watch.h"
-#include "cli/exec/exec_pool.h"
 #include "client/hearsay.hpp"
 #include "config/handlers/handlers.h"
+#include "os/process/job_pool.h"
 
 namespace hearsay::handlers {
 
@@ -37,7 +37,7 @@ struct Event {
     std::uint64_t lifetime_ms;
     bool is_own;  // this host has published it
     bool is_question;
-    client::ExecJob job;             // what each command for it is given: `input` is the payload
+    os::Job job;                     // what each command for it is given: `input` is the payload
     std::vector<std::string> roles;  // of the publisher, where a handler asks for some
     std::set<const Rule*> owed;      // where it waits or runs
     bool is_echo = false;            // see LoopWatch
@@ -53,7 +53,15 @@ struct LastRun {
     std::string label;
     std::string id;
     std::string said;  // the last line that it printed
+    bool killed_leftovers = false;
 };
+
+inline constexpr const char* kLeftoversNote =
+    "left background processes, which were killed; start a daemon with `systemctl start` or "
+    "`systemd-run`";
+
+// How a command of this handler, or one that it allows, is started.
+os::ChildOptions child_for(const config::Handler& handler, const std::vector<std::string>& words);
 
 // One handler as it runs: a message at a time, in the order of their arrival. It stays the
 // same while its file is edited.

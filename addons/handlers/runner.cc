@@ -33,13 +33,10 @@ int likeness(config::Handler old, const config::Handler& next) {
     return has_same_place ? 2 : 0;
 }
 
-client::ExecJob job_for(const config::Handler& handler, const Event& event) {
-    client::ExecJob job = event.job;
+os::Job job_for(const config::Handler& handler, const Event& event) {
+    os::Job job = event.job;
     job.environment.emplace_back("HEARSAY_NAME", event.label);  // it may have come later
     job.environment.emplace_back("HEARSAY_HANDLER", handler.name);
-    job.words = handler.run;
-    job.user = handler.user;
-    job.timeout = std::chrono::ceil<std::chrono::milliseconds>(handler.timeout);
     return job;
 }
 
@@ -49,7 +46,7 @@ Runner::Runner(client::Client& client, Journal& journal, const std::string& stat
     : client_(client),
       journal_(journal),
       roles_(client),
-      pool_({{}, kJobsMax}),
+      pool_(kJobsMax),
       orders_(client, journal, pool_, state) {}
 
 void Runner::set_handlers(const std::vector<Listed>& handlers) {
@@ -327,17 +324,18 @@ void Runner::start(Rule& rule) {
     const auto run = std::make_shared<Run>(rule, event);
     rule.loop.begin(unix_ms(), event->is_echo);
     rule.last = {unix_ms(), 0, "", event->topic, event->label, event->id, ""};
-    client::ExecJob job = job_for(rule.handler, *event);
+    os::Job job = job_for(rule.handler, *event);
     job.on_output = [this, run](std::string_view text) {
         run->output.take(text);
         if (run->output.is_too_long()) answer(*run, "");
         return true;
     };
-    job.on_end = [this, run](const client::ExecEnd& how) { end(*run, how.failure); };
-    pool_.add(std::move(job));
+    job.on_end = [this, run](const os::JobEnd& how) { end(*run, how); };
+    pool_.start(std::move(job), child_for(rule.handler, rule.handler.run), rule.handler.timeout);
 }
 
-void Runner::end(Run& run, const std::string& failure) {
+void Runner::end(Run& run, const os::JobEnd& how) {
+    const std::string& failure = how.failure;
     Rule& rule = run.rule;
     run.output.finish();
     rule.loop.end(unix_ms());
@@ -346,6 +344,8 @@ void Runner::end(Run& run, const std::string& failure) {
     rule.last.seconds = std::chrono::duration<double>(Clock::now() - run.began).count();
     rule.last.ended = failure;
     rule.last.said = run.output.last_line();
+    rule.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
+    if (rule.last.killed_leftovers) os::log_warning(run.name + ": " + kLeftoversNote);
     has_news_ = true;
     if (!run.event->is_question) journal_.end(run.event->id, run.name);
     if (!failure.empty()) {

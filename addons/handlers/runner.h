@@ -13,8 +13,8 @@
 #include "addons/handlers/output.h"
 #include "addons/handlers/roles.h"
 #include "addons/handlers/rule.h"
-#include "cli/exec/exec_pool.h"
 #include "client/hearsay.hpp"
+#include "os/process/job_pool.h"
 
 namespace hearsay::handlers {
 
@@ -44,7 +44,7 @@ public:
     // Whether an end of this program would lose one of those.
     bool owes_missed() const;
     // Takes leave of commands that have ended, and starts others unless told otherwise. Throws
-    // client::Stop when this program is told to end.
+    // os::JobPool::Terminated when this program is told to end.
     void advance(bool may_start);
 
     void add_descriptors(std::vector<pollfd>& descriptors) const;
@@ -96,7 +96,7 @@ private:
     void advance_bids(Rule& rule, bool may_start);
     bool is_next_ours(Rule& rule);
     void start(Rule& rule);
-    void end(Run& run, const std::string& failure);
+    void end(Run& run, const os::JobEnd& how);
     void finish(Event& event, const Rule* rule);
     void drop(Rule& rule);
 
@@ -109,7 +109,7 @@ private:
     std::vector<Unnamed> unnamed_;  // bounded by what the daemon sends without a confirmation
     Clock::time_point next_ask_{};
     std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
-    client::ExecPool pool_;
+    os::JobPool pool_;
     Orders orders_;
     Clock::time_point told_drops_{};
     bool has_news_ = true;

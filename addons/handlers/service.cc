@@ -8,7 +8,6 @@
 
 #include "addons/handlers/status.h"
 #include "cli/shared/missing.h"
-#include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "client/json_scan.h"
 #include "os/service_log.h"

@@ -25,7 +25,8 @@ class Service {
 public:
     explicit Service(const Places& places);
 
-    // Until the program is to be started anew. Throws client::Stop when it is told to end.
+    // Until the program is to be started anew. Throws os::JobPool::Terminated when it is told to
+    // end.
     void run();
 
 private:

@@ -18,7 +18,8 @@ Json json_of(const LastRun& last) {
             {"topic", last.topic},
             {"label", last.label},
             {"message", last.id},
-            {"said", last.said}};
+            {"said", last.said},
+            {"killed_leftovers", last.killed_leftovers}};
 }
 
 Json json_of(const Rule& rule) {

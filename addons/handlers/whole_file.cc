@@ -25,7 +25,7 @@ std::string files_folder_of(client::Client& daemon, const std::string& key) {
 }  // namespace
 
 void read_whole_file(client::Client& daemon, Event& event) try {
-    client::ExecJob& job = event.job;
+    os::Job& job = event.job;
     if (event.topic != files::kWholeTopic || event.is_question ||
         job.input.find_first_not_of("0123456789") != std::string::npos)
         return;

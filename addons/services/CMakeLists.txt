@@ -2,11 +2,11 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
 
 # What the command, the page and the handlers need of it too.
-file(GLOB SERVICES_SOURCES CONFIGURE_DEPENDS view/*.cc process/*.cc ../duties/*.cc)
+file(GLOB SERVICES_SOURCES CONFIGURE_DEPENDS view/*.cc ../duties/*.cc)
 add_library(hearsay_services STATIC ${SERVICES_SOURCES})
 hearsay_unite(hearsay_services AS_ONE)
 target_compile_options(hearsay_services PRIVATE -O1)
-target_link_libraries(hearsay_services PUBLIC hearsay_client hearsay_os)
+target_link_libraries(hearsay_services PUBLIC hearsay_client hearsay_process)
 
 file(GLOB CHECKER_SOURCES CONFIGURE_DEPENDS checker/*.cc)
 add_executable(hearsay-services ${CHECKER_SOURCES})

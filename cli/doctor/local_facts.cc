@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <optional>
@@ -17,6 +15,8 @@
 #include "cli/doctor/firewall/ruleset.h"
 #include "cli/doctor/firewall/xtables.h"
 #include "config/text/hint.h"
+#include "os/process/job_pool.h"
+#include "os/process/program.h"
 
 namespace hearsay::client {
 namespace {
@@ -51,22 +51,12 @@ std::vector<Device> read_devices() {
 }
 
 // What a program prints; none: it is not there, fails, takes too long or prints too much.
-std::optional<std::string> output_of(const std::string& command) {
-    const std::string line =
-        "PATH=/usr/sbin:/sbin:/usr/bin:/bin timeout 5 " + command + " 2>/dev/null";
-    std::FILE* const pipe = popen(line.c_str(), "re");
-    if (pipe == nullptr) return std::nullopt;
-    std::string text;
-    std::array<char, 65'536> buffer;
-    std::size_t size = 0;
-    while (text.size() < kRulesetSizeMax &&
-           (size = std::fread(buffer.data(), 1, buffer.size(), pipe)) > 0)
-        text.append(buffer.data(), size);
-    return pclose(pipe) == 0 ? std::optional(std::move(text)) : std::nullopt;
+std::optional<std::string> output_of(std::vector<std::string> words) {
+    return os::output_of(std::move(words), std::chrono::seconds(5), kRulesetSizeMax);
 }
 
 bool is_installed(const std::string& program) {
-    return output_of("sh -c 'command -v " + program + "'").has_value();
+    return !os::find_program(program, os::kSystemPath).empty();
 }
 
 void read_ruleset(LocalFacts& facts) {
@@ -84,7 +74,7 @@ void read_ruleset(LocalFacts& facts) {
             "sudo apt install nftables && " + config::hint::sudo() + "hearsay doctor";
         return;
     }
-    const auto text = output_of("nft -j list ruleset");
+    const auto text = output_of({"nft", "-j", "list", "ruleset"});
     facts.ruleset = Json::parse(text.value_or(""), nullptr, false);
     if (facts.ruleset.is_discarded()) {
         facts.ruleset = nullptr;
@@ -93,10 +83,10 @@ void read_ruleset(LocalFacts& facts) {
         return;
     }
     if (lacks_devices(facts.ruleset))
-        add_devices(facts.ruleset, output_of("nft list chains").value_or(""));
+        add_devices(facts.ruleset, output_of({"nft", "list", "chains"}).value_or(""));
     if (!has_xtables(facts.ruleset)) return;
-    translate_xtables(facts.ruleset, "ip", output_of("iptables-nft-save").value_or(""));
-    translate_xtables(facts.ruleset, "ip6", output_of("ip6tables-nft-save").value_or(""));
+    translate_xtables(facts.ruleset, "ip", output_of({"iptables-nft-save"}).value_or(""));
+    translate_xtables(facts.ruleset, "ip6", output_of({"ip6tables-nft-save"}).value_or(""));
 }
 
 // The kernel names the tables that are in use, to root.
@@ -104,7 +94,7 @@ void read_legacy_rules(LocalFacts& facts, const std::string& family) {
     std::string table;
     if (geteuid() != 0 || !(std::ifstream("/proc/net/" + family + "_tables_names") >> table))
         return;
-    if (const auto saved = output_of(family + "tables-legacy-save"))
+    if (const auto saved = output_of({family + "tables-legacy-save"}))
         return add_legacy_rules(facts.ruleset, family, *saved);
     facts.ruleset_problem = "it has tables of iptables-legacy, which is not there to show them";
     facts.ruleset_remedy =

@@ -1,14 +1,8 @@
 #include "cli/exec/exec.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
-#include <sstream>
 
 #include "cli/exec/once_events.h"
 #include "cli/shared/missing.h"
@@ -20,13 +14,13 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-ExecJob job_for_event(const hearsay_item& item) {
+os::Job job_for_event(const hearsay_item& item) {
     const Json event = Json::parse(item.line, nullptr, false);
     const auto text = [&](const char* key) {
         const auto found = event.find(key);
         return found == event.end() || !found->is_string() ? "" : found->get<std::string>();
     };
-    ExecJob job;
+    os::Job job;
     job.input = std::string(item.line) + "\n";
     job.environment = {{"HEARSAY_EVENT", item.event},      {"HEARSAY_AT", text("at")},
                        {"HEARSAY_MEMBER", text("member")}, {"HEARSAY_NAME", item.label},
@@ -73,11 +67,11 @@ std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, b
         } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
             print_missing(*item);
         } else {
-            ExecJob job =
+            os::Job job =
                 item->kind == HEARSAY_MESSAGE ? job_for_message(*item) : job_for_event(*item);
             if (follows)
-                job.on_end = [&client = visit.client(),
-                              id = std::string(item->id)](const ExecEnd&) { client.confirm(id); };
+                job.on_end = [&client = visit.client(), id = std::string(item->id)](
+                                 const os::JobEnd&) { client.confirm(id); };
             if (once == nullptr)
                 pool.add(std::move(job));
             else
@@ -99,10 +93,10 @@ void send_reply(Client& client, const std::string& question, const std::string& 
     }
 }
 
-ExecJob job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
+os::Job job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
     const auto output = std::make_shared<std::string>();
     const auto errors = std::make_shared<std::string>();
-    ExecJob job = job_for_message(question);
+    os::Job job = job_for_message(question);
     std::erase_if(job.environment,  // it is not told of questions
                   [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
     job.on_output = [output](std::string_view more) {
@@ -111,7 +105,7 @@ ExecJob job_that_replies(Client& client, const hearsay_item& question, const std
     job.on_errors = [errors](std::string_view more) {
         return (*errors += more).size() <= kPayloadSizeMax;
     };
-    job.on_end = [=, &client, id = std::string(question.id)](const ExecEnd& end) {
+    job.on_end = [=, &client, id = std::string(question.id)](const os::JobEnd& end) {
         std::fwrite(errors->data(), 1, errors->size(), stderr);
         if (output->size() > kPayloadSizeMax)
             return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
@@ -124,9 +118,9 @@ ExecJob job_that_replies(Client& client, const hearsay_item& question, const std
 
 }  // namespace
 
-ExecJob job_for_message(const hearsay_item& item) {
+os::Job job_for_message(const hearsay_item& item) {
     const bool is_question = item.kind == HEARSAY_QUESTION;
-    ExecJob job;
+    os::Job job;
     job.input.assign(static_cast<const char*>(item.payload), item.payload_size);
     job.environment = {{"HEARSAY_KIND", is_question ? "question" : "message"},
                        {"HEARSAY_TOPIC", item.topic},
@@ -190,22 +184,6 @@ void answer_each(Visit& visit, ExecOptions options) {
         pool.add_descriptors(descriptors);
         poll(descriptors.data(), descriptors.size(), bounded_wait(client, pool.wait_ms()));
     }
-}
-
-std::string why_not_run(const std::string& program) {
-    const bool is_path = program.find('/') != std::string::npos;
-    const char* const path = std::getenv("PATH");
-    std::istringstream folders(is_path || path == nullptr ? "" : path);
-    int error = is_path && access(program.c_str(), X_OK) != 0 ? errno : 0;
-    const auto flaw_in = [&](const std::string& file) {
-        const std::string flaw = flaw_of_script(file);
-        return flaw.empty() ? "" : "cannot run " + printable(program) + ": " + flaw;
-    };
-    if (is_path && error == 0) return flaw_in(program);
-    for (std::string folder; std::getline(folders, folder, ':');)
-        if (access((folder + "/" + program).c_str(), X_OK) == 0)
-            return flaw_in(folder + "/" + program);
-    return "cannot run " + printable(program) + ": " + std::strerror(error == 0 ? ENOENT : error);
 }
 
 }  // namespace hearsay::client

@@ -22,11 +22,8 @@ struct ListenLimits {
 int wait_ms(const std::optional<std::chrono::steady_clock::time_point>& end);
 Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout);
 
-// Empty when there is such a program and we may run it: told before the first message comes.
-std::string why_not_run(const std::string& program);
-
 // Of a message or a question: the payload as input, who and what in the environment.
-ExecJob job_for_message(const hearsay_item& item);
+os::Job job_for_message(const hearsay_item& item);
 
 // Runs the command for each message or event that comes, see ExecPool; at the end waits for those
 // still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.

@@ -21,7 +21,7 @@ OnceEvents::OnceEvents(const std::string& socket, const std::string& name,
                        const std::vector<std::string>& command)
     : bids_(socket, name.empty() ? duty_name_for(command) : name, services::Bids::Items::events) {}
 
-void OnceEvents::add(const hearsay_item& event, ExecJob job) {
+void OnceEvents::add(const hearsay_item& event, os::Job job) {
     const std::string kind = event.event;
     // To a host that comes, all others seem to.
     if ((kind == "member_joined" || kind == "link_up") && bids_.lookout().is_young()) return;

@@ -15,7 +15,7 @@ public:
     OnceEvents(const std::string& socket, const std::string& name,
                const std::vector<std::string>& command);
 
-    void add(const hearsay_item& event, ExecJob job);
+    void add(const hearsay_item& event, os::Job job);
     // Hands on those that are for this host.
     void advance(ExecPool& pool);
     // Until none waits, or the daemon has gone.
@@ -26,7 +26,7 @@ public:
 
 private:
     services::Bids bids_;
-    std::deque<std::pair<std::string, ExecJob>> waiting_;  // ExecPool::kWaitingMax
+    std::deque<std::pair<std::string, os::Job>> waiting_;  // ExecPool::kWaitingMax
 };
 
 }  // namespace hearsay::client

@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "cli/shared/screen.h"
 #include "config/text/hint.h"
+#include "os/process/job_pool.h"
 
 namespace hearsay::client {
 namespace {
@@ -57,14 +58,11 @@ std::string line_of(const Json& request) {
 bool has_sandbox_failed() {
     constexpr int kNamespace = 226, kKeyring = 237;
     if (!Installation::has_systemd()) return false;
-    std::FILE* const answer = popen(
-        "PATH=/usr/bin:/bin timeout 2 systemctl show --value -p ExecMainStatus hearsay 2>/dev/null",
-        "re");
-    if (answer == nullptr) return false;
-    int status = 0;
-    const bool is_told = std::fscanf(answer, "%3d", &status) == 1;
-    pclose(answer);
-    return is_told && (status == kNamespace || status == kKeyring);
+    const auto answer =
+        os::output_of({"systemctl", "show", "--value", "-p", "ExecMainStatus", "hearsay"},
+                      std::chrono::seconds(2), 16);
+    const int status = std::atoi(answer.value_or("").c_str());
+    return status == kNamespace || status == kKeyring;
 }
 
 std::string not_running(const std::string& reason, const std::string& path) {

@@ -29,15 +29,17 @@ void Check::configure(const config::Service& service) {
 
 void Check::advance(Moment now) {
     if (is_awaited_) {
-        const std::optional<int> exit_code = probe_->exit_code();
+        const std::optional<os::ChildExit> exit = probe_->exit();
         read_output();
-        if (!exit_code && now < late_at_) return;
-        judge(exit_code ? failure_for(*exit_code)
-                        : "its check took longer than " + config::format_duration(service_.timeout),
+        if (!exit && now < late_at_) return;
+        judge(exit ? failure_for(exit->code)
+                   : "its check took longer than " + config::format_duration(service_.timeout),
               now);
         end_probe();
     }
     if (probe_ && probe_->is_over()) probe_.reset();
+    if (probe_ && !is_awaited_ && now >= late_at_)
+        judge("a process of its last check cannot be killed", now);
     if (!probe_ && now >= due_at_) begin(now);
 }
 
@@ -50,7 +52,7 @@ void Check::begin(Moment now) {
     output_fd_ = ends[0];
     fcntl(output_fd_, F_SETFL, O_NONBLOCK);
     try {
-        probe_.emplace([this] { return probe(service_); }, ends[1]);
+        probe_.emplace(probe_of(service_, ends[1]));
         is_awaited_ = true;
     } catch (const std::system_error& error) {
         judge(error.what(), now);
@@ -70,6 +72,7 @@ void Check::read_output() {
 
 void Check::end_probe() {
     is_awaited_ = false;
+    late_at_ = moment_now() + kKillPatience;
     if (probe_) probe_->kill();
     if (output_fd_ >= 0) close(std::exchange(output_fd_, -1));
 }

@@ -2,9 +2,9 @@
 
 #include <poll.h>
 
-#include "addons/services/process/child.h"
 #include "addons/services/view/clock.h"
 #include "config/services/services.h"
+#include "os/process/child.h"
 
 namespace hearsay::services {
 
@@ -18,6 +18,8 @@ public:
     static constexpr std::size_t kOutputMax = 200;  // escaped, and with the rest, it fits a value
     // A reason may have the time of day in it, and each new one is told to every host.
     static constexpr Span kReasonPause = 10s;
+    // For a probe that was killed. No other starts until it is gone.
+    static constexpr Span kKillPatience = 10s;
 
     Check() = default;
     ~Check();
@@ -44,7 +46,7 @@ private:
     void judge(std::string failure, Moment now);
 
     config::Service service_;
-    std::optional<Child> probe_;
+    std::optional<os::Child> probe_;
     bool is_awaited_ = false;  // else a probe that is there is being killed
     int output_fd_ = -1;
     std::string output_;

@@ -1,18 +1,11 @@
 #include "addons/services/checker/probe.h"
 
 #include <curl/curl.h>
-#include <grp.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
-#include <pwd.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
-
-#include "addons/services/process/child.h"
 
 namespace hearsay::services {
 namespace {
@@ -20,25 +13,6 @@ namespace {
 int fail(const std::string& why) {
     dprintf(STDERR_FILENO, "%s\n", why.c_str());
     return 1;
-}
-
-// What keeps it from that; empty: done.
-std::string become_user(const std::string& wanted) {
-    if (wanted.empty() && geteuid() != 0) return "";
-    const std::string name = wanted.empty() ? "nobody" : wanted;
-    const passwd* const user = getpwnam(name.c_str());
-    if (user == nullptr) return "there is no user " + name;
-    clearenv();
-    setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
-    setenv("LANG", "C.UTF-8", 1);
-    setenv("HOME", user->pw_dir, 1);
-    setenv("USER", user->pw_name, 1);
-    if (user->pw_uid == geteuid()) return "";
-    if (initgroups(user->pw_name, user->pw_gid) != 0 || setgid(user->pw_gid) != 0 ||
-        setuid(user->pw_uid) != 0)
-        return "cannot run as " + name + ": " + std::strerror(errno) +
-               "; set `user` to that of hearsay-services";
-    return "";
 }
 
 std::string_view bytes_of(const sockaddr* at) {
@@ -96,12 +70,17 @@ int probe_url(const std::string& url) {
 
 }  // namespace
 
-int probe(const config::Service& service) {
-    if (const std::string why = become_user(service.user); !why.empty()) return fail(why);
-    if (service.check_command.empty()) return probe_url(service.check_url);
-    setenv("HEARSAY_SERVICE", service.name.c_str(), 1);
-    setenv("HEARSAY_PORT", std::to_string(service.port).c_str(), 1);
-    return become_program(service.check_command);
+os::ChildOptions probe_of(const config::Service& service, int output) {
+    os::ChildOptions probe{os::Scope::session, service.check_command};
+    if (probe.words.empty()) probe.function = [url = service.check_url] { return probe_url(url); };
+    probe.user = service.user.empty() && geteuid() == 0 ? "nobody" : service.user;
+    probe.environment = {{"HEARSAY_SERVICE", service.name},
+                         {"HEARSAY_PORT", std::to_string(service.port)}};
+    // Checks parse what tools print, so the host's language must not matter.
+    if (!probe.user.empty()) probe.environment.emplace_back("LANG", "C.UTF-8");
+    probe.output = output;
+    probe.has_shell_fallback = true;
+    return probe;
 }
 
 }  // namespace hearsay::services

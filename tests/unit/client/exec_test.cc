@@ -37,7 +37,7 @@ struct Folder {
     }
 };
 
-ExecJob job(const std::string& input) { return {input, {{"HEARSAY_TOPIC", "t"}}, "t"}; }
+os::Job job(const std::string& input) { return {input, {{"HEARSAY_TOPIC", "t"}}, "t"}; }
 
 std::string message(const std::string& payload) {
     return R"({"event":"message","id":"ab/0","topic":"a b$x","publisher":"k3","name":"alpha",)"
@@ -134,7 +134,7 @@ TEST_CASE("a command that will not end is killed after a grace") {
         while (folder.read("up").empty() && ExecPool::Clock::now() - began < 10s)
             std::this_thread::sleep_for(10ms);
     }
-    CHECK(ExecPool::Clock::now() - began >= ExecPool::kGrace);
+    CHECK(ExecPool::Clock::now() - began >= os::JobPool::kGrace);
     CHECK(ExecPool::Clock::now() - began < 20s);
 }
 
@@ -153,10 +153,14 @@ TEST_CASE("the bytes that wait are bounded too") {
     CHECK(pool.dropped() == 3);
 }
 
-// Under qemu-user posix_spawn() does not learn that a program is missing.
-TEST_CASE("a command that cannot be run at all ends everything", "[native]") {
+TEST_CASE("a command that cannot be run at all ends everything, and confirms nothing") {
     ExecPool pool({{"/nowhere/at/all"}});
-    CHECK_THROWS_AS(pool.add(job("")), Stop);
+    bool has_ended = false;
+    os::Job lost = job("");
+    lost.on_end = [&](const os::JobEnd&) { has_ended = true; };
+    pool.add(lost);
+    CHECK_THROWS_AS(pool.finish(), Stop);
+    CHECK_FALSE(has_ended);
 }
 
 TEST_CASE("subscribe --exec gives payload and facts to the command, and expands nothing") {

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace hearsay::os {
+
+using Environment = std::vector<std::pair<std::string, std::string>>;
+
+// Which processes belong to a child, and what becomes of them. Stopping a child stops all of them.
+enum class Scope {
+    // All descendants. They are killed when the program exits or we do. For handlers and `run`.
+    contained,
+    // A new session; a descendant leaves it by setsid(2). The child is over only when all are
+    // gone, and they are killed when we exit. For `hold` and health checks.
+    session,
+    // Descendants in our session. Those that the program leaves behind live on, and all outlive
+    // us, as with a shell's job. For `--exec`.
+    job,
+};
+
+struct ChildOptions {
+    Scope scope;
+    std::vector<std::string> words = {};
+    std::function<int()> function = nullptr;  // in place of `words`; returns the exit code
+    std::string user = {};                    // empty: we, with our environment
+    bool enters_home = false;                 // of `user`
+    Environment environment = {};             // added; the last of a name counts
+    int input = -1;                           // -1: ours
+    int output = -1;                          // -1: ours
+    int errors = -1;                          // -1: `output`, if that is given
+    bool inherits_descriptors = false;        // those without close-on-exec; only with `words`
+    bool has_shell_fallback = false;          // see exec_program()
+    bool explains_exec_error = true;          // on `errors`; else the caller does
+};
+
+}  // namespace hearsay::os
