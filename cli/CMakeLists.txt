@@ -9,7 +9,7 @@ add_library(hearsay_command STATIC ${COMMAND_SOURCES})
 hearsay_unite(hearsay_command AS_ONE)
 target_compile_options(hearsay_command PRIVATE -O1)
 target_link_libraries(hearsay_command
-  PUBLIC hearsay_client hearsay_metrics hearsay_services hearsay_files_local
+  PUBLIC hearsay_client hearsay_metrics hearsay_duties hearsay_services hearsay_files_local
     CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE hearsay_commit)
 

@@ -12,6 +12,7 @@
 #include "cli/shared/sending.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
+#include "platform/connection.h"
 
 namespace hearsay::client {
 namespace {
@@ -152,7 +153,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
 
 bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
     if (name.ends_with('/')) name.pop_back();
-    const std::string folder = config_in_force(visit.client()).files.folder + "/";
+    const std::string folder = platform::config_in_force(visit.client()).files.folder + "/";
     if (name.starts_with(folder)) name.erase(0, folder.size());
     const Stop unknown{kExitRefused, "no file \"" + printable(name) +
                                          "\" is here; `hearsay files` shows their names"};

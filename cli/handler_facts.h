@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cli/shared/findings.h"
-#include "cli/shared/json.h"
 #include "config/handlers/handlers.h"
+#include "platform/json.h"
 
 namespace hearsay::client {
 

@@ -13,7 +13,7 @@ std::string ask_for_metrics(const Globals& globals) {
     Visit visit(globals);
     return visit.use([](Client& client) {
         const std::string status = client.request(R"({"op":"status"})");
-        return metrics_text(status, client.request(R"({"op":"links"})"));
+        return platform::metrics_text(status, client.request(R"({"op":"links"})"));
     });
 }
 
@@ -22,7 +22,7 @@ void print_metrics(const Globals& globals) {
     try {
         std::fputs(ask_for_metrics(globals).c_str(), stdout);
     } catch (const Stop&) {
-        std::fputs(metrics_of_nothing().c_str(), stdout);
+        std::fputs(platform::metrics_of_nothing().c_str(), stdout);
         throw;
     }
 }

@@ -33,12 +33,12 @@ struct ListingOptions {
 // What tells `services` from `duties`.
 struct Listing {
     const char* keys;
-    std::string (*json)(const services::Picture&);
+    std::string (*json)(const platform::NetworkState&);
     std::string (*text)(const Json&, const Painter&);
 };
 
 struct DutyOptions {
-    services::Duty duty;
+    duties::Duty duty;
     std::string within = "30s";
     std::string grace = "10s";
 };
@@ -89,14 +89,14 @@ std::string duties_text(const Json& reply, const Painter& paint) {
 
 // Prints it whole at each change, and goes on over a restart of the daemon.
 [[noreturn]] void watch_listing(const Globals& globals, const Listing& listing, bool is_json) {
-    services::Lookout lookout(globals.socket, {listing.keys});
+    platform::DaemonWatcher lookout(globals.socket, {listing.keys});
     Screen screen;
     for (std::string shown;;) {
         lookout.advance();
         if (lookout.fd() < 0 && !std::exchange(shown, "").empty())
             std::fprintf(stderr, "hearsay: %s; waiting for it\n", lookout.trouble().what());
         const bool has_news = lookout.is_answering() && lookout.take_changed();
-        if (std::string now = has_news ? listing.json(lookout.picture()) : shown; now != shown) {
+        if (std::string now = has_news ? listing.json(lookout.state()) : shown; now != shown) {
             shown = std::move(now);
             if (is_json)
                 print_json_line(with_schema(Json::parse(shown)));
@@ -106,7 +106,7 @@ std::string duties_text(const Json& reply, const Painter& paint) {
         }
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
         pollfd entries[] = {{lookout.fd(), POLLIN, 0}, output_reader()};
-        poll(entries, 2, services::Lookout::kTick.count());
+        poll(entries, 2, platform::DaemonWatcher::kTick.count());
         if (has_gone(entries[1])) throw Stop{128 + SIGPIPE, ""};
     }
 }
@@ -118,7 +118,7 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
                   "Keep showing them; with --json, a line for each change");
     on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
         const Json reply = Json::parse(Visit(globals).use([&](Client& client) {
-            return listing.json(services::Picture::ask(client, {listing.keys}));
+            return listing.json(platform::NetworkState::ask(client, {listing.keys}));
         }));
         if (chosen.is_watch) watch_listing(globals, listing, chosen.is_json);
         if (chosen.is_json) return print_json(reply);
@@ -126,11 +126,11 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
     });
 }
 
-int run_once(const DutyOptions& options, services::Lookout& lookout) {
+int run_once(const DutyOptions& options, platform::DaemonWatcher& lookout) {
     const Milliseconds within = duration_argument("--within", options.within);
     if (within < std::chrono::seconds(1) || within > std::chrono::days(31))
         throw CLI::ValidationError("--within", options.within + " is out of bounds; 1s to 31d");
-    const auto ran = services::find_who_runs(options.duty, within, lookout);
+    const auto ran = duties::find_who_runs(options.duty, within, lookout);
     const std::vector<std::string>& words = options.duty.command;
     if (!ran) return os::report_exec_error(words[0], os::exec_program(words, true));
     if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
@@ -140,12 +140,12 @@ int run_once(const DutyOptions& options, services::Lookout& lookout) {
     return kExitOk;
 }
 
-int run_hold(const DutyOptions& options, services::Lookout& lookout) {
-    return services::hold_duty(options.duty, duration_argument("--grace", options.grace), lookout);
+int run_hold(const DutyOptions& options, platform::DaemonWatcher& lookout) {
+    return duties::hold_duty(options.duty, duration_argument("--grace", options.grace), lookout);
 }
 
 DutyOptions& add_duty(CLI::App& verb, Globals& globals,
-                      int (*run)(const DutyOptions&, services::Lookout&)) {
+                      int (*run)(const DutyOptions&, platform::DaemonWatcher&)) {
     auto options = std::make_shared<DutyOptions>();
     verb.footer(kNoLock);
     verb.add_option("NAME", options->duty.name, "Of the duty, the same on all hosts")->required();
@@ -161,8 +161,8 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
         ->check(CLI::Range(1, 4096))
         ->type_name("N");
     on_run(verb, options, [&globals, run](const DutyOptions& chosen) {
-        const services::Duty& duty = chosen.duty;
-        if (!services::is_duty_name(duty.name))
+        const duties::Duty& duty = chosen.duty;
+        if (!duties::is_duty_name(duty.name))
             throw CLI::ValidationError(
                 "NAME",
                 "\"" + printable(duty.name) +
@@ -171,8 +171,8 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
         if (const std::string why = os::why_not_run(duty.command.front()); !why.empty())
             throw Stop{os::kExitNotFound, why};
         setenv("HEARSAY_DUTY", duty.name.c_str(), 1);
-        services::Lookout lookout(globals.socket,
-                                  {duty.key(), duty.key() + std::string(services::kRanSuffix)});
+        platform::DaemonWatcher lookout(globals.socket,
+                                        {duty.key(), duty.key() + std::string(duties::kRanSuffix)});
         try {
             throw Stop{run(chosen, lookout), ""};
         } catch (const Error& error) {
@@ -188,7 +188,7 @@ void add_services(CLI::App& app, Globals& globals) {
     add_listing(*app.add_subcommand("services", "Who offers what, and why somebody does not"),
                 globals, {services::kServiceKeys, services::services_json, services_text});
     add_listing(*app.add_subcommand("duties", "Who holds what, who waits, who ran what last"),
-                globals, {services::kDutyKeys, services::duties_json, duties_text});
+                globals, {duties::kDutyKeys, duties::duties_json, duties_text});
     CLI::App& once =
         *app.add_subcommand("once", "Of all hosts that call this now, one runs the command");
     add_duration(once, "--within", add_duty(once, globals, run_once).within,

@@ -6,13 +6,13 @@
 #include "cli/exec/exec.h"
 #include "cli/exec/once_events.h"
 #include "cli/shared/arguments.h"
-#include "cli/shared/missing.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
 #include "os/process/program.h"
+#include "platform/missing.h"
 
 namespace hearsay::client {
 namespace {
@@ -136,7 +136,7 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
         if (!item && end && Clock::now() >= *end) break;
         if (!item) continue;
         if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
-            options.is_json ? print_missing_json(*item) : print_missing(*item);
+            options.is_json ? print_missing_json(*item) : platform::print_missing(*item);
             continue;
         }
         const bool is_message = item->kind == HEARSAY_MESSAGE;
@@ -209,7 +209,7 @@ hearsay_follow_options follow_options(const SubscribeOptions& options) {
 
 void check(const SubscribeOptions& options) {
     if (!options.timeout.empty()) duration_argument("--timeout", options.timeout);
-    if (!options.once.empty() && !services::is_duty_name(options.once))
+    if (!options.once.empty() && !duties::is_duty_name(options.once))
         throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
@@ -256,7 +256,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
             else
                 client.subscribe(topics, how);
         });
-        if (const std::string text = uncovered_text(visit.client()); !text.empty())
+        if (const std::string text = platform::uncovered_text(visit.client()); !text.empty())
             std::fprintf(stderr, "hearsay: %s\n", text.c_str());
         listen(visit, chosen, globals);
     });

@@ -6,6 +6,7 @@ the protocol core that reads a clock, makes a thread or throws, and the methods 
 file.
 """
 import collections
+import graphlib
 import pathlib
 import re
 import sys
@@ -13,6 +14,7 @@ import sys
 # A room (a folder with all below it that is no room of its own) may include itself and what is
 # listed here, nothing else. docs/ARCHITECTURE.md says what each is for.
 LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/settings"}
+SHARED = {"base", "config", "config/text", "config/settings", "os", "client", "platform"}
 GOSSIP = "daemon/gossip/"
 
 
@@ -22,6 +24,10 @@ def parts(names):
 
 def rooms(names):
     return LIBRARIES | {"os"} | {"daemon/" + name for name in names.split()}
+
+
+def above(names):
+    return SHARED | set(names.split())
 
 
 MAY_INCLUDE = {
@@ -40,7 +46,8 @@ MAY_INCLUDE = {
     "daemon/gossip/messages": parts("told core store neighbour statements"),
     "daemon/gossip/overlay": parts("told core neighbour statements"),
     "daemon/gossip/engine": parts("told core store neighbour statements messages overlay"),
-    "os": LIBRARIES,
+    "os": {"base", "config", "config/text", "config/settings"},
+    "os/process": {"base", "config/text", "os"},
     "daemon/loop": rooms(""),
     "daemon/state": rooms("loop"),
     "daemon/net/udp": rooms("loop"),
@@ -51,34 +58,31 @@ MAY_INCLUDE = {
     "daemon/api/questions": rooms("api/answers api/lines node gossip/told"),
     "daemon/api": rooms("api/answers api/lines api/questions node loop state gossip/told"),
     "daemon": rooms("api node loop"),
-    "addons/files/local": {"base", "daemon/loop"},  # of that file_descriptor.h alone
-    "addons/files/store": {"base", "cli/shared", "addons/files/local"},
-    "addons/files/transfer": {"base", "config/text", "addons/files/local", "addons/files/store"},
-    "addons/files": {"base", "client", "cli/shared", "config", "config/text", "config/settings",
-              "addons/files/local", "addons/files/store", "addons/files/transfer"},
     "client": {"base", "config"},  # of config the version alone
-    "addons/services/view": {"base", "client", "config", "config/text"},
-    "addons/services/process": set(),
-    "addons/services/names": set(),
-    "addons/duties": {"config/text", "addons/services/process", "addons/services/view"},
-    "addons/services/checker": {"config", "config/text", "addons/services/names", "addons/services/process", "addons/services/view"},
-    "addons/services/dns": {"base", "config", "config/text", "addons/services/names"},
+    "platform": SHARED - {"platform"} | {"os/process"},
     "platform/metrics": {"base"},
-    "cli/shared": {"base", "client", "config", "config/text", "config/settings", "addons/files/local"},
-    "cli/doctor": {"base", "cli/shared", "config/text", "config/settings"},
-    "cli/exec": {"base", "client", "cli/shared"},
-    "cli": {"base", "client", "addons/files/local", "cli/doctor", "cli/exec",
-                       "cli/shared", "platform/metrics", "config", "config/text",
-                       "config/settings"},
-    "addons/handlers": {"base", "client", "cli/exec", "cli/shared", "config",
-                 "config/text", "config/settings"},
-    "addons/web": {"base", "client", "platform/metrics", "config", "config/text"},
+    "addons/duties": above("os/process"),
+    "addons/files/local": {"base", "config/text", "os"},
+    "addons/files/store": above("addons/files/local"),
+    "addons/files/transfer": above("addons/files/local addons/files/store"),
+    "addons/files": above("addons/files/local addons/files/store addons/files/transfer"),
+    "addons/services/names": set(),
+    "addons/services/view": SHARED,
+    "addons/services/checker": above("os/process addons/services/names addons/services/view"),
+    "addons/services/dns": {"base", "config/text", "os", "addons/services/names"},
+    "addons/handlers": above("os/process addons/duties addons/files/local"),
+    "addons/web": above("platform/metrics addons/duties addons/services/view"),
+    "cli/shared": above("os/process addons/files/local"),
+    "cli/doctor": above("os/process cli/shared"),
+    "cli/exec": above("os/process addons/duties cli/shared"),
+    "cli": above("os/process platform/metrics addons/duties addons/files/local addons/services/view "
+                 "cli/doctor cli/exec cli/shared"),
 }
-for user in ("cli", "cli/exec", "addons/handlers", "addons/web"):
-    MAY_INCLUDE[user] |= {"addons/duties", "addons/services/process", "addons/services/view"}
-for user in MAY_INCLUDE:
-    if user.startswith(("addons", "cli")):
-        MAY_INCLUDE[user] |= {"base", "config/text", "os"}
+# Mechanisms that exist once: their calls, and the folder that has them.
+ONLY_IN = {
+    r"v?fork|posix_spawnp?|popen|system|setuid|setgid": "os/process/",
+    r"signalfd|getopt_long": "os/",
+}
 # Third-party headers, and the only folders allowed to see each.
 OWNERS = {
     "uv.h": {"daemon/loop", "daemon/node"},
@@ -88,7 +92,7 @@ OWNERS = {
     "flatbuffers/": {"wire"},
     "google/protobuf/": {"wire/protobuf"},
     "toml++/": {"config"},
-    "nlohmann/": {"daemon/api/lines", "cli/shared", "platform/metrics", "addons/web"},
+    "nlohmann/": {"daemon/api/lines", "platform", "platform/metrics", "addons/web"},
     "microhttpd.h": {"addons/web"},
     "curl/": {"addons/services/checker"},
     "ldns/": {"addons/services/dns"},
@@ -124,6 +128,10 @@ def problems_in(home, line):
         owners = next((o for prefix, o in OWNERS.items() if match[1].startswith(prefix)), {home})
         if home not in owners:
             yield f"only {', '.join(sorted(owners))} may include <{match[1]}>"
+    for calls, folder in ONLY_IN.items():
+        call = re.search(rf"(?<![\w.>])(?<!Random )(?<!Random::)({calls})\(", re.sub(r"//.*|^ *\* .*", "", line))
+        if call and home and not (home + "/").startswith(folder):
+            yield f"only {folder} may call {call[1]}()"
     if home and home.startswith(GOSSIP) and BANNED_IN_CORE.search(line.split("//")[0]):
         yield f"not in the core: {line.strip()}"
 
@@ -138,14 +146,32 @@ def classes_in_pieces(paths: list[pathlib.Path]) -> list[str]:
             for (folder, name), files in sorted(homes.items()) if len(files) > 1]
 
 
+def cycles(rules: dict[str, set[str]]) -> list[str]:
+    """Between top-level folders, between add-ons, or between single folders. Includes are held to the
+    rules, so the code has no cycle if the rules have none."""
+    for part in (r"[^/]+", r"(?:addons/)?[^/]+", r".+"):
+        graph = collections.defaultdict(set)
+        for home, targets in rules.items():
+            own = re.match(part, home)[0]
+            graph[own] |= {re.match(part, target)[0] for target in targets} - {own}
+        try:
+            graphlib.TopologicalSorter(graph).prepare()
+        except graphlib.CycleError as error:
+            return ["folders may not include each other: " + " <- ".join(error.args[1])]
+    return []
+
+
 def main():
-    errors = []
-    tops = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} | {"tests"})
+    errors = cycles(MAY_INCLUDE)
+    tops = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} | {"tests"}
+                  | {path.parent.name for path in pathlib.Path().glob("*/CMakeLists.txt")})
     for path in sorted(p for top in tops for p in pathlib.Path(top).rglob("*.[hc]*")):
         if path.suffix not in {".h", ".hpp", ".c", ".cc"}:
             continue
         lines = path.read_text().splitlines()
         home = folder_of(str(path))
+        if home is None and not str(path).startswith(TESTS):
+            errors.append(f"{path}: its folder is missing in MAY_INCLUDE")
         for number, line in enumerate(lines, 1):
             errors += [f"{path}:{number}: {p}" for p in problems_in(home, line)]
     errors += classes_in_pieces([path for top in tops if top != "tests"

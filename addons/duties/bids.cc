@@ -5,7 +5,7 @@
 #include "addons/duties/duty.h"
 #include "os/service_log.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 namespace {
 
 constexpr Span kBidPause = 2s;
@@ -47,7 +47,7 @@ void Bids::advance(const std::vector<std::string>& waiting) {
 }
 
 int Bids::wait_ms() const {
-    return static_cast<int>((own_.empty() ? Lookout::kTick : kBidTick).count());
+    return static_cast<int>((own_.empty() ? DaemonWatcher::kTick : kBidTick).count());
 }
 
 Bids::Heard& Bids::heard_of(const std::string& item) {
@@ -162,4 +162,4 @@ void Bids::forget_old(const std::vector<std::string>& waiting) {
     std::erase_if(oldest_first_, [&](const std::string& item) { return !heard_.contains(item); });
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

@@ -2,9 +2,11 @@
 
 #include <deque>
 
-#include "addons/services/view/lookout.h"
+#include "platform/daemon_watcher.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
+
+using namespace platform;
 
 // Which host acts on a message or event that many hosts have got. Each of these items is settled by
 // itself, among those who have it, by messages on the topic duty/NAME (docs/API.md).
@@ -32,7 +34,7 @@ public:
     Verdict claim(const std::string& item, Span lifetime = {});
 
     const std::string& name() const { return name_; }
-    const Lookout& lookout() const { return lookout_; }
+    const DaemonWatcher& lookout() const { return lookout_; }
     int wait_ms() const;
 
 private:
@@ -50,7 +52,7 @@ private:
         Moment take_at;
     };
 
-    std::string own_name() const { return lookout_.picture().self() + program_; }
+    std::string own_name() const { return lookout_.state().self() + program_; }
     void hear(const client::Frame& message);
     Heard& heard_of(const std::string& item);
     bool is_outbid(const std::string& item, const Own& own) const;
@@ -63,7 +65,7 @@ private:
     std::string topic_;
     Items items_;
     std::string program_;
-    Lookout lookout_;
+    DaemonWatcher lookout_;
     std::map<std::string, Heard> heard_;
     std::deque<std::string> oldest_first_;
     std::map<std::string, Own> own_;
@@ -71,4 +73,4 @@ private:
     std::string refusal_;
 };
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

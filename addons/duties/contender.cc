@@ -4,7 +4,7 @@
 
 #include "config/text/typed.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 namespace {
 
 constexpr Span kWellKnownAfter = 4 * kSettle;
@@ -19,18 +19,18 @@ bool names_host(const std::string& word, const std::string& id, const Host& host
 
 }  // namespace
 
-Contender::Contender(const Duty& duty, Lookout& lookout)
+Contender::Contender(const Duty& duty, DaemonWatcher& lookout)
     : duty_(duty), lookout_(lookout), own_{"", random_token(), wall_ms(), 0, 0, 0} {}
 
 std::int64_t Contender::preference() const {
-    const Host& self = lookout_.picture().host(own_.host);
+    const Host& self = lookout_.state().host(own_.host);
     const auto is_self = [&](const std::string& word) { return names_host(word, own_.host, self); };
     return duty_.preferred.end() - std::ranges::find_if(duty_.preferred, is_self);
 }
 
 std::vector<std::string> Contender::unknown_hosts() const {
     std::vector<std::string> words = duty_.preferred;
-    for (const auto& member : lookout_.picture().hosts())
+    for (const auto& member : lookout_.state().hosts())
         std::erase_if(words, [&](const std::string& word) {
             return names_host(word, member.first, member.second);
         });
@@ -39,9 +39,9 @@ std::vector<std::string> Contender::unknown_hosts() const {
 
 void Contender::advance() {
     const Moment now = moment_now();
-    own_.host = lookout_.picture().self();
+    own_.host = lookout_.state().self();
     own_.preference = preference();
-    all_ = standings_in(lookout_.picture(), duty_.key());
+    all_ = standings_in(lookout_.state(), duty_.key());
     const auto here = std::ranges::find(all_, own_.host, &Standing::host);
     if (own_.term > 0 || (here == all_.end() ? lookout_.is_steady() : here->run == own_.run))
         lookout_.hold(duty_.key(), own_.value());
@@ -69,8 +69,8 @@ void Contender::advance() {
 }
 
 int Contender::wait_ms() const {
-    const Span left = turn_at_ ? *turn_at_ - moment_now() : Lookout::kTick;
-    return static_cast<int>(std::clamp(left, kShortTick, Lookout::kTick).count());
+    const Span left = turn_at_ ? *turn_at_ - moment_now() : DaemonWatcher::kTick;
+    return static_cast<int>(std::clamp(left, kShortTick, DaemonWatcher::kTick).count());
 }
 
 bool Contender::is_its_turn() {
@@ -79,7 +79,7 @@ bool Contender::is_its_turn() {
 
 std::string Contender::obstacle() const {
     if (!lookout_.is_answering()) return lookout_.trouble().what();
-    const Picture& picture = lookout_.picture();
+    const NetworkState& picture = lookout_.state();
     if (!picture.allows(own_.host, duty_.key()))
         return "a rule keeps " + duty_.key() + " for other roles: `hearsay network rules`";
     // Not those that are suspected: a host that is cut off must let go when the others give it up.
@@ -112,4 +112,4 @@ void Contender::stand_anew() {
     advance();
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

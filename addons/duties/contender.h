@@ -1,9 +1,9 @@
 #pragma once
 
 #include "addons/duties/duty.h"
-#include "addons/services/view/lookout.h"
+#include "platform/daemon_watcher.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 
 // This program among all that would do a duty. It says that it stands, and it is its turn when it
 // has been the first for kSettle, nobody holds, and all hosts were heard after that. Of two that
@@ -16,7 +16,7 @@ public:
     // Then this one says that it goes first, so that one that was merely slow stands back.
     static constexpr Span kPatience = 8s;
 
-    Contender(const Duty& duty, Lookout& lookout);
+    Contender(const Duty& duty, DaemonWatcher& lookout);
 
     // After each advance() of the lookout.
     void advance();
@@ -41,7 +41,7 @@ private:
     std::int64_t preference() const;
 
     const Duty& duty_;
-    Lookout& lookout_;
+    DaemonWatcher& lookout_;
     Standing own_;
     std::vector<Standing> all_;
     std::int64_t highest_term_ = 0;
@@ -51,4 +51,4 @@ private:
     bool is_heir_ = false;  // has long been known as the next behind a holder
 };
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "addons/services/view/fields.h"
 #include "config/text/timestamp.h"
+#include "platform/fields.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 namespace {
 
 std::string duty_row(const std::string& key, const std::string& host, const std::string& label,
@@ -48,7 +48,7 @@ std::uint64_t lot_of(std::string_view key, std::string_view host) {
     return hash;
 }
 
-std::vector<Standing> standings_in(const Picture& picture, const std::string& key) {
+std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key) {
     std::vector<Standing> all;
     for (const auto& [id, said] : picture.about(key)) {
         const std::string run = text_at(said.text, "run");
@@ -62,7 +62,7 @@ std::vector<Standing> standings_in(const Picture& picture, const std::string& ke
     return all;
 }
 
-std::vector<Ran> runs_in(const Picture& picture, const std::string& key) {
+std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key) {
     std::vector<Ran> all;
     for (const auto& [id, said] : picture.about(key + std::string(kRanSuffix))) {
         const Ran ran{text_at(said.text, "host"), text_at(said.text, "label"),
@@ -73,7 +73,7 @@ std::vector<Ran> runs_in(const Picture& picture, const std::string& key) {
     return all;
 }
 
-std::string duties_json(const Picture& picture) {
+std::string duties_json(const NetworkState& picture) {
     std::vector<std::string> rows;
     for (const auto& [key, said] : picture.values()) {
         if (!key.starts_with(kDutyPrefix)) continue;
@@ -89,4 +89,4 @@ std::string duties_json(const Picture& picture) {
     return Fields().json("duties", json_list(rows)).object();
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

@@ -2,12 +2,14 @@
 
 #include <cstdint>
 
-#include "addons/services/view/clock.h"
-#include "addons/services/view/picture.h"
+#include "platform/clock.h"
+#include "platform/network_state.h"
 
 // What hosts say about duties, and the order that all of them compute alike. docs/API.md has the
 // values; hosts of other releases read them and must come to the same order.
-namespace hearsay::services {
+namespace hearsay::duties {
+
+using namespace platform;
 
 inline constexpr std::string_view kDutyPrefix = "duty/";
 inline constexpr std::string_view kRanSuffix = "/ran";
@@ -53,11 +55,11 @@ bool is_duty_name(std::string_view name);
 std::uint64_t lot_of(std::string_view key, std::string_view host);
 
 // Those that the keeper's rules allow, the next to take it first.
-std::vector<Standing> standings_in(const Picture& picture, const std::string& key);
+std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key);
 // As each host remembers it, the latest first.
-std::vector<Ran> runs_in(const Picture& picture, const std::string& key);
+std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key);
 
 // {"duties": [...]}, as `hearsay duties --json` prints it.
-std::string duties_json(const Picture& picture);
+std::string duties_json(const NetworkState& picture);
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

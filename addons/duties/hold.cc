@@ -11,12 +11,12 @@
 #include "os/process/child.h"
 #include "os/signals.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 namespace {
 
 class Holder {
 public:
-    Holder(const Duty& duty, Span grace, Lookout& lookout)
+    Holder(const Duty& duty, Span grace, DaemonWatcher& lookout)
         : duty_(duty), grace_(grace), lookout_(lookout), contender_(duty, lookout) {}
 
     int run() {
@@ -125,7 +125,7 @@ private:
     }
 
     std::string label_of(const Standing& standing) const {
-        const std::string& label = lookout_.picture().host(standing.host).label;
+        const std::string& label = lookout_.state().host(standing.host).label;
         return label.empty() ? "another host" : label;
     }
 
@@ -137,7 +137,7 @@ private:
 
     const Duty& duty_;
     Span grace_;
-    Lookout& lookout_;
+    DaemonWatcher& lookout_;
     Contender contender_;
     os::Signals signals_{{}, {SIGTERM, SIGINT, SIGHUP}};
     std::vector<Standing>
@@ -151,8 +151,8 @@ private:
 
 }  // namespace
 
-int hold_duty(const Duty& duty, Span grace, Lookout& lookout) {
+int hold_duty(const Duty& duty, Span grace, DaemonWatcher& lookout) {
     return Holder(duty, grace, lookout).run();
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

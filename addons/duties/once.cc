@@ -6,7 +6,7 @@
 
 #include "addons/duties/contender.h"
 
-namespace hearsay::services {
+namespace hearsay::duties {
 namespace {
 
 // For a daemon that is being restarted, and for enough others to stand.
@@ -17,7 +17,7 @@ constexpr Span kRememberedFor = 1h;  // beyond `within`
 
 class DueRun {
 public:
-    DueRun(const Duty& duty, Span within, Lookout& lookout)
+    DueRun(const Duty& duty, Span within, DaemonWatcher& lookout)
         : duty_(duty), within_(within), lookout_(lookout), contender_(duty, lookout) {}
 
     std::optional<Ran> decide() {
@@ -37,7 +37,7 @@ private:
     std::optional<Ran> find_run() const {
         if (!lookout_.is_answering()) return std::nullopt;
         std::optional<Ran> own;
-        for (const Ran& ran : runs_in(lookout_.picture(), duty_.key())) {
+        for (const Ran& ran : runs_in(lookout_.state(), duty_.key())) {
             const Span ahead(ran.due_ms - contender_.own().since_ms);
             if (ran.run == contender_.own().run)
                 own = ran;
@@ -51,14 +51,14 @@ private:
         contender_.advance();
         // One that has run already, and is just leaving, is not met.
         std::set<std::string> over;
-        for (const Ran& ran : runs_in(lookout_.picture(), duty_.key())) over.insert(ran.run);
+        for (const Ran& ran : runs_in(lookout_.state(), duty_.key())) over.insert(ran.run);
         for (const Standing& each : contender_.all()) {
             if (each.term > 0) refuse("`hearsay hold` has this name; choose another");
             if (!over.contains(each.run)) met_.insert(each.run);
         }
         if (!contender_.is_its_turn()) return;
         const Standing& own = contender_.own();
-        remember({own.host, lookout_.picture().host(own.host).label, own.run, own.since_ms});
+        remember({own.host, lookout_.state().host(own.host).label, own.run, own.since_ms});
     }
 
     void remember(const Ran& ran) {
@@ -67,7 +67,7 @@ private:
 
     // So that it is still known when the host that ran it is not.
     Ran repeat(const Ran& ran) {
-        const Picture& picture = lookout_.picture();
+        const NetworkState& picture = lookout_.state();
         remember(ran);
         const Moment end = moment_now() + kSettle;
         while (picture.said_by(picture.self(), ran_key_) != ran.value() && moment_now() < end) {
@@ -85,7 +85,7 @@ private:
         std::string why = contender_.refusal();
         if (why.empty()) why = lookout_.refusal(ran_key_);
         // A daemon that stops refuses too, for a moment.
-        const Span patience = why.empty() ? kObstaclePatience : Lookout::kStall;
+        const Span patience = why.empty() ? kObstaclePatience : DaemonWatcher::kStall;
         if (why.empty()) why = contender_.obstacle();
         if (why.empty() || lookout_.stall() > Span{}) unhindered_at_ = moment_now();
         if (moment_now() - unhindered_at_ < patience) return;
@@ -105,7 +105,7 @@ private:
     const Duty& duty_;
     const std::string ran_key_ = duty_.key() + std::string(kRanSuffix);
     Span within_;
-    Lookout& lookout_;
+    DaemonWatcher& lookout_;
     Contender contender_;
     std::set<std::string> met_;  // tokens of those that stood together with this one
     Moment unhindered_at_ = moment_now();
@@ -113,8 +113,8 @@ private:
 
 }  // namespace
 
-std::optional<Ran> find_who_runs(const Duty& duty, Span within, Lookout& lookout) {
+std::optional<Ran> find_who_runs(const Duty& duty, Span within, DaemonWatcher& lookout) {
     return DueRun(duty, within, lookout).decide();
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::duties

@@ -15,7 +15,7 @@ hearsay_unite(hearsay_files AS_ONE)
 # Its time goes into OpenSSL and the kernel.
 target_compile_options(hearsay_files PRIVATE -O1)
 target_link_libraries(hearsay_files
-  PUBLIC hearsay_command PRIVATE OpenSSL::SSL PkgConfig::UTF8PROC Threads::Threads)
+  PUBLIC hearsay_files_local hearsay_platform PRIVATE OpenSSL::SSL PkgConfig::UTF8PROC Threads::Threads)
 
 add_executable(hearsay-files main.cc)
 target_link_libraries(hearsay-files PRIVATE hearsay_files)

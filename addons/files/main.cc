@@ -5,10 +5,10 @@
 
 #include "addons/files/service.h"
 #include "base/installation.h"
-#include "cli/shared/files_desk.h"
 #include "os/service_log.h"
 #include "os/service_main.h"
 #include "os/signals.h"
+#include "platform/connection.h"
 
 namespace hearsay::files {
 namespace {
@@ -18,17 +18,19 @@ constexpr const char* kUsage =
     "Takes, and passes on, the files of `hearsay share`. See hearsay-files(8).\n";
 
 config::Config wait_for_config(const std::string& socket) {
-    for (bool is_first = true;; is_first = false) {
+    config::Config config;
+    platform::wait_for_daemon([&] {
         try {
             client::Client daemon;
             daemon.connect(socket);
-            return client::config_in_force(daemon);
+            config = platform::config_in_force(daemon);
         } catch (const client::Error& error) {
-            if (error.code() == HEARSAY_NO_PERMISSION) throw;
-            if (is_first) os::log_info(std::string("waiting for hearsayd: ") + error.what());
+            // Only a new process gets the group that its user lacks.
+            if (error.code() == HEARSAY_NO_PERMISSION) throw Trouble(error.what());
+            throw;
         }
-        std::this_thread::sleep_for(500ms);
-    }
+    });
+    return config;
 }
 
 [[noreturn]] void run_service(const std::string& socket, char** words) {

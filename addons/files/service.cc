@@ -7,6 +7,7 @@
 #include "config/text/endpoint.h"
 #include "os/listen.h"
 #include "os/service_log.h"
+#include "platform/connection.h"
 
 namespace hearsay::files {
 
@@ -25,17 +26,21 @@ void Service::run() {
     os::log_info("files land in " + first_config_.files.folder + "; TCP port " +
                  std::to_string(port_));
     while (true) {
+        platform::wait_for_daemon([this] { connect(); });
         try {
-            connect();
             while (turn()) continue;
             return;
         } catch (const client::Error& error) {
-            complain(std::string("waiting for hearsayd: ") + error.what());
+            complain(std::string("lost hearsayd: ") + error.what());
         }
-        cable_.peers.replace({});  // a ban would not be heard of
-        hearsay_close(daemon_.get());
-        std::this_thread::sleep_for(500ms);
+        disconnect();
+        std::this_thread::sleep_for(std::chrono::milliseconds(platform::kReconnectMs));
     }
+}
+
+void Service::disconnect() {
+    cable_.peers.replace({});  // a ban would not be heard of
+    hearsay_close(daemon_.get());
 }
 
 void Service::listen_for_peers() {
@@ -49,7 +54,7 @@ void Service::listen_for_peers() {
     }
 }
 
-void Service::connect() {
+void Service::connect() try {
     questions_.clear();
     daemon_.set_timeout(15'000);
     daemon_.connect(socket_);
@@ -61,7 +66,10 @@ void Service::connect() {
     all.since_ms = static_cast<std::uint32_t>(30 * 24h / 1ms);
     daemon_.subscribe({kOffersTopic}, all);
     daemon_.answer({kOffersTopic});
-    if (!std::exchange(complaint_, "").empty()) os::log_info("hearsayd is there");
+    complaint_.clear();
+} catch (const client::Error&) {
+    disconnect();
+    throw;
 }
 
 bool Service::turn() {

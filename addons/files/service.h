@@ -34,6 +34,7 @@ private:
 
     void listen_for_peers();
     void connect();
+    void disconnect();
     bool turn();
     void hear(const hearsay_item& item);
     void look();

@@ -2,10 +2,10 @@
 
 #include <sstream>
 
-#include "cli/shared/files_desk.h"
 #include "client/json_scan.h"
 #include "config/text/endpoint.h"
 #include "os/clock.h"
+#include "platform/connection.h"
 
 namespace hearsay::files {
 namespace {
@@ -34,7 +34,7 @@ void add_address(Peer& peer, const std::string& text) {
 
 View::View(client::Client& daemon)
     : terms_text_(terms_text_of(daemon)),
-      config_(client::config_in_force(daemon)),
+      config_(platform::config_in_force(daemon)),
       own_key_(ask_daemon(daemon, "key").at("node")) {
     read_rules(ask_daemon(daemon, "network.rules"));
     read_peers(daemon);

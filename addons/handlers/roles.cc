@@ -1,6 +1,6 @@
 #include "addons/handlers/roles.h"
 
-#include "cli/shared/json.h"
+#include "platform/json.h"
 
 namespace hearsay::handlers {
 
@@ -14,9 +14,9 @@ std::optional<std::vector<std::string>> Roles::of(const std::string& key) {
 void Roles::look() {
     roles_.clear();
     try {
-        const client::Json rules =
-            client::Json::parse(client_.request(R"({"op":"network.rules"})"), nullptr, false);
-        for (const client::Json& host : rules.value("hosts", client::Json::array())) {
+        const Json rules =
+            Json::parse(client_.request(R"({"op":"network.rules"})"), nullptr, false);
+        for (const Json& host : rules.value("hosts", Json::array())) {
             std::vector<std::string>& roles = roles_[host["id"]];
             if (host.value("standing", "") == "in") roles = host.value("roles", roles);
         }

@@ -5,10 +5,10 @@
 
 #include "addons/duties/duty.h"
 #include "addons/handlers/clock.h"
-#include "cli/exec/exec.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
 #include "config/text/timestamp.h"
+#include "platform/message_job.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -39,7 +39,7 @@ Event::Event(const hearsay_item& item)
       lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
       is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
       is_question(item.kind == HEARSAY_QUESTION),
-      job(client::job_for_message(item)) {}
+      job(platform::job_for_message(item)) {}
 
 std::uint64_t Event::remembered_ms() const {
     constexpr std::uint64_t kWeekMs = 7 * 86'400'000ULL;
@@ -61,7 +61,7 @@ std::string loop_text(const Rule& rule) {
 
 bool is_for(const config::Handler& handler, const Event& event) {
     // Its own bids would call for more bids.
-    if (handler.once && event.topic.starts_with(services::kDutyPrefix)) return false;
+    if (handler.once && event.topic.starts_with(duties::kDutyPrefix)) return false;
     if (handler.file.empty() != event.file.empty()) return false;
     if (!config::glob_matches(handler.file, event.file)) return false;
     return config::glob_matches(handler.topic, event.topic) &&

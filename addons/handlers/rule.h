@@ -69,7 +69,7 @@ struct Rule {
     config::Handler handler;
     std::deque<std::shared_ptr<Event>> waiting;
     std::size_t waiting_bytes = 0;
-    std::unique_ptr<services::Bids> bids;  // with `once`
+    std::unique_ptr<duties::Bids> bids;  // with `once`
     bool is_running = false;
     bool is_held = false;        // its file is missing: messages wait, and none is begun
     bool is_removed = false;     // it is here until its command has ended

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "addons/handlers/whole_file.h"
-#include "cli/shared/json.h"
 #include "client/json_scan.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
 #include "os/service_log.h"
+#include "platform/json.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -151,14 +151,14 @@ bool Runner::knows_publisher(Event& event) {
 void Runner::ask_for_names() {
     if (unnamed_.empty() || Clock::now() < next_ask_) return;
     next_ask_ = Clock::now() + kNamePause;
-    client::Json reply;
+    Json reply;
     try {
-        reply = client::Json::parse(client_.request(R"({"op":"members"})"), nullptr, false);
+        reply = Json::parse(client_.request(R"({"op":"members"})"), nullptr, false);
     } catch (const client::Error&) {  // a daemon that ends: the next one is asked
         for (Unnamed& one : unnamed_) one.until = Clock::now() + kNamePatience;
         return;
     }
-    for (const client::Json& member : reply["members"])
+    for (const Json& member : reply["members"])
         for (Unnamed& one : unnamed_)
             if (one.event->name.empty() && member["id"] == one.event->publisher) {
                 one.event->name = member["name"];
@@ -367,7 +367,7 @@ void Runner::finish(Event& event, const Rule* rule) {
 }
 
 void Runner::advance_bids(Rule& rule, bool may_start) {
-    using services::Bids;
+    using duties::Bids;
     if (!rule.handler.once) return rule.bids.reset();
     if (!rule.bids || rule.bids->name() != rule.handler.name)
         rule.bids =
@@ -382,10 +382,10 @@ void Runner::advance_bids(Rule& rule, bool may_start) {
 
 // Takes it out if another host runs it. A question is answered by each host that is asked.
 bool Runner::is_next_ours(Rule& rule) {
-    using Verdict = services::Bids::Verdict;
+    using Verdict = duties::Bids::Verdict;
     if (!rule.bids || rule.waiting.empty() || rule.waiting.front()->is_question) return true;
     const Event& next = *rule.waiting.front();
-    const Verdict verdict = rule.bids->claim(next.id, services::Span(next.lifetime_ms));
+    const Verdict verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
     if (verdict != Verdict::theirs) return verdict == Verdict::ours;
     finish(*take_next(rule), &rule);
     has_news_ = true;

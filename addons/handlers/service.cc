@@ -7,10 +7,10 @@
 #include <map>
 
 #include "addons/handlers/status.h"
-#include "cli/shared/missing.h"
-#include "cli/shared/waiting.h"
 #include "client/json_scan.h"
 #include "os/service_log.h"
+#include "platform/connection.h"
+#include "platform/missing.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -88,7 +88,7 @@ void Service::run() {
         else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
             runner_.take(*item);
         else if (item->kind == HEARSAY_GAP)
-            os::log_warning(client::missing_text(*item));
+            os::log_warning(platform::missing_text(*item));
     }
     os::log_info("this program has been replaced, and is started anew");
 }
@@ -96,17 +96,10 @@ void Service::run() {
 // However long it takes, as after a boot.
 void Service::connect() {
     client_.set_timeout(1000);
-    while (true) {
+    platform::wait_for_daemon([this] {
         runner_.advance(false);
-        try {
-            return client_.connect(places_.socket);
-        } catch (const client::Error& error) {
-            os::log_new_warning(told_, error.what());
-        }
-        std::vector<pollfd> descriptors;
-        runner_.add_descriptors(descriptors);
-        poll(descriptors.data(), descriptors.size(), 500);
-    }
+        client_.connect(places_.socket);
+    });
 }
 
 void Service::look_around() {
@@ -147,7 +140,7 @@ void Service::listen_to_topics() {
             client_.follow(added, {kReaderName, unserved_ms(folder_), 0, 1});
         else
             client_.subscribe(added);
-        if (const std::string text = client::uncovered_text(client_); !text.empty())
+        if (const std::string text = platform::uncovered_text(client_); !text.empty())
             os::log_warning(text);
         topics_.insert(added.begin(), added.end());
     } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
@@ -192,7 +185,7 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
         // That the daemon was started after the file was written is no news.
         if (item->kind == HEARSAY_GAP &&
             client::json_member(item->line, "reason") != R"("restarted")")
-            os::log_warning(client::missing_text(*item));
+            os::log_warning(platform::missing_text(*item));
     }
     runner_.end_missed(since_ms);
 }
@@ -222,7 +215,7 @@ void Service::wait() {
                                     {folder_.fd(), POLLIN, 0}};
     runner_.add_descriptors(descriptors);
     const auto most = runner_.has_news() ? kNewsInterval : kLookInterval;
-    const int most_ms = client::bounded_wait(client_, static_cast<int>(most / 1ms));
+    const int most_ms = platform::bounded_wait(client_, static_cast<int>(most / 1ms));
     const int wanted_ms = runner_.wait_ms();
     poll(descriptors.data(), descriptors.size(),
          wanted_ms < 0 ? most_ms : std::min(most_ms, wanted_ms));

@@ -2,13 +2,11 @@
 
 #include <unistd.h>
 
-#include "cli/shared/json.h"
 #include "os/atomic_file.h"
+#include "platform/json.h"
 
 namespace hearsay::handlers {
 namespace {
-
-using client::Json;
 
 Json json_of(const LastRun& last) {
     if (last.at_ms == 0) return nullptr;

@@ -2,9 +2,11 @@
 
 #include <fstream>
 
-#include "cli/shared/files_desk.h"
+#include "addons/files/local/line.h"
 #include "config/text/escape.h"
 #include "os/service_log.h"
+#include "platform/connection.h"
+#include "platform/json.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -14,8 +16,9 @@ std::string files_folder_of(client::Client& daemon, const std::string& key) {
     constexpr int kTriesMax = 10;  // each waits a second for a daemon that is restarted
     for (int tries = 1;; ++tries) {
         try {
-            const client::Json own = client::Json::parse(daemon.request(R"({"op":"key"})"));
-            return own.value("node", "") == key ? client::config_in_force(daemon).files.folder : "";
+            const Json own = Json::parse(daemon.request(R"({"op":"key"})"));
+            return own.value("node", "") == key ? platform::config_in_force(daemon).files.folder
+                                                : "";
         } catch (const client::Error&) {
             if (tries == kTriesMax) throw;
         }
@@ -34,7 +37,7 @@ void read_whole_file(client::Client& daemon, Event& event) try {
     std::ifstream file(folder + "/" + files::kWorkFolder + "/shares/" + job.input + "/record");
     std::string line;
     if (!std::getline(file, line)) return;  // a newer one has taken its place
-    const client::Json record = client::Json::parse(line);
+    const Json record = Json::parse(line);
     const std::string notice = record.at("notice");  // saved a moment after it was published
     if (record.value("state", "") != "whole" || record.value("held", false) ||
         (!notice.empty() && notice != event.id))

@@ -1,18 +1,16 @@
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
 
-# What the command, the page and the handlers need of it too.
-file(GLOB SERVICES_SOURCES CONFIGURE_DEPENDS view/*.cc ../duties/*.cc)
-add_library(hearsay_services STATIC ${SERVICES_SOURCES})
-hearsay_unite(hearsay_services AS_ONE)
+# What the command and the page need of it too.
+add_library(hearsay_services STATIC view/offers.cc)
 target_compile_options(hearsay_services PRIVATE -O1)
-target_link_libraries(hearsay_services PUBLIC hearsay_client hearsay_process)
+target_link_libraries(hearsay_services PUBLIC hearsay_platform)
 
 file(GLOB CHECKER_SOURCES CONFIGURE_DEPENDS checker/*.cc)
 add_executable(hearsay-services ${CHECKER_SOURCES})
 hearsay_unite(hearsay-services)
 target_compile_options(hearsay-services PRIVATE -O1)
-target_link_libraries(hearsay-services PRIVATE hearsay_services PkgConfig::CURL)
+target_link_libraries(hearsay-services PRIVATE hearsay_services hearsay_process PkgConfig::CURL)
 
 # In C: the module is loaded into every program of a host, and brings nothing but itself.
 add_library(hearsay_names STATIC names/table.c)

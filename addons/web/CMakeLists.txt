@@ -14,6 +14,6 @@ file(GLOB WEB_SOURCES CONFIGURE_DEPENDS *.cc)
 add_executable(hearsay-web ${WEB_SOURCES})
 hearsay_unite(hearsay-web)
 target_compile_options(hearsay-web PRIVATE -O1)  # the JSON library, as in client/
-target_link_libraries(hearsay-web PRIVATE hearsay_client hearsay_metrics hearsay_services hearsay_config
+target_link_libraries(hearsay-web PRIVATE hearsay_client hearsay_metrics hearsay_duties hearsay_services hearsay_config
   PkgConfig::MICROHTTPD nlohmann_json::nlohmann_json)
 install(TARGETS hearsay-web RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 #include <string_view>
@@ -12,12 +11,11 @@
 #include "addons/services/view/offers.h"
 #include "client/hearsay.hpp"
 #include "config/text/hint.h"
+#include "platform/json.h"
 #include "platform/metrics/metrics.h"
 
 namespace hearsay::web {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // It answers within milliseconds, and nobody else is served meanwhile.
 constexpr int kTimeoutMs = 1000;
@@ -98,9 +96,9 @@ Json links_of(const Json& members, const Links::Answers& answers) {
 }
 
 // A daemon whose clock is off may refuse them; its findings are needed all the more.
-services::Picture services_and_duties(client::Client& client) {
+platform::NetworkState services_and_duties(client::Client& client) {
     try {
-        return services::Picture::ask(client, {services::kServiceKeys, services::kDutyKeys});
+        return platform::NetworkState::ask(client, {services::kServiceKeys, duties::kDutyKeys});
     } catch (const client::Error& error) {
         if (error.code() != HEARSAY_REFUSED) throw;
         return {};
@@ -117,14 +115,14 @@ Json state_of(client::Client& client, Links& links) {
     for (const Json& member : known.at("members")) members.push_back(member_of(member));
     const Json& self = status.at("self");
     const bool has_kept = status.value("kept", Json::object()).value("messages", 0) > 0;
-    const services::Picture said = services_and_duties(client);
+    const platform::NetworkState said = services_and_duties(client);
     return {{"running", true},
             {"version", self.at("version")},
             {"uptime", self.at("uptime")},
             {"network", status.at("network")},
             {"rates", status.at("rates")},
             {"offers", Json::parse(services::services_json(said))},
-            {"duties", Json::parse(services::duties_json(said)).at("duties")},
+            {"duties", Json::parse(duties::duties_json(said)).at("duties")},
             {"findings", status.value("findings", Json::array())},
             {"members", std::move(members)},
             {"topics", ask(R"({"op":"topics"})").at("topics")},
@@ -155,9 +153,9 @@ std::string Daemon::metrics() const {
     try {
         client::Client client = connect(socket_);
         const std::string status = client.request(R"({"op":"status"})");
-        return client::metrics_text(status, client.request(R"({"op":"links"})"));
+        return platform::metrics_text(status, client.request(R"({"op":"links"})"));
     } catch (const client::Error&) {
-        return client::metrics_of_nothing();
+        return platform::metrics_of_nothing();
     }
 }
 

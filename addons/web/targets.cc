@@ -3,17 +3,18 @@
 namespace hearsay::web {
 
 std::optional<std::string> Targets::json(std::string_view service) {
-    constexpr services::Span kPause{1000};  // and as long as the daemon is waited for
-    if (services::moment_now() >= ask_at_) {
+    constexpr platform::Span kPause{1000};  // and as long as the daemon is waited for
+    if (platform::moment_now() >= ask_at_) {
         try {
             client::Client client;
             client.set_timeout(kPause.count());
             client.connect(socket_);
-            offers_ = services::offers_in(services::Picture::ask(client, {services::kServiceKeys}));
+            offers_ =
+                services::offers_in(platform::NetworkState::ask(client, {services::kServiceKeys}));
         } catch (const client::Error&) {
             offers_.reset();
         }
-        ask_at_ = services::moment_now() + kPause;
+        ask_at_ = platform::moment_now() + kPause;
     }
     if (!offers_) return std::nullopt;
     return services::targets_json(*offers_, service);

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "addons/services/view/clock.h"
 #include "addons/services/view/offers.h"
+#include "platform/clock.h"
 
 namespace hearsay::web {
 
@@ -21,7 +21,7 @@ public:
 private:
     std::string socket_;
     std::optional<std::vector<services::Offer>> offers_;
-    services::Moment ask_at_;
+    platform::Moment ask_at_;
 };
 
 }  // namespace hearsay::web

@@ -5,9 +5,11 @@
 #include <cstdio>
 
 #include "cli/exec/once_events.h"
-#include "cli/shared/missing.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/waiting.h"
+#include "platform/connection.h"
+#include "platform/message_job.h"
+#include "platform/missing.h"
 
 namespace hearsay::client {
 namespace {
@@ -46,7 +48,7 @@ void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool
         descriptors.push_back({once->fd(), POLLIN, 0});
         until_next = earlier(until_next, once->wait_ms());
     }
-    poll(descriptors.data(), descriptors.size(), bounded_wait(client, until_next));
+    poll(descriptors.data(), descriptors.size(), platform::bounded_wait(client, until_next));
     if (has_gone(descriptors[1])) throw Stop{128 + SIGPIPE, ""};
 }
 
@@ -65,10 +67,10 @@ std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, b
             if (limits.end && Clock::now() >= *limits.end) break;
             wait(visit.client(), pool, limits, has_room, once);
         } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
-            print_missing(*item);
+            platform::print_missing(*item);
         } else {
-            os::Job job =
-                item->kind == HEARSAY_MESSAGE ? job_for_message(*item) : job_for_event(*item);
+            os::Job job = item->kind == HEARSAY_MESSAGE ? platform::job_for_message(*item)
+                                                        : job_for_event(*item);
             if (follows)
                 job.on_end = [&client = visit.client(), id = std::string(item->id)](
                                  const os::JobEnd&) { client.confirm(id); };
@@ -96,7 +98,7 @@ void send_reply(Client& client, const std::string& question, const std::string& 
 os::Job job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
     const auto output = std::make_shared<std::string>();
     const auto errors = std::make_shared<std::string>();
-    os::Job job = job_for_message(question);
+    os::Job job = platform::job_for_message(question);
     std::erase_if(job.environment,  // it is not told of questions
                   [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
     job.on_output = [output](std::string_view more) {
@@ -117,25 +119,6 @@ os::Job job_that_replies(Client& client, const hearsay_item& question, const std
 }
 
 }  // namespace
-
-os::Job job_for_message(const hearsay_item& item) {
-    const bool is_question = item.kind == HEARSAY_QUESTION;
-    os::Job job;
-    job.input.assign(static_cast<const char*>(item.payload), item.payload_size);
-    job.environment = {{"HEARSAY_KIND", is_question ? "question" : "message"},
-                       {"HEARSAY_TOPIC", item.topic},
-                       {"HEARSAY_ID", item.id},
-                       {"HEARSAY_PUBLISHER", item.publisher},
-                       {"HEARSAY_NAME", item.label},
-                       {"HEARSAY_CREATED", item.created},
-                       {"HEARSAY_HOPS", std::to_string(item.hops)},
-                       {"HEARSAY_REPEAT", item.repeat != 0 ? "1" : "0"},
-                       {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
-    job.about = printable(item.topic) + " " + item.id;
-    const std::chrono::duration<double> left(item.lifetime);
-    if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);
-    return job;
-}
 
 int wait_ms(const std::optional<Clock::time_point>& end) {
     if (!end) return -1;
@@ -182,7 +165,8 @@ void answer_each(Visit& visit, ExecOptions options) {
         if (item) continue;
         std::vector<pollfd> descriptors{{client.fd(), POLLIN, 0}};
         pool.add_descriptors(descriptors);
-        poll(descriptors.data(), descriptors.size(), bounded_wait(client, pool.wait_ms()));
+        poll(descriptors.data(), descriptors.size(),
+             platform::bounded_wait(client, pool.wait_ms()));
     }
 }
 

@@ -22,9 +22,6 @@ struct ListenLimits {
 int wait_ms(const std::optional<std::chrono::steady_clock::time_point>& end);
 Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout);
 
-// Of a message or a question: the payload as input, who and what in the environment.
-os::Job job_for_message(const hearsay_item& item);
-
 // Runs the command for each message or event that comes, see ExecPool; at the end waits for those
 // still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.
 // With `follows` a message is confirmed when its command has ended, and none is ever dropped: those

@@ -11,15 +11,15 @@ namespace {
 constexpr std::chrono::seconds kOnceFinishMax{15};
 
 std::string duty_name_for(const std::vector<std::string>& command) {
-    const std::string words = services::Fields().texts("run", command).object();
-    return "events-" + std::to_string(services::lot_of("", words));
+    const std::string words = platform::Fields().texts("run", command).object();
+    return "events-" + std::to_string(duties::lot_of("", words));
 }
 
 }  // namespace
 
 OnceEvents::OnceEvents(const std::string& socket, const std::string& name,
                        const std::vector<std::string>& command)
-    : bids_(socket, name.empty() ? duty_name_for(command) : name, services::Bids::Items::events) {}
+    : bids_(socket, name.empty() ? duty_name_for(command) : name, duties::Bids::Items::events) {}
 
 void OnceEvents::add(const hearsay_item& event, os::Job job) {
     const std::string kind = event.event;
@@ -30,15 +30,15 @@ void OnceEvents::add(const hearsay_item& event, os::Job job) {
                      job.about.c_str());
         return;
     }
-    const std::string about = services::text_at(event.line, kind == "decided" ? "text" : "member");
-    waiting_.emplace_back(std::to_string(services::lot_of(kind, about)), std::move(job));
+    const std::string about = platform::text_at(event.line, kind == "decided" ? "text" : "member");
+    waiting_.emplace_back(std::to_string(duties::lot_of(kind, about)), std::move(job));
 }
 
 void OnceEvents::advance(ExecPool& pool) {
-    using Verdict = services::Bids::Verdict;
+    using Verdict = duties::Bids::Verdict;
     std::vector<std::string> items;
     for (const auto& [item, job] : waiting_)
-        if (items.size() < services::Bids::kWindow) items.push_back(item);
+        if (items.size() < duties::Bids::kWindow) items.push_back(item);
     bids_.advance(items);
     while (!waiting_.empty() && pool.has_room()) {
         const Verdict verdict = bids_.claim(waiting_.front().first);

@@ -25,7 +25,7 @@ public:
     int wait_ms() const { return bids_.wait_ms(); }
 
 private:
-    services::Bids bids_;
+    duties::Bids bids_;
     std::deque<std::pair<std::string, os::Job>> waiting_;  // ExecPool::kWaitingMax
 };
 

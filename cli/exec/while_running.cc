@@ -4,8 +4,8 @@
 
 #include <cstdio>
 
-#include "cli/shared/waiting.h"
 #include "os/process/child.h"
+#include "platform/connection.h"
 
 namespace hearsay::client {
 namespace {
@@ -26,7 +26,7 @@ int run_in_our_place(const std::vector<std::string>& words, Client& client) {
     return os::run_in_foreground(words, [&](int signals) {
         keep_connection(client, is_told);
         pollfd entries[] = {{signals, POLLIN, 0}, {client.fd(), POLLIN, 0}};
-        poll(entries, 2, bounded_wait(client, -1));
+        poll(entries, 2, platform::bounded_wait(client, -1));
     });
 }
 

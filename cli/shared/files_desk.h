@@ -1,14 +1,10 @@
 #pragma once
 
 #include "addons/files/local/line.h"
-#include "cli/shared/json.h"
 #include "client/hearsay.hpp"
-#include "config/settings/config.h"
+#include "platform/json.h"
 
 namespace hearsay::client {
-
-// As the daemon has it. hearsay-files reads no file, so the two cannot differ.
-config::Config config_in_force(Client& daemon);
 
 // One request to this host's hearsay-files. What fails or is refused throws files::Trouble.
 class FilesDesk {

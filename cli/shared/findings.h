@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/shared/json.h"
 #include "cli/shared/text.h"
+#include "platform/json.h"
 
 namespace hearsay::client {
 

@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "cli/shared/json.h"
 #include "cli/shared/text.h"
 #include "client/hearsay.hpp"
+#include "platform/json.h"
 
 namespace hearsay::client {
 

@@ -8,18 +8,9 @@
 #include <utility>
 
 #include "cli/shared/visit.h"
+#include "platform/connection.h"
 
 namespace hearsay::client {
-namespace {
-
-constexpr int kLookAgainMs = 200;
-
-}  // namespace
-
-int bounded_wait(const Client& client, int wait_ms) {
-    const bool is_bounded = wait_ms >= 0 && wait_ms < kLookAgainMs;
-    return client.fd() >= 0 || is_bounded ? wait_ms : kLookAgainMs;
-}
 
 pollfd output_reader() {
     // One that is closed would end each poll() at once.
@@ -31,7 +22,7 @@ bool has_gone(const pollfd& reader) { return (reader.revents & (POLLERR | POLLHU
 
 void wait_for_daemon(Client& client, int wait_ms) {
     pollfd entries[] = {{client.fd(), POLLIN, 0}, output_reader()};
-    poll(entries, 2, bounded_wait(client, wait_ms));
+    poll(entries, 2, platform::bounded_wait(client, wait_ms));
     if (!has_gone(entries[1])) return;
     raise(SIGPIPE);
     throw Stop{kExitRefused, "cannot write to standard output"};  // whoever started us ignores it
@@ -49,7 +40,7 @@ void keep_showing(const std::function<void()>& show, bool reconnects) {
             if (std::exchange(said, stop.text) != stop.text)
                 std::fprintf(stderr, "hearsay: %s\n", said.c_str());
             pollfd reader = output_reader();
-            poll(&reader, 1, kLookAgainMs);
+            poll(&reader, 1, platform::kReconnectMs);
             if (has_gone(reader)) throw;
         }
     }

@@ -12,10 +12,7 @@ namespace hearsay::client {
 // reads standard output ends, as `grep -m1` does, this command ends as by a write to it.
 void wait_for_daemon(Client& client, int wait_ms);
 
-// For a poll() beside client.fd(), which there is none of while a daemon that went away is looked
-// for.
-int bounded_wait(const Client& client, int wait_ms);
-// For a poll() too, after which has_gone() says whether nobody reads standard output any more.
+// For a poll(), after which has_gone() says whether nobody reads standard output any more.
 pollfd output_reader();
 bool has_gone(const pollfd& reader);
 

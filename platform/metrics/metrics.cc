@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace hearsay::client {
+namespace hearsay::platform {
 namespace {
 
 using Reply = nlohmann::ordered_json;
@@ -216,4 +216,4 @@ std::string metrics_of_nothing() {
     return std::move(page).finish();
 }
 
-}  // namespace hearsay::client
+}  // namespace hearsay::platform

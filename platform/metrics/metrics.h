@@ -8,7 +8,7 @@
 // The text is OpenMetrics 1.0 and the older text format of Prometheus in one, since scrapers read
 // the first and promtool and node_exporter's textfile collector only the second. The two differ in
 // how the type of a counter is declared, so counters have a name (..._total) and no TYPE line.
-namespace hearsay::client {
+namespace hearsay::platform {
 
 // Of the replies to "status" and "links" as they came. Throws std::runtime_error when they are
 // no such replies.
@@ -16,4 +16,4 @@ std::string metrics_text(std::string_view status, std::string_view links);
 // For a daemon that does not answer: hearsay_up is 0, and nothing else is known.
 std::string metrics_of_nothing();
 
-}  // namespace hearsay::client
+}  // namespace hearsay::platform

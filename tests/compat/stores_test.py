@@ -78,7 +78,8 @@ class Stores(Promises):
 
     def test_the_names_file_is_read_and_written_as_before(self):
         library = pathlib.Path(self.folder, "table.so")
-        run("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I", ROOT, ROOT / "services/names/table.c", "-o", library)
+        run("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I", ROOT, ROOT / "addons/services/names/table.c",
+            "-o", library)
         for host, holds in self.opened():
             (head, _), words = (line.split() for line in holds["names"])
             file = host.folder / "recorded-names"

@@ -55,13 +55,11 @@ endforeach()
 foreach(NAME listing_fuzz offers_fuzz transfer_fuzz)
   target_link_libraries(${NAME} PRIVATE hearsay_files)
 endforeach()
-target_link_libraries(services_fuzz PRIVATE hearsay_services)
+target_link_libraries(services_fuzz PRIVATE hearsay_duties hearsay_services)
 target_link_libraries(names_fuzz PRIVATE hearsay_names ${LDNS_LDFLAGS})
 target_sources(names_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/addons/services/dns/answer.cc")
 target_sources(web_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/addons/web/host_header.cc")
-if(HEARSAY_FUZZ)
-  target_compile_options(hearsay_command PRIVATE -O0)  # minutes to optimise, and two functions are used
-else()
+if(NOT HEARSAY_FUZZ)
   set_property(TEST fuzz_transfer APPEND PROPERTY LABELS clock)  # its connections have real timeouts
 endif()
 

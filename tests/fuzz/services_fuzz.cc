@@ -2,15 +2,17 @@
 #include <sstream>
 
 #include "addons/duties/duty.h"
-#include "addons/services/view/fields.h"
 #include "addons/services/view/offers.h"
 #include "base/insist.h"
 #include "client/json_scan.h"
 #include "config/text/escape.h"
+#include "platform/fields.h"
 
 // Service and duty records as members may set them, one a line: HOST held|set KEY VALUE.
 namespace hearsay::services {
 namespace {
+
+using namespace duties;
 
 constexpr std::string_view kMembers = R"({"members":[
 {"id":"a","short":"a","label":"a","state":"alive","addresses":["192.0.2.1:1","[2001:db8::1]:1"]},
@@ -19,7 +21,7 @@ constexpr std::string_view kMembers = R"({"members":[
 constexpr std::string_view kRules =
     R"({"hosts":[{"id":"a","roles":["db"]}],"topics":[{"topic":"*/db","roles":["db"]}]})";
 
-void set_value(Picture& picture, const std::string& host, bool is_held, const std::string& key,
+void set_value(NetworkState& picture, const std::string& host, bool is_held, const std::string& key,
                const std::string& value) {
     std::string quoted;
     client::append_json_text(quoted, value);
@@ -27,7 +29,7 @@ void set_value(Picture& picture, const std::string& host, bool is_held, const st
     picture.take_value(event.flag("while_connected", is_held).object());
 }
 
-void check_offers(const Picture& picture) {
+void check_offers(const NetworkState& picture) {
     const std::vector<Offer> offers = offers_in(picture);
     for (const Offer& offer : offers) {
         // It becomes a word of the names file, and a DNS label.
@@ -46,9 +48,9 @@ void check_offers(const Picture& picture) {
     INSIST(nlohmann::json::accept(duties_json(picture)));
 }
 
-void check_duty(const Picture& picture, const std::string& key) {
+void check_duty(const NetworkState& picture, const std::string& key) {
     std::vector<Standing> standings = standings_in(picture, key);
-    Picture rewritten;
+    NetworkState rewritten;
     for (Standing& standing : standings) {
         INSIST(standing.term >= 0 && standing.term <= standings.front().term);
         INSIST(key != "duty/db" || standing.host == "a");
@@ -61,7 +63,7 @@ void check_duty(const Picture& picture, const std::string& key) {
 }
 
 void check_records(std::string_view text) {
-    Picture picture;
+    NetworkState picture;
     picture.take_members(kMembers);
     picture.take_rules(kRules);
     INSIST(picture.hosts().size() == 3);

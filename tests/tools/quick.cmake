@@ -29,8 +29,8 @@ function(hearsay_quicken FOLDER)
     get_target_property(HEADERS ${NAME} PRECOMPILE_HEADERS)
     if(REUSES OR HEADERS OR TYPE MATCHES "INTERFACE|UTILITY" OR NAME IN_LIST BY_THEMSELVES)
       continue()
-    elseif(LINKS MATCHES "CLI11|hearsay_(command|handlers|metrics|files|services)"
-        OR NAME STREQUAL hearsay_metrics)
+    elseif(LINKS MATCHES "CLI11|hearsay_(command|handlers|metrics|files|services|duties|platform)"
+        OR NAME MATCHES "^hearsay_(metrics|platform|process)$")
       hearsay_reuse(${NAME} command_headers "${HEARSAY_UNOPTIMISED}")
     else()
       hearsay_reuse(${NAME} standard_headers ${HEARSAY_LIGHTLY_OPTIMISED})

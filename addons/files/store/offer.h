@@ -3,11 +3,9 @@
 #include <optional>
 
 #include "addons/files/store/shape.h"
-#include "cli/shared/json.h"
+#include "platform/json.h"
 
 namespace hearsay::files {
-
-using client::Json;
 
 // What is no UTF-8 is replaced.
 std::string line_for(const Json& json);

@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "addons/services/checker/probe.h"
-#include "addons/services/view/fields.h"
 #include "config/text/duration.h"
 #include "config/text/escape.h"
 #include "config/text/typed.h"
 #include "os/service_log.h"
+#include "platform/fields.h"
 
 namespace hearsay::services {
 

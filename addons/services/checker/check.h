@@ -2,11 +2,13 @@
 
 #include <poll.h>
 
-#include "addons/services/view/clock.h"
 #include "config/services/services.h"
 #include "os/process/child.h"
+#include "platform/clock.h"
 
 namespace hearsay::services {
+
+using namespace platform;
 
 // Whether one service is well: probes it in its interval, one probe at a time, and never waits.
 //

@@ -26,7 +26,7 @@ struct Places {
     std::optional<std::string> socket;
 };
 
-void tell_trouble(const Lookout& lookout, std::string& told) {
+void tell_trouble(const DaemonWatcher& lookout, std::string& told) {
     if (lookout.is_answering()) told.clear();
     if (lookout.fd() < 0)
         os::log_new_warning(told, std::string("waiting for hearsayd: ") + lookout.trouble().what());
@@ -35,7 +35,7 @@ void tell_trouble(const Lookout& lookout, std::string& told) {
 // Any signal may end it: the daemon takes back what it held, and probes end with it.
 [[noreturn]] void serve(const Places& places) {
     const Installation& own = Installation::current();
-    Lookout lookout(places.socket.value_or(""), {kServiceKeys});
+    DaemonWatcher lookout(places.socket.value_or(""), {kServiceKeys});
     NamesFile names(places.names.value_or(own.names_file()), lookout);
     Offering offering(places.services.value_or(own.services_folder()), lookout);
     for (std::string told;;) {
@@ -47,7 +47,7 @@ void tell_trouble(const Lookout& lookout, std::string& told) {
         std::vector<pollfd> descriptors{{lookout.fd(), POLLIN, 0}};
         offering.add_descriptors(descriptors);
         const Span wait =
-            std::clamp(offering.next_deadline() - moment_now(), Span{}, Lookout::kTick);
+            std::clamp(offering.next_deadline() - moment_now(), Span{}, DaemonWatcher::kTick);
         poll(descriptors.data(), descriptors.size(), static_cast<int>(wait.count()));
     }
 }

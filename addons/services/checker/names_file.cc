@@ -18,7 +18,7 @@
 namespace hearsay::services {
 namespace {
 
-std::string lines_for(const Picture& picture) {
+std::string lines_for(const NetworkState& picture) {
     std::string lines;
     for (const Offer& offer : offers_in(picture)) {
         if (!offer.why_not.empty()) continue;
@@ -31,7 +31,7 @@ std::string lines_for(const Picture& picture) {
 
 }  // namespace
 
-NamesFile::NamesFile(std::string path, Lookout& lookout)
+NamesFile::NamesFile(std::string path, DaemonWatcher& lookout)
     : path_(std::move(path)), lookout_(lookout) {
     if (const std::size_t slash = path_.rfind('/'); slash != path_.npos)
         mkdir(path_.substr(0, slash).c_str(), 0755);
@@ -50,7 +50,7 @@ void NamesFile::advance() {
     if (!lookout_.is_answering() || lookout_.is_young()) return;
     const Moment now = moment_now();
     if (lookout_.take_changed()) {
-        std::string lines = lines_for(lookout_.picture());
+        std::string lines = lines_for(lookout_.state());
         if (lines != lines_) renew_at_ = now;
         lines_ = std::move(lines);
     }

@@ -27,7 +27,7 @@ void Offering::advance() {
     }
     if (now < tell_at_ || !lookout_.is_answering()) return;
     tell();
-    tell_at_ = now + Lookout::kTick;
+    tell_at_ = now + DaemonWatcher::kTick;
 }
 
 void Offering::read_folder() {
@@ -62,7 +62,7 @@ std::string Offering::value_for(const Check& check) const {
 }
 
 void Offering::tell() {
-    const Picture& picture = lookout_.picture();
+    const NetworkState& picture = lookout_.state();
     for (const auto& [key, said] : picture.values())
         if (key.starts_with(kServicePrefix) && !checks_.contains(key) &&
             !text_at(picture.said_by(picture.self(), key), "run").empty())

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "addons/services/checker/check.h"
-#include "addons/services/view/lookout.h"
+#include "platform/daemon_watcher.h"
 
 namespace hearsay::services {
 
@@ -12,7 +12,7 @@ namespace hearsay::services {
 // only beside a held value with the same token.
 class Offering {
 public:
-    Offering(std::string folder, Lookout& lookout)
+    Offering(std::string folder, DaemonWatcher& lookout)
         : folder_(std::move(folder)), lookout_(lookout) {}
 
     void advance();
@@ -25,7 +25,7 @@ private:
     std::string value_for(const Check& check) const;
 
     std::string folder_;
-    Lookout& lookout_;
+    DaemonWatcher& lookout_;
     std::string run_ = random_token();
     std::map<std::string, config::Service> last_good_;  // by file
     std::vector<config::Problem> mistakes_;

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "addons/services/view/fields.h"
 #include "config/services/services.h"
 #include "config/text/endpoint.h"
 #include "config/text/timestamp.h"
+#include "platform/fields.h"
 
 namespace hearsay::services {
 namespace {
@@ -23,7 +23,7 @@ std::vector<Endpoint> addresses_among(const std::vector<std::string>& texts, std
     return chosen;
 }
 
-std::string why_not_offered(const Picture& picture, const Offer& offer, const Said& said) {
+std::string why_not_offered(const NetworkState& picture, const Offer& offer, const Said& said) {
     if (!offer.is_allowed) return "a rule keeps this name for other roles: `hearsay network rules`";
     if (offer.host.is_gone()) return "its host has " + offer.host.state;
     const std::string checker = text_at(picture.said_by(offer.host_id, kCheckerKey), "run");
@@ -33,7 +33,7 @@ std::string why_not_offered(const Picture& picture, const Offer& offer, const Sa
     return text_at(said.text, "why");
 }
 
-std::optional<Offer> read_offer(const Picture& picture, const std::string& key,
+std::optional<Offer> read_offer(const NetworkState& picture, const std::string& key,
                                 const std::string& id, const Said& said) {
     const std::int64_t port = number_at(said.text, "port");
     // Else it is somebody's own value under such a key.
@@ -78,7 +78,7 @@ std::string offer_json(const Offer& offer) {
 
 }  // namespace
 
-std::vector<Offer> offers_in(const Picture& picture) {
+std::vector<Offer> offers_in(const NetworkState& picture) {
     std::vector<Offer> all;
     for (const auto& [key, by_host] : picture.values()) {
         if (!key.starts_with(kServicePrefix)) continue;
@@ -94,7 +94,7 @@ std::vector<Offer> offers_in(const Picture& picture) {
     return all;
 }
 
-std::string services_json(const Picture& picture) {
+std::string services_json(const NetworkState& picture) {
     std::vector<std::string> offers;
     for (const Offer& offer : offers_in(picture)) offers.push_back(offer_json(offer));
     std::vector<std::string> problems;

@@ -2,11 +2,13 @@
 
 #include <cstdint>
 
-#include "addons/services/view/picture.h"
 #include "base/endpoint.h"
+#include "platform/network_state.h"
 
 // Who offers which service. docs/API.md has the values that say it.
 namespace hearsay::services {
+
+using namespace platform;
 
 inline constexpr std::string_view kServicePrefix = "service/";
 inline constexpr const char* kCheckerKey = "services";
@@ -24,10 +26,10 @@ struct Offer {
 };
 
 // By service, then by the host's label.
-std::vector<Offer> offers_in(const Picture& picture);
+std::vector<Offer> offers_in(const NetworkState& picture);
 
 // {"services": [...], "problems": [...]}, as `hearsay services --json` prints it.
-std::string services_json(const Picture& picture);
+std::string services_json(const NetworkState& picture);
 // For the HTTP service discovery of Prometheus; `service` empty: all. Those that are not well stay
 // targets, or no alarm could ring for them.
 std::string targets_json(const std::vector<Offer>& offers, std::string_view service);

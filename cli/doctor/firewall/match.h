@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cli/doctor/firewall/packet.h"
-#include "cli/shared/json.h"
+#include "platform/json.h"
 
 namespace hearsay::client {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "cli/shared/json.h"
+#include "platform/json.h"
 
 // Rules that iptables wrote, as those of ufw: nft prints the name alone of some of their matches,
 // {"xt":{"type":"match","name":"multiport"}}, and only iptables-save tells the rest.

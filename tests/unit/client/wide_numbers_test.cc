@@ -2,7 +2,7 @@
 #include <sys/mman.h>
 
 #include "addons/files/local/io.h"
-#include "addons/services/view/fields.h"
+#include "platform/fields.h"
 #include "tests/catch.h"
 
 namespace hearsay {

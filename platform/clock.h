@@ -4,7 +4,7 @@
 
 #include "os/clock.h"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 
 using namespace std::chrono_literals;
 using Span = std::chrono::milliseconds;
@@ -18,4 +18,4 @@ inline Moment moment_now() {
 // Signed, because records compare the times of different hosts.
 inline std::int64_t wall_ms() { return static_cast<std::int64_t>(os::unix_ms()); }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

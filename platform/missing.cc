@@ -1,18 +1,18 @@
-#include "cli/shared/missing.h"
+#include "platform/missing.h"
 
 #include <cstdio>
 #include <string>
 
-#include "cli/shared/sending.h"
-#include "client/json_scan.h"
+#include "config/text/escape.h"
+#include "platform/fields.h"
 
-namespace hearsay::client {
+namespace hearsay::platform {
 
 std::string missing_text(const hearsay_item& item) {
     const std::string count = std::to_string(item.missed);
     if (item.kind == HEARSAY_LAGGED)
         return count + " messages are missing here: this reader is too slow";
-    const std::string reason = json_text(json_member(item.line, "reason")).value_or("");
+    const std::string reason = text_at(item.line, "reason");
     if (reason == "unknown_id")
         return "messages may be missing here: hearsayd does not know the message given with "
                "--since (it was here too long ago, before a restart, or never); all that is still "
@@ -31,11 +31,13 @@ void print_missing(const hearsay_item& item) {
     std::fprintf(stderr, "hearsay: %s\n", missing_text(item).c_str());
 }
 
-std::string uncovered_text(const Client& client) {
-    const auto patterns = Json::parse(client.uncovered()).get<std::vector<std::string>>();
+std::string uncovered_text(const client::Client& client) {
+    std::string patterns;
+    for (const std::string& pattern : texts_in(client.uncovered()))
+        patterns += (patterns.empty() ? "" : ", ") + config::printable(pattern);
     if (patterns.empty()) return "";
-    return "this host is a leaf, and flood.topics does not cover " + all_of(patterns) +
+    return "this host is a leaf, and flood.topics does not cover " + patterns +
            ": outside it only kept messages and those addressed to this host arrive";
 }
 
-}  // namespace hearsay::client
+}  // namespace hearsay::platform

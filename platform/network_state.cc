@@ -1,25 +1,25 @@
-#include "addons/services/view/picture.h"
+#include "platform/network_state.h"
 
 #include <algorithm>
 
-#include "addons/services/view/fields.h"
 #include "client/json_scan.h"
 #include "config/text/glob.h"
+#include "platform/fields.h"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 
-Picture Picture::ask(client::Client& client, const std::vector<std::string>& keys) {
-    Picture picture;
+NetworkState NetworkState::ask(client::Client& client, const std::vector<std::string>& keys) {
+    NetworkState state;
     const std::string reply =
         client.request(Fields().text("op", "get").texts("keys", keys).object());
-    for (const std::string_view value : list_at(reply, "values")) picture.take_value(value);
-    if (picture.values_.empty()) return picture;
-    picture.take_members(client.request(R"({"op":"members"})"));
-    picture.take_rules(client.request(R"({"op":"network.rules"})"));
-    return picture;
+    for (const std::string_view value : list_at(reply, "values")) state.take_value(value);
+    if (state.values_.empty()) return state;
+    state.take_members(client.request(R"({"op":"members"})"));
+    state.take_rules(client.request(R"({"op":"network.rules"})"));
+    return state;
 }
 
-void Picture::take_members(std::string_view reply) {
+void NetworkState::take_members(std::string_view reply) {
     hosts_.clear();
     self_.clear();
     has_link_ = false;
@@ -32,7 +32,7 @@ void Picture::take_members(std::string_view reply) {
     }
 }
 
-void Picture::take_rules(std::string_view reply) {
+void NetworkState::take_rules(std::string_view reply) {
     roles_of_host_.clear();
     roles_for_pattern_.clear();
     for (const std::string_view listed : list_at(reply, "hosts"))
@@ -41,7 +41,7 @@ void Picture::take_rules(std::string_view reply) {
         roles_for_pattern_[text_at(rule, "topic")] = texts_at(rule, "roles");
 }
 
-void Picture::take_value(std::string_view value) {
+void NetworkState::take_value(std::string_view value) {
     const std::string key = text_at(value, "key");
     const std::string id = text_at(value, "host");
     SaidByHost& said = values_[key];
@@ -52,31 +52,31 @@ void Picture::take_value(std::string_view value) {
     if (said.empty()) values_.erase(key);
 }
 
-const Host& Picture::host(const std::string& id) const {
+const Host& NetworkState::host(const std::string& id) const {
     static const Host unknown;
     const auto found = hosts_.find(id);
     return found == hosts_.end() ? unknown : found->second;
 }
 
-bool Picture::has_other(std::string_view state) const {
+bool NetworkState::has_other(std::string_view state) const {
     return std::ranges::any_of(hosts_, [&](const auto& each) {
         return each.first != self_ && each.second.state == state;
     });
 }
 
-const SaidByHost& Picture::about(const std::string& key) const {
+const SaidByHost& NetworkState::about(const std::string& key) const {
     static const SaidByHost nothing;
     const auto found = values_.find(key);
     return found == values_.end() ? nothing : found->second;
 }
 
-std::string Picture::said_by(const std::string& id, const std::string& key) const {
+std::string NetworkState::said_by(const std::string& id, const std::string& key) const {
     const SaidByHost& said = about(key);
     const auto found = said.find(id);
     return found == said.end() ? "" : found->second.text;
 }
 
-bool Picture::allows(const std::string& id, const std::string& key) const {
+bool NetworkState::allows(const std::string& id, const std::string& key) const {
     const auto own = roles_of_host_.find(id);
     for (const auto& [pattern, needed] : roles_for_pattern_) {
         if (needed.empty() || !config::glob_matches(pattern, key)) continue;
@@ -86,4 +86,4 @@ bool Picture::allows(const std::string& id, const std::string& key) const {
     return true;
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

@@ -1,4 +1,4 @@
-#include "addons/services/view/lookout.h"
+#include "platform/daemon_watcher.h"
 
 #include <sys/socket.h>
 
@@ -8,11 +8,12 @@
 #include "base/installation.h"
 #include "client/json_scan.h"
 #include "config/text/hint.h"
+#include "platform/connection.h"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 namespace {
 
-constexpr Span kConnectPause = 200ms;
+constexpr Span kConnectPause{kReconnectMs};
 constexpr Span kPingPause = 250ms;
 constexpr Span kRefreshPause = 10s;  // for what no event tells, as this host's own addresses
 constexpr Span kOrderPause = 2s;
@@ -32,10 +33,10 @@ std::string refusal_in(std::string_view reply) {
     return text_at(client::json_member(reply, "error"), "message");
 }
 
-Lookout::Lookout(const std::string& socket, std::vector<std::string> keys)
+DaemonWatcher::DaemonWatcher(const std::string& socket, std::vector<std::string> keys)
     : socket_(socket.empty() ? usual_socket() : socket), keys_(std::move(keys)) {}
 
-void Lookout::advance() {
+void DaemonWatcher::advance() {
     const Moment before = std::exchange(now_, moment_now());
     stall_ = now_ - before >= kStall ? now_ - before : Span{};
     if (epoch_ && now_ - heard_at_ >= kStall) disturbed_at_ = now_;
@@ -47,7 +48,7 @@ void Lookout::advance() {
         request(Fields().text("op", "ping"), [](std::string_view) {});
 }
 
-void Lookout::connect() {
+void DaemonWatcher::connect() {
     failure_ = connection_.open(socket_, client::deadline_in(0));
     if (failure_.code != HEARSAY_OK) return disconnect(failure_);
     heard_at_ = refresh_at_ = now_;
@@ -56,33 +57,33 @@ void Lookout::connect() {
             [this](std::string_view reply) {
                 if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
                 for (const std::string_view value : list_at(reply, "values"))
-                    picture_.take_value(value);
+                    state_.take_value(value);
             });
     if (on_connected) on_connected();
 }
 
-void Lookout::disconnect(client::Failure why) {
+void DaemonWatcher::disconnect(client::Failure why) {
     failure_ = std::move(why);
     connection_.close();
     connect_at_ = now_ + kConnectPause;
     replies_.clear();
     orders_.clear();
-    picture_ = {};
+    state_ = {};
     epoch_.reset();
     roll_call_.reset();
     is_refreshing_ = false;
 }
 
-void Lookout::request(Fields fields, Reply reply, std::string_view payload) {
+void DaemonWatcher::request(Fields fields, Reply reply, std::string_view payload) {
     if (fd() < 0) return;
     replies_[++last_id_] = std::move(reply);
     const std::string bytes = fields.number("id", last_id_).object().append("\n").append(payload);
-    // The picture may be in use now: read() finds the end of the connection.
+    // The state may be in use now: read() finds the end of the connection.
     if (connection_.write(bytes, client::deadline_in(kWriteMs)).code != HEARSAY_OK)
         shutdown(fd(), SHUT_RDWR);
 }
 
-void Lookout::read() {
+void DaemonWatcher::read() {
     client::Frame frame;
     for (int count = 0; count < kFramesPerTurn && fd() >= 0; ++count) {
         const client::Failure failure = connection_.read(frame, client::deadline_in(0));
@@ -98,10 +99,10 @@ void Lookout::read() {
     }
 }
 
-void Lookout::handle_event(const client::Frame& frame) {
+void DaemonWatcher::handle_event(const client::Frame& frame) {
     const std::string kind = text_at(frame.line, "event");
     if (kind == "value") {
-        picture_.take_value(frame.line);
+        state_.take_value(frame.line);
         has_changed_ = true;
     } else if (kind == "message") {
         if (on_message) on_message(frame);
@@ -114,21 +115,21 @@ void Lookout::handle_event(const client::Frame& frame) {
     }
 }
 
-void Lookout::refresh() {
+void DaemonWatcher::refresh() {
     is_refreshing_ = true;
     refresh_at_ = now_ + kRefreshPause;
     request(Fields().text("op", "network.rules"),
-            [this](std::string_view reply) { picture_.take_rules(reply); });
+            [this](std::string_view reply) { state_.take_rules(reply); });
     request(Fields().text("op", "members"),
             [this](std::string_view reply) { handle_members(reply); });
 }
 
-void Lookout::handle_members(std::string_view reply) {
-    const bool had_link = picture_.has_link();
-    picture_.take_members(reply);
+void DaemonWatcher::handle_members(std::string_view reply) {
+    const bool had_link = state_.has_link();
+    state_.take_members(reply);
     is_refreshing_ = false;
     has_changed_ = true;
-    if (picture_.self().empty())
+    if (state_.self().empty())
         return disconnect({HEARSAY_REFUSED, "this host is in no network: `" + config::hint::sudo() +
                                                 "hearsay network join`"});
     const std::string_view self = list_at(reply, "members").front();
@@ -141,45 +142,45 @@ void Lookout::handle_members(std::string_view reply) {
             now_ - Span(static_cast<std::int64_t>(std::strtod(age.c_str(), nullptr) * 1000));
     } else if (epoch_ != number_at(self, "epoch")) {
         return disconnect({HEARSAY_CLOSED, "this host has joined a network anew"});
-    } else if (!had_link && picture_.has_link()) {
+    } else if (!had_link && state_.has_link()) {
         disturbed_at_ = now_;
     }
-    if (picture_.has_other("suspect")) refresh_at_ = std::min(refresh_at_, now_ + kTick);
+    if (state_.has_other("suspect")) refresh_at_ = std::min(refresh_at_, now_ + kTick);
 }
 
-bool Lookout::is_answering() const { return epoch_ && now_ - heard_at_ < kStall; }
+bool DaemonWatcher::is_answering() const { return epoch_ && now_ - heard_at_ < kStall; }
 
-client::Error Lookout::trouble() const {
+client::Error DaemonWatcher::trouble() const {
     if (fd() >= 0) return {HEARSAY_TIMEOUT, "hearsayd does not answer", ""};
     return {failure_.code, failure_.text.c_str(), ""};
 }
 
-bool Lookout::is_young() const {
-    return !epoch_ || now_ - joined_at_ < (picture_.has_link() ? kYouth : kYouthAlone);
+bool DaemonWatcher::is_young() const {
+    return !epoch_ || now_ - joined_at_ < (state_.has_link() ? kYouth : kYouthAlone);
 }
 
-bool Lookout::is_steady() const {
-    const bool is_in_touch = picture_.has_link() || !picture_.has_other("alive");
+bool DaemonWatcher::is_steady() const {
+    const bool is_in_touch = state_.has_link() || !state_.has_other("alive");
     return is_answering() && !is_young() && is_in_touch && now_ - disturbed_at_ >= kCalm;
 }
 
-void Lookout::hold(const std::string& key, const std::string& text) {
-    if (picture_.said_by(picture_.self(), key) == text) return;
+void DaemonWatcher::hold(const std::string& key, const std::string& text) {
+    if (state_.said_by(state_.self(), key) == text) return;
     order(key, Fields().text("op", "set").text("value", text).flag("while_connected", true));
 }
 
-void Lookout::leave(const std::string& key, const std::string& text, Span lifetime) {
-    if (picture_.said_by(picture_.self(), key) == text) return;
+void DaemonWatcher::leave(const std::string& key, const std::string& text, Span lifetime) {
+    if (state_.said_by(state_.self(), key) == text) return;
     Fields fields = Fields().text("op", "set").text("value", text);
     if (lifetime > Span{}) fields.number("lifetime", lifetime / 1s);
     order(key, fields);
 }
 
-void Lookout::unset(const std::string& key) {
-    if (picture_.about(key).contains(picture_.self())) order(key, Fields().text("op", "unset"));
+void DaemonWatcher::unset(const std::string& key) {
+    if (state_.about(key).contains(state_.self())) order(key, Fields().text("op", "unset"));
 }
 
-void Lookout::order(const std::string& key, Fields fields) {
+void DaemonWatcher::order(const std::string& key, Fields fields) {
     if (!is_answering()) return;
     Order& last = orders_[key];
     if (last.line == fields.object() && now_ < last.again_at) return;
@@ -189,12 +190,12 @@ void Lookout::order(const std::string& key, Fields fields) {
             [this, key](std::string_view reply) { orders_[key].refusal = refusal_in(reply); });
 }
 
-std::string Lookout::refusal(const std::string& key) const {
+std::string DaemonWatcher::refusal(const std::string& key) const {
     const auto found = orders_.find(key);
     return found == orders_.end() ? "" : found->second.refusal;
 }
 
-void Lookout::end_roll_call() {
+void DaemonWatcher::end_roll_call() {
     if (!roll_call_) return;
     if (!roll_call_->is_whole && ++roll_calls_in_vain_ < kRollCallsMax) return roll_call_.reset();
     if (roll_call_->is_whole) roll_calls_in_vain_ = 0;
@@ -202,7 +203,7 @@ void Lookout::end_roll_call() {
     roll_call_->over = now_ + std::min(now_ - roll_call_->begun, kCalm);
 }
 
-bool Lookout::has_heard_all_since(Moment moment) {
+bool DaemonWatcher::has_heard_all_since(Moment moment) {
     if (roll_call_ && roll_call_->over && now_ >= *roll_call_->over) {
         if (roll_call_refusal_.empty()) heard_all_since_ = roll_call_->begun;
         roll_call_.reset();
@@ -222,4 +223,4 @@ bool Lookout::has_heard_all_since(Moment moment) {
     return false;
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

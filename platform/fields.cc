@@ -1,4 +1,4 @@
-#include "addons/services/view/fields.h"
+#include "platform/fields.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -6,7 +6,7 @@
 #include "client/json_scan.h"
 #include "config/text/escape.h"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 namespace {
 
 std::string json_string(std::string_view text) {
@@ -38,8 +38,13 @@ std::vector<std::string_view> list_at(std::string_view object, std::string_view 
 }
 
 std::vector<std::string> texts_at(std::string_view object, std::string_view key) {
+    return texts_in(client::json_member(object, key));
+}
+
+std::vector<std::string> texts_in(std::string_view list) {
     std::vector<std::string> texts;
-    for (const std::string_view item : list_at(object, key))
+    client::ListScanner items(list);
+    for (std::string_view item; items.next(item);)
         texts.push_back(client::json_text(item).value_or(""));
     return texts;
 }
@@ -79,4 +84,4 @@ std::string random_token() {
     return std::to_string(number);
 }
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

@@ -4,16 +4,16 @@
 #include <optional>
 #include <utility>
 
-#include "addons/services/view/clock.h"
-#include "addons/services/view/fields.h"
-#include "addons/services/view/picture.h"
 #include "client/connection.h"
+#include "platform/clock.h"
+#include "platform/fields.h"
+#include "platform/network_state.h"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 
-// A Picture that is kept up to date, whatever becomes of the daemon, and how far it can be trusted.
-// It waits for no answer: its owner polls fd() and calls advance(), at least every kTick.
-class Lookout {
+// A NetworkState that is kept up to date, whatever becomes of the daemon, and how far it can be
+// trusted. It waits for no answer: its owner polls fd() and calls advance(), at least every kTick.
+class DaemonWatcher {
 public:
     static constexpr Span kTick = 250ms;
     // Who stands still for so long has failed for the others, with the default times of a link.
@@ -22,7 +22,7 @@ public:
     using Reply = std::function<void(std::string_view line)>;
 
     // `socket` empty: $HEARSAY_SOCKET or the default. `keys`: patterns of the values to watch.
-    Lookout(const std::string& socket, std::vector<std::string> keys);
+    DaemonWatcher(const std::string& socket, std::vector<std::string> keys);
 
     std::function<void()> on_connected;
     std::function<void(const client::Frame&)> on_message;
@@ -30,7 +30,7 @@ public:
     void advance();
     int fd() const { return connection_.fd(); }
 
-    const Picture& picture() const { return picture_; }
+    const NetworkState& state() const { return state_; }
     bool take_changed() { return std::exchange(has_changed_, false); }
     bool is_answering() const;
     // Why it is not.
@@ -38,7 +38,7 @@ public:
     const std::string& socket() const { return socket_; }
     // The daemon is still finding the hosts that were there before it.
     bool is_young() const;
-    // Nothing says that the picture lags: no start, stall or loss of all links a moment ago.
+    // Nothing says that the state lags: no start, stall or loss of all links a moment ago.
     bool is_steady() const;
     // How long this program has stood still before the last advance(); zero below kStall.
     Span stall() const { return stall_; }
@@ -90,8 +90,8 @@ private:
     std::map<std::int64_t, Reply> replies_;
     std::map<std::string, Order> orders_;
 
-    Picture picture_;
-    std::optional<std::int64_t> epoch_;  // there when the picture is whole
+    NetworkState state_;
+    std::optional<std::int64_t> epoch_;  // there when the state is whole
     bool has_changed_ = false;
     bool is_refreshing_ = false;
 
@@ -112,4 +112,4 @@ private:
 // The sentence of a reply that refuses; empty: it does not.
 std::string refusal_in(std::string_view reply);
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

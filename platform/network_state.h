@@ -7,7 +7,7 @@
 
 #include "client/hearsay.hpp"
 
-namespace hearsay::services {
+namespace hearsay::platform {
 
 struct Host {
     std::string short_key;
@@ -29,10 +29,10 @@ using SaidByHost = std::map<std::string, Said>;
 
 // What the daemon of this host knows of hosts, values and rules, read from its replies. Services
 // and duties are both computed from this, by each host for itself. Hosts are named by their ids.
-class Picture {
+class NetworkState {
 public:
     // As it is now, with the values whose keys match. Throws client::Error.
-    static Picture ask(client::Client& client, const std::vector<std::string>& keys);
+    static NetworkState ask(client::Client& client, const std::vector<std::string>& keys);
 
     void take_members(std::string_view reply);
     void take_rules(std::string_view reply);
@@ -65,4 +65,4 @@ private:
     RolesBy roles_for_pattern_;
 };
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

@@ -7,7 +7,7 @@
 
 // Small objects of JSON, read and written. What is missing or of another type is empty or zero:
 // any member may have written it.
-namespace hearsay::services {
+namespace hearsay::platform {
 
 std::string text_at(std::string_view object, std::string_view key);
 // At most 2^53, so that sums of some do not overflow.
@@ -15,6 +15,7 @@ std::int64_t number_at(std::string_view object, std::string_view key);
 bool flag_at(std::string_view object, std::string_view key);
 std::vector<std::string_view> list_at(std::string_view object, std::string_view key);
 std::vector<std::string> texts_at(std::string_view object, std::string_view key);
+std::vector<std::string> texts_in(std::string_view list);
 
 class Fields {
 public:
@@ -35,4 +36,4 @@ std::string json_list(const std::vector<std::string>& values);
 // Tells one run of a program from all others.
 std::string random_token();
 
-}  // namespace hearsay::services
+}  // namespace hearsay::platform

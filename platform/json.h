@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-namespace hearsay::client {
+namespace hearsay {
 
 // Keeps the order in which the daemon, or we, put the keys.
 using Json = nlohmann::ordered_json;
 
-}  // namespace hearsay::client
+}  // namespace hearsay

@@ -4,7 +4,7 @@
 
 #include "client/hearsay.hpp"
 
-namespace hearsay::client {
+namespace hearsay::platform {
 
 // What a HEARSAY_LAGGED or HEARSAY_GAP is about, and why.
 std::string missing_text(const hearsay_item& item);
@@ -12,6 +12,6 @@ std::string missing_text(const hearsay_item& item);
 void print_missing(const hearsay_item& item);
 
 // That this leaf's filter does not cover what was just subscribed to; empty: it does.
-std::string uncovered_text(const Client& client);
+std::string uncovered_text(const client::Client& client);
 
-}  // namespace hearsay::client
+}  // namespace hearsay::platform

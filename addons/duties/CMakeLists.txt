@@ -1,0 +1,5 @@
+file(GLOB DUTIES_SOURCES CONFIGURE_DEPENDS *.cc)
+add_library(hearsay_duties STATIC ${DUTIES_SOURCES})
+hearsay_unite(hearsay_duties)
+target_compile_options(hearsay_duties PRIVATE -O1)
+target_link_libraries(hearsay_duties PUBLIC hearsay_platform hearsay_process)

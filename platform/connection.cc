@@ -1,0 +1,38 @@
+#include "platform/connection.h"
+
+#include <poll.h>
+
+#include "config/load.h"
+#include "config/text/hint.h"
+#include "os/service_log.h"
+#include "platform/fields.h"
+
+namespace hearsay::platform {
+
+void wait_for_daemon(const std::function<void()>& attempt) {
+    for (std::string logged;; poll(nullptr, 0, kReconnectMs)) {
+        try {
+            attempt();
+            if (!logged.empty()) os::log_info("hearsayd is there");
+            return;
+        } catch (const client::Error& error) {
+            os::log_new_warning(logged, std::string("waiting for hearsayd: ") + error.what());
+        }
+    }
+}
+
+int bounded_wait(const client::Client& client, int wait_ms) {
+    const bool is_bounded = wait_ms >= 0 && wait_ms < kReconnectMs;
+    return client.fd() >= 0 || is_bounded ? wait_ms : kReconnectMs;
+}
+
+config::Config config_in_force(client::Client& daemon) {
+    const std::string text = text_at(daemon.request(R"({"op":"config.show"})"), "text");
+    const config::Loaded loaded = config::load_text(text, "hearsayd");
+    if (!loaded.is_good())
+        throw std::runtime_error("hearsayd is of another version: " +
+                                 config::hint::restart_daemon());
+    return loaded.config;
+}
+
+}  // namespace hearsay::platform

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <functional>
+
+#include "client/hearsay.hpp"
+#include "config/settings/config.h"
+
+// Reaching the daemon, which may not have started yet, or may be restarting.
+namespace hearsay::platform {
+
+inline constexpr int kReconnectMs = 200;
+
+// Repeats `attempt` for as long as it throws client::Error. Logs each new cause, and that the
+// daemon is back.
+void wait_for_daemon(const std::function<void()>& attempt);
+
+// The time limit for a poll() on client.fd(), of which there is none while the client reconnects.
+int bounded_wait(const client::Client& client, int wait_ms);
+
+// As the daemon has it; a service that reads no file cannot differ. Throws client::Error, or
+// std::runtime_error if the daemon's version has keys that ours lacks.
+config::Config config_in_force(client::Client& daemon);
+
+}  // namespace hearsay::platform

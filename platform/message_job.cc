@@ -1,0 +1,27 @@
+#include "platform/message_job.h"
+
+#include "config/text/escape.h"
+
+namespace hearsay::platform {
+
+os::Job job_for_message(const hearsay_item& item) {
+    using Clock = os::JobPool::Clock;
+    const bool is_question = item.kind == HEARSAY_QUESTION;
+    os::Job job;
+    job.input.assign(static_cast<const char*>(item.payload), item.payload_size);
+    job.environment = {{"HEARSAY_KIND", is_question ? "question" : "message"},
+                       {"HEARSAY_TOPIC", item.topic},
+                       {"HEARSAY_ID", item.id},
+                       {"HEARSAY_PUBLISHER", item.publisher},
+                       {"HEARSAY_NAME", item.label},
+                       {"HEARSAY_CREATED", item.created},
+                       {"HEARSAY_HOPS", std::to_string(item.hops)},
+                       {"HEARSAY_REPEAT", item.repeat != 0 ? "1" : "0"},
+                       {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
+    job.about = config::printable(item.topic) + " " + item.id;
+    const std::chrono::duration<double> left(item.lifetime);
+    if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);
+    return job;
+}
+
+}  // namespace hearsay::platform
