@@ -152,7 +152,7 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
     verb.add_option("COMMAND", options->duty.command, "With its words, behind --; no shell")
         ->required();
     verb.add_option("--prefer", options->duty.preferred,
-                    "This host if it can; of several, the first")
+                    "This host or @role if it can; of several, the first")
         ->type_name("HOST")
         ->allow_extra_args(false)
         ->delimiter(',');

@@ -84,6 +84,9 @@ void hearsay::client::note_reach(hearsay_client* handle) {
     handle->reached = *hosts;
     handle->too_old = labels_in(handle->reply, "too_old");
     handle->away = labels_in(handle->reply, "away");
+    ListScanner warnings(json_member(handle->reply, "warnings"));
+    for (std::string_view text; handle->on_warning != nullptr && warnings.next(text);)
+        handle->on_warning(json_text(text).value_or(""));
 }
 
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, std::size_t count,

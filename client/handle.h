@@ -70,6 +70,7 @@ struct hearsay_client {
     int timeout_ms = 5000;
     bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
     hearsay::client::Patience::OnHeld on_held;  // if set, such a publish always waits
+    void (*on_warning)(const std::string&) = nullptr;  // for each of a reply's "warnings"
     bool is_connected = false;  // as far as the program knows
     bool reconnects = false;
     // 0: no call is under way; else 1 + fork_count(), so that a child is not kept waiting for a

@@ -145,7 +145,7 @@ void DaemonWatcher::handle_members(std::string_view reply) {
     } else if (!had_link && state_.has_link()) {
         disturbed_at_ = now_;
     }
-    if (state_.has_other("suspect")) refresh_at_ = std::min(refresh_at_, now_ + kTick);
+    if (state_.has_other(HostState::suspect)) refresh_at_ = std::min(refresh_at_, now_ + kTick);
 }
 
 bool DaemonWatcher::is_answering() const { return epoch_ && now_ - heard_at_ < kStall; }
@@ -160,7 +160,7 @@ bool DaemonWatcher::is_young() const {
 }
 
 bool DaemonWatcher::is_steady() const {
-    const bool is_in_touch = state_.has_link() || !state_.has_other("alive");
+    const bool is_in_touch = state_.has_link() || !state_.has_other(HostState::alive);
     return is_answering() && !is_young() && is_in_touch && now_ - disturbed_at_ >= kCalm;
 }
 

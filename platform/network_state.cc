@@ -4,9 +4,20 @@
 
 #include "client/json_scan.h"
 #include "config/text/glob.h"
+#include "config/text/typed.h"
 #include "platform/fields.h"
 
 namespace hearsay::platform {
+namespace {
+
+// A state of a later version is neither known to be alive nor known to be gone.
+HostState host_state_of(const std::string& name) {
+    if (name == "alive") return HostState::alive;
+    if (name == "failed") return HostState::failed;
+    return name == "left" ? HostState::left : HostState::suspect;
+}
+
+}  // namespace
 
 NetworkState NetworkState::ask(client::Client& client, const std::vector<std::string>& keys) {
     NetworkState state;
@@ -14,9 +25,17 @@ NetworkState NetworkState::ask(client::Client& client, const std::vector<std::st
         client.request(Fields().text("op", "get").texts("keys", keys).object());
     for (const std::string_view value : list_at(reply, "values")) state.take_value(value);
     if (state.values_.empty()) return state;
-    state.take_members(client.request(R"({"op":"members"})"));
-    state.take_rules(client.request(R"({"op":"network.rules"})"));
+    state.ask_members(client);
+    state.ask_rules(client);
     return state;
+}
+
+void NetworkState::ask_members(client::Client& client) {
+    take_members(client.request(R"({"op":"members"})"));
+}
+
+void NetworkState::ask_rules(client::Client& client) {
+    take_rules(client.request(R"({"op":"network.rules"})"));
 }
 
 void NetworkState::take_members(std::string_view reply) {
@@ -26,7 +45,7 @@ void NetworkState::take_members(std::string_view reply) {
     for (const std::string_view member : list_at(reply, "members")) {
         const std::string id = text_at(member, "id");
         hosts_[id] = {text_at(member, "short"), text_at(member, "name"), text_at(member, "label"),
-                      text_at(member, "state"), texts_at(member, "addresses")};
+                      host_state_of(text_at(member, "state")), texts_at(member, "addresses")};
         if (flag_at(member, "self")) self_ = id;
         if (flag_at(member, "linked")) has_link_ = true;
     }
@@ -35,8 +54,13 @@ void NetworkState::take_members(std::string_view reply) {
 void NetworkState::take_rules(std::string_view reply) {
     roles_of_host_.clear();
     roles_for_pattern_.clear();
-    for (const std::string_view listed : list_at(reply, "hosts"))
-        roles_of_host_[text_at(listed, "id")] = texts_at(listed, "roles");
+    outsiders_.clear();
+    for (const std::string_view listed : list_at(reply, "hosts")) {
+        const std::string id = text_at(listed, "id");
+        const bool is_in = text_at(listed, "standing") == "in";
+        roles_of_host_[id] = is_in ? texts_at(listed, "roles") : std::vector<std::string>();
+        if (!is_in) outsiders_.insert(id);
+    }
     for (const std::string_view rule : list_at(reply, "topics"))
         roles_for_pattern_[text_at(rule, "topic")] = texts_at(rule, "roles");
 }
@@ -58,10 +82,33 @@ const Host& NetworkState::host(const std::string& id) const {
     return found == hosts_.end() ? unknown : found->second;
 }
 
-bool NetworkState::has_other(std::string_view state) const {
+bool NetworkState::has_other(HostState state) const {
     return std::ranges::any_of(hosts_, [&](const auto& each) {
         return each.first != self_ && each.second.state == state;
     });
+}
+
+const std::vector<std::string>* NetworkState::roles_of(const std::string& id) const {
+    const auto found = roles_of_host_.find(id);
+    return found == roles_of_host_.end() ? nullptr : &found->second;
+}
+
+bool NetworkState::is_role(const std::string& word) const {
+    return std::ranges::any_of(roles_of_host_, [&](const auto& each) {
+        return std::ranges::count(each.second, word) > 0;
+    });
+}
+
+bool NetworkState::is_ambiguous(const std::string& word) const {
+    return is_role(word) && std::ranges::any_of(hosts_, [&](const auto& each) {
+               return config::small_letters(each.second.name) == word;
+           });
+}
+
+config::HostFacts NetworkState::facts_of(const std::string& id) const {
+    config::HostFacts facts{id, host(id).name, host(id).label, {}};
+    if (const auto* const roles = roles_of(id)) facts.roles = *roles;
+    return facts;
 }
 
 const SaidByHost& NetworkState::about(const std::string& key) const {

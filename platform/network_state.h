@@ -1,22 +1,26 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/hearsay.hpp"
+#include "config/text/host_selector.h"
 
 namespace hearsay::platform {
+
+enum class HostState { alive, suspect, failed, left };
 
 struct Host {
     std::string short_key;
     std::string name;
     std::string label;
-    std::string state = "alive";
+    HostState state = HostState::alive;
     std::vector<std::string> addresses;
 
-    bool is_gone() const { return state == "failed" || state == "left"; }
+    bool is_gone() const { return state == HostState::failed || state == HostState::left; }
 };
 
 // What one host says about a key.
@@ -27,12 +31,16 @@ struct Said {
 };
 using SaidByHost = std::map<std::string, Said>;
 
-// What the daemon of this host knows of hosts, values and rules, read from its replies. Services
-// and duties are both computed from this, by each host for itself. Hosts are named by their ids.
+// What the daemon of this host knows of hosts, values and rules, read from its replies. Every
+// service decodes them here. Hosts are named by their ids.
 class NetworkState {
 public:
     // As it is now, with the values whose keys match. Throws client::Error.
     static NetworkState ask(client::Client& client, const std::vector<std::string>& keys);
+
+    // Both throw client::Error.
+    void ask_members(client::Client& client);
+    void ask_rules(client::Client& client);
 
     void take_members(std::string_view reply);
     void take_rules(std::string_view reply);
@@ -45,7 +53,18 @@ public:
     const Host& host(const std::string& id) const;
     const std::map<std::string, Host>& hosts() const { return hosts_; }
     bool has_link() const { return has_link_; }
-    bool has_other(std::string_view state) const;
+    bool has_other(HostState state) const;
+
+    // Null: unknown, as for a host that the daemon has yet to meet. An outsider has no roles.
+    const std::vector<std::string>* roles_of(const std::string& id) const;
+    // It is banned, or waits to be admitted.
+    bool is_outsider(const std::string& id) const { return outsiders_.contains(id); }
+    bool has_rules() const { return !roles_of_host_.empty(); }
+    bool is_role(const std::string& word) const;
+    // It is both a role that a host has and the name of a host.
+    bool is_ambiguous(const std::string& word) const;
+    // Valid until this state changes or `id` ends.
+    config::HostFacts facts_of(const std::string& id) const;
 
     const std::map<std::string, SaidByHost>& values() const { return values_; }
     const SaidByHost& about(const std::string& key) const;
@@ -62,6 +81,7 @@ private:
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;
     RolesBy roles_of_host_;
+    std::set<std::string> outsiders_;
     RolesBy roles_for_pattern_;
 };
 

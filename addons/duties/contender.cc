@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "config/text/typed.h"
+#include "os/service_log.h"
 
 namespace hearsay::duties {
 namespace {
@@ -10,11 +10,9 @@ namespace {
 constexpr Span kWellKnownAfter = 4 * kSettle;
 constexpr Span kShortTick = 20ms;
 constexpr std::int64_t kPatienceTimesMax = 4;  // then it outlasts the longest roll call
-constexpr std::size_t kKeyStartMin = 8;        // fewer letters may be the name of another host
 
-bool names_host(const std::string& word, const std::string& id, const Host& host) {
-    return config::small_letters(word) == config::small_letters(host.name) || word == host.label ||
-           (word.size() >= kKeyStartMin && id.starts_with(word));
+bool names_host(const std::string& word, const std::string& id, const NetworkState& state) {
+    return config::selects(config::selectors::kPrefer, word, state.facts_of(id));
 }
 
 }  // namespace
@@ -23,8 +21,9 @@ Contender::Contender(const Duty& duty, DaemonWatcher& lookout)
     : duty_(duty), lookout_(lookout), own_{"", random_token(), wall_ms(), 0, 0, 0} {}
 
 std::int64_t Contender::preference() const {
-    const Host& self = lookout_.state().host(own_.host);
-    const auto is_self = [&](const std::string& word) { return names_host(word, own_.host, self); };
+    const auto is_self = [&](const std::string& word) {
+        return names_host(word, own_.host, lookout_.state());
+    };
     return duty_.preferred.end() - std::ranges::find_if(duty_.preferred, is_self);
 }
 
@@ -32,12 +31,21 @@ std::vector<std::string> Contender::unknown_hosts() const {
     std::vector<std::string> words = duty_.preferred;
     for (const auto& member : lookout_.state().hosts())
         std::erase_if(words, [&](const std::string& word) {
-            return names_host(word, member.first, member.second);
+            return names_host(word, member.first, lookout_.state());
         });
     return words;
 }
 
+void Contender::warn_of_ambiguous_words() {
+    if (!lookout_.is_steady() || std::exchange(has_checked_words_, true)) return;
+    for (const std::string& word : duty_.preferred)
+        if (lookout_.state().is_ambiguous(word))
+            os::log_warning("hearsay: " + duty_.name + ": --prefer: " +
+                            config::ambiguity_warning(config::selectors::kPrefer, word));
+}
+
 void Contender::advance() {
+    warn_of_ambiguous_words();
     const Moment now = moment_now();
     own_.host = lookout_.state().self();
     own_.preference = preference();
@@ -86,7 +94,7 @@ std::string Contender::obstacle() const {
     std::size_t seen = 1;
     for (const Standing& each : all_)
         if (each.host != own_.host && picture.has_link() &&
-            picture.host(each.host).state == "alive")
+            picture.host(each.host).state == HostState::alive)
             ++seen;
     if (2 * seen > duty_.among) return "";
     return "it takes " + std::to_string(duty_.among / 2 + 1) + " of " +

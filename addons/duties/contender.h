@@ -39,6 +39,7 @@ public:
 
 private:
     std::int64_t preference() const;
+    void warn_of_ambiguous_words();
 
     const Duty& duty_;
     DaemonWatcher& lookout_;
@@ -48,6 +49,7 @@ private:
     std::optional<Moment> standing_since_;  // without a break, in a steady picture
     std::optional<Moment> turn_at_;
     std::ptrdiff_t place_ = 0;
+    bool has_checked_words_ = false;
     bool is_heir_ = false;  // has long been known as the next behind a holder
 };
 

@@ -19,7 +19,7 @@ inline constexpr Span kSettle = 500ms;
 
 struct Duty {
     std::string name;
-    std::vector<std::string> preferred;  // names or keys of hosts, the best first
+    std::vector<std::string> preferred;  // names, keys or @roles, the best first
     std::size_t among = 0;               // more than half of so many have to stand for it
     std::vector<std::string> command;
 

@@ -131,6 +131,7 @@ void Service::hear(const hearsay_item& item) {
 
 void Service::look() {
     view_ = View(daemon_);
+    os::log_new_warning(senders_warning_, view_->senders_warning());
     next_look_ = Clock::now() + kViewKept;
     if (cable_.peers.replace(view_->peers())) fetches_.retry_now();
     cable_.in.set_rate(view_->config().files.rate);

@@ -55,6 +55,7 @@ private:
     Clock::time_point next_check_;
     std::vector<Question> questions_;
     std::future<void> emptying_;
+    std::string senders_warning_;  // that was logged last
     std::string complaint_;
 };
 

@@ -36,7 +36,8 @@ View::View(client::Client& daemon)
     : terms_text_(terms_text_of(daemon)),
       config_(platform::config_in_force(daemon)),
       own_key_(ask_daemon(daemon, "key").at("node")) {
-    read_rules(ask_daemon(daemon, "network.rules"));
+    network_.ask_rules(daemon);
+    network_.ask_members(daemon);
     read_peers(daemon);
     const Json kept =
         ask_daemon(daemon, "kept", std::string(R"(,"topics":[")") + kOffersTopic + "\"]");
@@ -55,39 +56,32 @@ bool View::is_offered(const Offer& offer) const {
 // Not by name: a host calls itself what it likes.
 std::string View::refusal(const Offer& offer) const {
     const std::string& key = offer.envelope.publisher;
-    if (outsiders_.contains(key)) return "its sender does not belong to the network";
-    const auto roles = roles_.find(key);
-    for (const std::string& word : config_.files.senders) {
-        const std::string role = word.substr(word.starts_with('@') ? 1 : 0);
-        if (word == "*" || (word.size() >= kShortKeySize && key.starts_with(word)) ||
-            (roles != roles_.end() && std::ranges::count(roles->second, role) != 0))
+    if (network_.is_outsider(key)) return "its sender does not belong to the network";
+    for (const std::string& word : config_.files.senders)
+        if (config::selects(config::selectors::kFileSenders, word, network_.facts_of(key)))
             return "";
-    }
     return "takes no files from " + offer.envelope.label + ": add its role, or its key \"" +
            key.substr(0, kShortKeySize) + "\", to files.senders in hearsay.toml";
 }
 
-void View::read_rules(const Json& rules) {
-    for (const Json& host : rules.at("hosts")) {
-        if (host.at("standing") == "in")
-            roles_[host.at("id")] = host.value("roles", std::vector<std::string>());
-        else
-            outsiders_.insert(host.value("id", ""));
-    }
+std::string View::senders_warning() const {
+    std::string text;
+    for (const std::string& word : config_.files.senders)
+        if (network_.is_ambiguous(word))
+            text += (text.empty() ? "files.senders: " : "; ") +
+                    config::ambiguity_warning(config::selectors::kFileSenders, word);
+    return text;
 }
 
 void View::read_peers(client::Client& daemon) {
     const Json links = ask_daemon(daemon, "links");
-    const Json members = ask_daemon(daemon, "members");
     std::map<std::string, Peer> alive;
-    for (const Json& member : members.at("members")) {
-        const std::string key = member.at("id");
-        const std::string state = member.at("state");
-        if ((state != "alive" && state != "suspect") || outsiders_.contains(key)) continue;
-        Peer& peer = alive[key] = {key, member.at("label"), {}};
+    for (const auto& [key, host] : network_.hosts()) {
+        if (host.is_gone() || network_.is_outsider(key)) continue;
+        Peer& peer = alive[key] = {key, host.label, {}};
         for (const Json& link : links.at("links"))  // first what is known to lead there
-            if (link.at("id") == member.at("id")) add_address(peer, link.at("address"));
-        for (const Json& address : member.at("addresses")) add_address(peer, address);
+            if (link.at("id") == key) add_address(peer, link.at("address"));
+        for (const std::string& address : host.addresses) add_address(peer, address);
     }
     const Json values =
         ask_daemon(daemon, "get", std::string(R"(,"keys":[")") + kServiceKey + "\"]");

@@ -6,6 +6,7 @@
 #include "addons/files/transfer/peers.h"
 #include "client/hearsay.hpp"
 #include "config/settings/config.h"
+#include "platform/network_state.h"
 
 namespace hearsay::files {
 
@@ -29,9 +30,10 @@ public:
     bool is_offered(const Offer& offer) const;
     // Why files of its publisher are not taken; empty: they are.
     std::string refusal(const Offer& offer) const;
+    // About words of files.senders that are ambiguous; empty: none is.
+    std::string senders_warning() const;
 
 private:
-    void read_rules(const Json& rules);
     void read_peers(client::Client& daemon);
 
     std::string terms_text_;
@@ -39,8 +41,7 @@ private:
     std::string own_key_;
     std::string own_value_;
     Peers::All peers_;
-    std::map<std::string, std::vector<std::string>> roles_;  // by key
-    std::set<std::string> outsiders_;
+    platform::NetworkState network_;
     std::set<std::string> kept_;  // ids of messages
 };
 

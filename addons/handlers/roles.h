@@ -1,13 +1,13 @@
 #pragma once
 
 #include <chrono>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "addons/handlers/clock.h"
 #include "client/hearsay.hpp"
+#include "platform/network_state.h"
 
 namespace hearsay::handlers {
 
@@ -24,12 +24,14 @@ public:
     // Of the host with this key; nullopt: the daemon does not say, as while it is restarted or
     // until it has met that host.
     std::optional<std::vector<std::string>> of(const std::string& key);
+    // Whether a role and a host have this name. False also while the daemon does not say.
+    bool is_ambiguous(const std::string& word);
 
 private:
     void look();
 
     client::Client& client_;
-    std::map<std::string, std::vector<std::string>> roles_;
+    platform::NetworkState network_;
     bool has_no_rules_ = false;
     Clock::time_point next_look_{};
     Clock::time_point next_search_{};

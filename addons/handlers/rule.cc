@@ -1,33 +1,16 @@
 #include "addons/handlers/rule.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "addons/duties/duty.h"
 #include "addons/handlers/clock.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
+#include "config/text/host_selector.h"
 #include "config/text/timestamp.h"
 #include "platform/message_job.h"
 
 namespace hearsay::handlers {
-namespace {
-
-bool has_role(const Event& event, std::string_view role) {
-    return std::find(event.roles.begin(), event.roles.end(), role) != event.roles.end();
-}
-
-bool names_publisher(const std::string& word, const Event& event, bool needs_proof) {
-    if (word.starts_with('@')) return has_role(event, std::string_view(word).substr(1));
-    // A host may call itself by the key of another.
-    if (needs_proof) return event.publisher.starts_with(word);
-    if (word.size() == event.publisher.size() && config::is_key_word(word))
-        return word == event.publisher;
-    return word == "*" || word == event.name || word == event.label || has_role(event, word) ||
-           (config::is_key_word(word) && event.publisher.starts_with(word));
-}
-
-}  // namespace
 
 Event::Event(const hearsay_item& item)
     : id(item.id),
@@ -64,9 +47,12 @@ bool is_for(const config::Handler& handler, const Event& event) {
     if (handler.once && event.topic.starts_with(duties::kDutyPrefix)) return false;
     if (handler.file.empty() != event.file.empty()) return false;
     if (!config::glob_matches(handler.file, event.file)) return false;
+    const config::SelectorPolicy& policy =
+        handler.takes_orders ? config::selectors::kRunFrom : config::selectors::kHandlerFrom;
+    const config::HostFacts publisher{event.publisher, event.name, event.label, event.roles};
     return config::glob_matches(handler.topic, event.topic) &&
            std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
-               return names_publisher(word, event, handler.takes_orders);
+               return config::selects(policy, word, publisher);
            });
 }
 

@@ -82,6 +82,7 @@ struct Rule {
     std::uint64_t dropped = 0;  // there was no room for them
     std::uint64_t cut_off = 0;  // by an end of this program or of the host
     LastRun last;
+    std::set<std::string> warned_words;  // of `from`, for being ambiguous
 
     bool is_busy() const { return is_running || orders_running > 0; }
 };
@@ -89,9 +90,7 @@ struct Rule {
 // For people: what it means that `loop` has found one.
 std::string loop_text(const Rule& rule);
 
-// Whether the handler is for messages of this topic and host. A word of `from` is "*", a key or the
-// first 16 characters of one or more, a name, which a host gives itself, or a role, which the
-// keeper gives; "@ROLE" is no name. Who takes orders does not go by names.
+// Whether the handler is for messages of this topic and host.
 bool is_for(const config::Handler& handler, const Event& event);
 
 }  // namespace hearsay::handlers

@@ -7,7 +7,6 @@
 #include "config/text/escape.h"
 #include "config/text/glob.h"
 #include "os/service_log.h"
-#include "platform/json.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -17,6 +16,8 @@ using namespace std::chrono_literals;
 // For the name of a publisher to be known; a member says it when it is met.
 constexpr auto kNamePatience = 10s;
 constexpr auto kNamePause = 100ms;
+// Between searches for ambiguous words, which ask for lists of all hosts.
+constexpr auto kWordCheckPause = 10s;
 
 // How sure it is that one handler is what has become of another; 0: it is not.
 constexpr int kLikenessMax = 4;
@@ -84,6 +85,7 @@ void Runner::update(Rule& rule, const Listed& listed) {
     rule.since_ms = listed.since_ms;
     rule.has_missed = listed.since_ms != 0;
     rule.loop = {};
+    next_word_check_ = {};
     weed(rule);
 }
 
@@ -151,19 +153,19 @@ bool Runner::knows_publisher(Event& event) {
 void Runner::ask_for_names() {
     if (unnamed_.empty() || Clock::now() < next_ask_) return;
     next_ask_ = Clock::now() + kNamePause;
-    Json reply;
+    platform::NetworkState network;
     try {
-        reply = Json::parse(client_.request(R"({"op":"members"})"), nullptr, false);
+        network.ask_members(client_);
     } catch (const client::Error&) {  // a daemon that ends: the next one is asked
         for (Unnamed& one : unnamed_) one.until = Clock::now() + kNamePatience;
         return;
     }
-    for (const Json& member : reply["members"])
-        for (Unnamed& one : unnamed_)
-            if (one.event->name.empty() && member["id"] == one.event->publisher) {
-                one.event->name = member["name"];
-                one.event->label = member.value("label", one.event->name);
-            }
+    for (Unnamed& one : unnamed_) {
+        const platform::Host& host = network.host(one.event->publisher);
+        if (!one.event->name.empty() || host.name.empty()) continue;
+        one.event->name = host.name;
+        one.event->label = host.label.empty() ? host.name : host.label;
+    }
     for (Unnamed& one : std::exchange(unnamed_, {})) {
         const bool is_known = knows_publisher(*one.event);
         if (!is_known && Clock::now() < one.until) {
@@ -178,7 +180,22 @@ void Runner::ask_for_names() {
     }
 }
 
+void Runner::warn_of_ambiguous_words() {
+    if (Clock::now() < next_word_check_) return;
+    next_word_check_ = Clock::now() + kWordCheckPause;
+    for (Rule& rule : rules_)
+        for (const std::string& word : rule.handler.from) {
+            if (rule.handler.takes_orders || rule.warned_words.contains(word) ||
+                !roles_.is_ambiguous(word))
+                continue;
+            rule.warned_words.insert(word);
+            os::log_warning(rule.handler.name + ": from: " +
+                            config::ambiguity_warning(config::selectors::kHandlerFrom, word));
+        }
+}
+
 void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms) {
+    warn_of_ambiguous_words();
     if (event->is_question) return hand_question(event);
     for (Rule& rule : rules_)
         if (!rule.is_removed && (since_ms == 0 || since_ms == rule.since_ms) &&

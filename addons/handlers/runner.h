@@ -83,6 +83,7 @@ private:
     bool is_unclear(const Event& event) const;
     bool knows_publisher(Event& event);
     void ask_for_names();
+    void warn_of_ambiguous_words();
     void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
     Rule* rule_for_orders(const Event& event);
     void hand_question(const std::shared_ptr<Event>& event);
@@ -108,6 +109,7 @@ private:
     std::map<std::string, std::shared_ptr<Event>> open_;
     std::vector<Unnamed> unnamed_;  // bounded by what the daemon sends without a confirmation
     Clock::time_point next_ask_{};
+    Clock::time_point next_word_check_{};
     std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
     os::JobPool pool_;
     Orders orders_;

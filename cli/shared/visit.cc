@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <set>
 
 #include "client/handle.h"
 #include "client/json_scan.h"
@@ -112,6 +113,11 @@ void Globals::decide_installation() const {
 
 void advise(const std::string& text) { std::fputs(text.c_str(), stderr); }
 
+void warn_once(const std::string& text) {
+    static std::set<std::string> printed;
+    if (printed.insert(text).second) advise("hearsay: warning: " + printable(text) + "\n");
+}
+
 void tell_slowed(const std::string& why) {
     static std::chrono::steady_clock::time_point quiet_until;
     if (why.empty() || std::chrono::steady_clock::now() < quiet_until) return;
@@ -150,6 +156,7 @@ Stop stop_for(const Error& error, const std::string& path) {
 Visit::Visit(const Globals& globals, int timeout_ms) {
     client_.set_timeout(timeout_ms);
     client_.get()->on_held = tell_slowed;
+    client_.get()->on_warning = warn_once;
     use([&](Client& client) { client.connect(globals.socket); });
 }
 

@@ -35,6 +35,8 @@ struct Globals {
 
 // Prints what to do next to standard error.
 void advise(const std::string& text);
+// Prints a warning there, once however often it is met.
+void warn_once(const std::string& text);
 // Prints there which host slows publishing, if one does; at most once a minute.
 void tell_slowed(const std::string& why);
 

@@ -438,6 +438,7 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
         publish.kept->write(reply.json());
     else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
         write_meant(reply.json(), publish.meant);
+    if (!publish.warnings.empty()) write_texts(reply.json(), "warnings", publish.warnings);
     const bool was_held =
         publish.refused == 0 && hub_.now().monotonic - publish.began >= kHeldAfter;
     const std::string& slowed = was_held ? hub_.why_slowed(false) : publish.slowed;
@@ -616,12 +617,13 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
     }
     if (publish_->kind == Kind::message && gossip::is_kept(request.lifetime)) {
         publish_->letter.emplace().to = request.to.value_or(std::vector<std::string>());
-        return address_kept(hub_.target(), publish_->letter->to, publish_->kept.emplace());
+        return address_kept(hub_.target(), publish_->letter->to, publish_->kept.emplace(),
+                            publish_->warnings);
     }
     if (publish_->kind == Kind::message && !request.to) return std::nullopt;
     gossip::Letter letter;
     letter.to = request.to.value_or(std::vector<std::string>());
-    if (auto error = resolve_words(hub_.target(), letter.to)) return error;
+    if (auto error = resolve_words(hub_.target(), letter.to, publish_->warnings)) return error;
     publish_->meant = find_meant(hub_.target(), letter.to);
     if (publish_->kind == Kind::question) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);

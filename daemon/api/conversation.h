@@ -31,6 +31,7 @@ struct ApiPublish {
     Instant until{};                       // of an answer
     std::vector<MeantHost> meant;          // of a message to some hosts and of a question
     std::optional<KeptReach> kept;         // in its place, of a kept message
+    std::vector<std::string> warnings;     // about the words of "to"
     std::optional<ApiError> refusal;       // of the whole request
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;      // payloads that have not come yet

@@ -19,7 +19,8 @@ constexpr std::string_view kMembers = R"({"members":[
 {"id":"b","short":"b","label":"b","state":"suspect","addresses":["192.0.2.2:1"]},
 {"id":"c","short":"c","label":"c","state":"failed","addresses":["192.0.2.3:1"]}]})";
 constexpr std::string_view kRules =
-    R"({"hosts":[{"id":"a","roles":["db"]}],"topics":[{"topic":"*/db","roles":["db"]}]})";
+    R"({"hosts":[{"id":"a","standing":"in","roles":["db"]}],
+"topics":[{"topic":"*/db","roles":["db"]}]})";
 
 void set_value(NetworkState& picture, const std::string& host, bool is_held, const std::string& key,
                const std::string& value) {

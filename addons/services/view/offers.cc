@@ -25,7 +25,8 @@ std::vector<Endpoint> addresses_among(const std::vector<std::string>& texts, std
 
 std::string why_not_offered(const NetworkState& picture, const Offer& offer, const Said& said) {
     if (!offer.is_allowed) return "a rule keeps this name for other roles: `hearsay network rules`";
-    if (offer.host.is_gone()) return "its host has " + offer.host.state;
+    if (offer.host.state == HostState::failed) return "its host has failed";
+    if (offer.host.state == HostState::left) return "its host has left";
     const std::string checker = text_at(picture.said_by(offer.host_id, kCheckerKey), "run");
     if (!said.is_held && checker != text_at(said.text, "run"))
         return "hearsay-services does not run there";
@@ -59,7 +60,7 @@ std::optional<Offer> read_offer(const NetworkState& picture, const std::string& 
 // A host that is suspected may still answer: it is better than none.
 void pass_over_suspects(std::vector<Offer>& offers) {
     const auto is_sure = [](const Offer& offer) {
-        return offer.why_not.empty() && offer.host.state == "alive";
+        return offer.why_not.empty() && offer.host.state == HostState::alive;
     };
     if (std::ranges::none_of(offers, is_sure)) return;
     for (Offer& offer : offers)
@@ -113,7 +114,8 @@ std::string targets_json(const std::vector<Offer>& offers, std::string_view serv
     std::vector<std::string> groups;
     for (const Offer& offer : offers) {
         if (!service.empty() && offer.service != service) continue;
-        if (!offer.is_allowed || offer.addresses.empty() || offer.host.state == "left") continue;
+        if (!offer.is_allowed || offer.addresses.empty() || offer.host.state == HostState::left)
+            continue;
         // Of two, the same each time: a target that changes begins new series.
         const Endpoint at = std::ranges::min(offer.addresses);
         Fields labels;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/text/host_selector.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/labels.h"
 
@@ -19,7 +20,8 @@ bool is_role(const gossip::KeepingSnapshot& keeping, std::string_view word) {
 
 }  // namespace
 
-std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<std::string>& words) {
+std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<std::string>& words,
+                                      std::vector<std::string>& warnings) {
     if (words.size() > gossip::Letter::kWordsMax)
         return ApiError{"bad_request", "\"to\" has more than 16 words: give those hosts a tag"};
     const gossip::Snapshot snapshot = target.snapshot();
@@ -33,6 +35,8 @@ std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<st
         crypto::NodeId id;
         const auto error = find_member(snapshot, word, id);
         if (!error) {
+            if (is_role(keeping, word))
+                warnings.push_back(config::ambiguity_warning(config::selectors::kMember, word));
             word = crypto::to_text(id);
         } else if (is_role(keeping, word)) {
             word.insert(0, 1, '@');

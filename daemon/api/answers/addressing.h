@@ -23,7 +23,8 @@ struct MeantHost {
 };
 
 // What a person typed becomes what Letter::to holds: a tag, "@ROLE" or a whole key.
-std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<std::string>& words);
+std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<std::string>& words,
+                                      std::vector<std::string>& warnings);
 
 // By name. None of the words: everybody.
 std::vector<MeantHost> find_meant(const NodeCommands& target, const std::vector<std::string>& to);

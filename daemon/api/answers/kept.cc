@@ -123,12 +123,12 @@ void KeptReach::write(JsonWriter& json) const {
 }
 
 std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
-                                     KeptReach& reach) {
-    if (words.size() > gossip::Letter::kWordsMax) return resolve_words(target, words);
+                                     KeptReach& reach, std::vector<std::string>& warnings) {
+    if (words.size() > gossip::Letter::kWordsMax) return resolve_words(target, words, warnings);
     Expected expected(target);
     for (std::string& word : words) {
         std::vector<std::string> one{word};
-        const auto error = resolve_words(target, one);
+        const auto error = resolve_words(target, one, warnings);
         auto id = crypto::node_id_from_text(word);
         if (error && !id && (word.empty() || find_member(expected.snapshot(), word, id.emplace())))
             return error;

@@ -17,7 +17,7 @@ struct KeptReach {
 };
 // As resolve_words(), but hosts that are off may be meant too.
 std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
-                                     KeptReach& reach);
+                                     KeptReach& reach, std::vector<std::string>& warnings);
 
 void answer_kept(const ApiCall& to);
 // Only who may administer withdraws in the keeper's name.

@@ -3,13 +3,12 @@
 #include <algorithm>
 
 #include "config/text/endpoint.h"
+#include "config/text/host_selector.h"
 #include "config/text/typed.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {
-
-constexpr std::size_t kPrefixMin = 4;
 
 std::string_view first_label(std::string_view name) { return name.substr(0, name.find('.')); }
 
@@ -30,14 +29,6 @@ bool is_called(const gossip::MemberSnapshot& member, const std::string& text) {
     return name == called || name.find('.') == name.npos || called.find('.') == called.npos;
 }
 
-bool answers_to(const gossip::MemberSnapshot& member, const std::string& id,
-                const std::string& text) {
-    if (member.name == text || (text.size() >= kPrefixMin && id.starts_with(text))) return true;
-    const auto mark = text.rfind('#');
-    if (mark == text.npos || mark == 0 || mark + 1 == text.size()) return false;
-    return member.name == text.substr(0, mark) && id.starts_with(text.substr(mark + 1));
-}
-
 }  // namespace
 
 std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std::string& text,
@@ -47,7 +38,8 @@ std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std:
         const std::string member_text = crypto::to_text(member.id);
         id = member.id;
         if (member_text == text) return std::nullopt;
-        if (answers_to(member, member_text, text)) found.push_back(&member);
+        if (config::selects(config::selectors::kMember, text, {member_text, member.name, {}, {}}))
+            found.push_back(&member);
     }
     if (found.empty())
         for (const auto& member : snapshot.members)
