@@ -26,6 +26,7 @@ struct Installation {
     std::string services_folder() const { return config + "/hearsay/services.d"; }
     std::string state_folder() const { return state + "/hearsay"; }
     std::string handlers_state() const { return state + "/hearsay-handlers"; }
+    std::string services_state() const { return state + "/hearsay-services"; }
     std::string files_folder() const { return data + "/hearsay-files"; }
     std::string socket_folder() const { return run + "/hearsay"; }
     std::string socket() const { return socket_folder() + "/hearsay.sock"; }

@@ -9,12 +9,13 @@
 #include <variant>
 
 #include "base/installation.h"
-#include "cli/handler_facts.h"
+#include "cli/program_check.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/keys.h"
 #include "config/load.h"
+#include "config/read_files.h"
 #include "config/services/services.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
@@ -167,6 +168,7 @@ void add_service_files(const std::string& place, config::Loaded& loaded,
                                                : std::vector{config::load_service_file(place)}) {
         loaded.files.push_back(file.file);
         loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
+        for (const Finding& finding : problems_of_host(file)) warnings.push_back(finding.text);
     }
 }
 

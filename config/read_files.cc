@@ -1,6 +1,7 @@
 #include "config/read_files.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
@@ -95,6 +96,23 @@ std::vector<std::string> left_out_of(const std::string& folder) {
     std::vector<std::string> names = list(folder, unreadable);
     std::erase_if(names, is_toml);
     return names;
+}
+
+std::vector<std::string> unread_files_in(const std::string& folder) {
+    constexpr std::array kAside{"~",          "#",         ".bak",      ".old",     ".orig",
+                                ".save",      ".off",      ".disabled", ".example", ".dpkg-old",
+                                ".dpkg-dist", ".dpkg-new", ".md",       "README"};
+    const auto is_script = [](const std::string& name) {
+        std::error_code error;
+        return std::filesystem::is_regular_file(name, error) &&
+               read_file(name).text.starts_with("#!");
+    };
+    std::vector<std::string> found;
+    for (const std::string& name : left_out_of(folder))
+        if (std::ranges::none_of(kAside, [&](const char* end) { return name.ends_with(end); }) &&
+            !is_script(name))
+            found.push_back(name + ": " + kNotRead);
+    return found;
 }
 
 }  // namespace hearsay::config

@@ -8,6 +8,7 @@
 namespace hearsay::config {
 
 inline constexpr std::size_t kFileSizeMax = 256 * 1024;
+inline constexpr const char* kNotRead = "not read, as its name does not end in .toml";
 
 struct FileText {
     std::string name;
@@ -24,5 +25,7 @@ std::vector<FileText> read_folder(const std::string& folder);
 
 // The names of all else in it that is not hidden.
 std::vector<std::string> left_out_of(const std::string& folder);
+// A sentence for each file that is not read for its name, but scripts and what is put aside.
+std::vector<std::string> unread_files_in(const std::string& folder);
 
 }  // namespace hearsay::config

@@ -107,7 +107,8 @@ void Service::look_around() {
     next_look_ = Clock::now() + kLookInterval;
     is_replaced_ = is_program_replaced();
     if (folder_.look()) {
-        tell_folder();
+        os::log_info(std::to_string(folder_.handlers().size()) + " handlers from " +
+                     places_.handlers);
         runner_.set_handlers(folder_.handlers());
         write_news();
     }
@@ -121,13 +122,6 @@ void Service::look_around() {
     if (!runner_.owes_missed()) folder_.settle();
     if (!journal_.problem().empty())
         os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");
-}
-
-void Service::tell_folder() {
-    for (const config::Problem& problem : folder_.problems())
-        os::log_warning(config::to_text(problem));
-    for (const std::string& warning : folder_.warnings()) os::log_warning(warning);
-    os::log_info(std::to_string(folder_.handlers().size()) + " handlers from " + places_.handlers);
 }
 
 void Service::listen_to_topics() {

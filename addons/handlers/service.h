@@ -32,7 +32,6 @@ public:
 private:
     void connect();
     void look_around();
-    void tell_folder();
     void listen_to_topics();
     void catch_up();
     void read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms);

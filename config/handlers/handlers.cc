@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
 
 #include "config/parse.h"
 #include "config/read_files.h"
@@ -25,8 +24,6 @@ constexpr std::array<std::string_view, 9> kHandlerKeys{
 constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
-
-constexpr const char* kNotRead = "not read, as its name does not end in .toml";
 
 std::string list_of(const std::string& text, const char* parting) {
     std::string list;
@@ -324,23 +321,6 @@ std::vector<HandlerFile> load_handlers(const std::string& folder) {
     std::vector<HandlerFile> files;
     for (const FileText& file : read_folder(folder)) files.push_back(judge(file));
     return files;
-}
-
-std::vector<std::string> unread_files_in(const std::string& folder) {
-    constexpr std::array kAside{"~",          "#",         ".bak",      ".old",     ".orig",
-                                ".save",      ".off",      ".disabled", ".example", ".dpkg-old",
-                                ".dpkg-dist", ".dpkg-new", ".md",       "README"};
-    const auto is_script = [](const std::string& name) {
-        std::error_code error;
-        return std::filesystem::is_regular_file(name, error) &&
-               read_file(name).text.starts_with("#!");
-    };
-    std::vector<std::string> found;
-    for (const std::string& name : left_out_of(folder))
-        if (std::ranges::none_of(kAside, [&](const char* end) { return name.ends_with(end); }) &&
-            !is_script(name))
-            found.push_back(name + ": " + kNotRead);
-    return found;
 }
 
 HandlerFile load_handler_file(const std::string& file) { return judge(read_file(file)); }

@@ -47,8 +47,6 @@ bool is_key_word(std::string_view word);
 // Every file by name. One that everybody may write has a problem.
 std::vector<HandlerFile> load_handlers(const std::string& folder);
 HandlerFile load_handler_file(const std::string& file);
-// A sentence for each file that is not read for its name, but scripts and what is put aside.
-std::vector<std::string> unread_files_in(const std::string& folder);
 // As if the text were in `file`.
 HandlerFile read_handlers(std::string_view text, const std::string& file);
 

@@ -132,22 +132,27 @@ std::string why_unusable(const FileText& file) {
 }
 
 ServiceFile read_service(const FileText& file) {
-    ServiceFile result{file.name, {}, {}};
-    const auto report = [&](const std::string& what, toml::source_position at, std::string key) {
-        if (!what.empty())
-            result.problems.push_back({file.name, at.line, at.column, std::move(key), what});
-    };
-    report(why_unusable(file), {}, "");
-    if (!result.problems.empty()) return result;
-    for (const toml::table& part : parse(text_of_file(file.text), file.name, result.problems))
-        for (const auto& [key, node] : part)
-            report(take_service_key(key.str(), value_of(node), result.service), key.source().begin,
-                   shown(key.str()));
-    if (result.problems.empty()) report(complete_service(file.name, result.service), {}, "");
-    return result;
+    const std::string why = why_unusable(file);
+    if (!why.empty()) return {file.name, {}, {{file.name, 0, 0, "", why}}};
+    return read_service_text(file.text, file.name);
 }
 
 }  // namespace
+
+ServiceFile read_service_text(const std::string& text, const std::string& file) {
+    ServiceFile result{file, {}, {}, text};
+    const auto report = [&](const std::string& what, toml::source_position at, std::string key) {
+        if (!what.empty())
+            result.problems.push_back({file, at.line, at.column, std::move(key), what});
+    };
+    for (const toml::table& part : parse(text_of_file(text), file, result.problems))
+        for (const auto& [key, node] : part)
+            report(take_service_key(key.str(), value_of(node), result.service), key.source().begin,
+                   shown(key.str()));
+    result.says_nothing = result.problems.empty() && result.service == Service();
+    if (result.problems.empty()) report(complete_service(file, result.service), {}, "");
+    return result;
+}
 
 bool is_service_name(std::string_view name) {
     return !name.empty() && name.size() <= 63 && name.front() != '-' && name.back() != '-' &&

@@ -32,6 +32,8 @@ struct ServiceFile {
     std::string file;
     Service service;  // to be used only if there are no problems
     std::vector<Problem> problems;
+    std::string text = {};
+    bool says_nothing = false;  // it is empty, or all comments
 };
 
 // A label of a host name (RFC 1123, 2.1) in small letters.
@@ -41,5 +43,7 @@ bool is_service_name(std::string_view name);
 // write.
 std::vector<ServiceFile> load_services(const std::string& folder);
 ServiceFile load_service_file(const std::string& file);
+// As if the text were in `file`.
+ServiceFile read_service_text(const std::string& text, const std::string& file);
 
 }  // namespace hearsay::config

@@ -16,12 +16,14 @@ namespace {
 constexpr unsigned kTurnSecondsMax = 60;
 
 constexpr const char* kUsage =
-    "Usage: hearsay-services [--user] [--services FOLDER] [--names FILE] [--socket PATH]\n"
+    "Usage: hearsay-services [--user] [--services FOLDER] [--state FOLDER] [--names FILE]\n"
+    "                        [--socket PATH]\n"
     "Checks and offers what /etc/hearsay/services.d names, and keeps the names of all services of\n"
     "the network for this host. See hearsay-services(8).\n";
 
 struct Places {
     std::optional<std::string> services;
+    std::optional<std::string> state;
     std::optional<std::string> names;
     std::optional<std::string> socket;
 };
@@ -32,12 +34,18 @@ void tell_trouble(const DaemonWatcher& lookout, std::string& told) {
         os::log_new_warning(told, std::string("waiting for hearsayd: ") + lookout.trouble().what());
 }
 
+// The usual state belongs to the usual folder; a trial with another folder must not change it.
+std::string state_folder(const Places& places) {
+    return places.state.value_or(places.services ? "" : Installation::current().services_state());
+}
+
 // Any signal may end it: the daemon takes back what it held, and probes end with it.
 [[noreturn]] void serve(const Places& places) {
     const Installation& own = Installation::current();
     DaemonWatcher lookout(places.socket.value_or(""), {kServiceKeys});
     NamesFile names(places.names.value_or(own.names_file()), lookout);
-    Offering offering(places.services.value_or(own.services_folder()), lookout);
+    Offering offering(places.services.value_or(own.services_folder()), state_folder(places),
+                      lookout);
     for (std::string told;;) {
         alarm(kTurnSecondsMax);
         lookout.advance();
@@ -54,9 +62,9 @@ void tell_trouble(const DaemonWatcher& lookout, std::string& told) {
 
 int start(int count, char** words) {
     Places places;
-    const std::vector options{os::text_option("services", places.services),
-                              os::text_option("names", places.names),
-                              os::text_option("socket", places.socket)};
+    const std::vector options{
+        os::text_option("services", places.services), os::text_option("state", places.state),
+        os::text_option("names", places.names), os::text_option("socket", places.socket)};
     return os::service_main({"hearsay-services", kUsage, options}, count, words,
                             [&] { serve(places); });
 }

@@ -11,13 +11,26 @@ namespace {
 
 constexpr Span kFolderPause = 1s;
 constexpr std::size_t kProblemMax = 400;  // escaped, it fits a value
+// Longer than an editor takes to replace a file, and short: removing it drains the service.
+constexpr Span kGoneAfter = 500ms;
+
+std::vector<ConfigFolder::File> parse_folder(const std::string& folder) {
+    std::vector<ConfigFolder::File> files;
+    for (const config::ServiceFile& file : config::load_services(folder))
+        files.push_back({file.file, file.text, file.problems, {}, file.says_nothing});
+    return files;
+}
 
 }  // namespace
 
+Offering::Offering(std::string folder, const std::string& state, DaemonWatcher& lookout)
+    : folder_(std::move(folder), state, parse_folder, kGoneAfter), lookout_(lookout) {}
+
 void Offering::advance() {
     const Moment now = moment_now();
-    if (now >= read_at_) {
-        read_folder();
+    if (folder_.take_hint() || now >= read_at_) {
+        if (folder_.refresh()) update_checks();
+        folder_.save();
         read_at_ = now + kFolderPause;
     }
     for (auto& [key, check] : checks_) {
@@ -30,23 +43,11 @@ void Offering::advance() {
     tell_at_ = now + DaemonWatcher::kTick;
 }
 
-void Offering::read_folder() {
-    std::map<std::string, config::Service> good;
-    std::vector<config::Problem> mistakes;
-    for (const config::ServiceFile& file : config::load_services(folder_)) {
-        mistakes.insert(mistakes.end(), file.problems.begin(), file.problems.end());
-        if (file.problems.empty())
-            good[file.file] = file.service;
-        else
-            good.insert(last_good_.extract(file.file));
-    }
-    if (mistakes != mistakes_)
-        for (const config::Problem& mistake : mistakes) os::log_warning(config::to_text(mistake));
-    mistakes_ = std::move(mistakes);
-    last_good_ = std::move(good);
-
+void Offering::update_checks() {
     auto before = std::exchange(checks_, {});
-    for (const auto& [file, service] : last_good_) {
+    for (const auto& [name, version] : folder_.versions()) {
+        if (version.text.empty()) continue;
+        const config::Service service = config::read_service_text(version.text, name).service;
         const std::string key = std::string(kServicePrefix) + service.name;
         if (checks_.contains(key)) continue;
         checks_.insert(before.extract(key));
@@ -70,8 +71,8 @@ void Offering::tell() {
 
     // Not the mistake itself: it quotes a file that other hosts have no business with.
     std::string problem;
-    if (!mistakes_.empty())
-        problem = mistakes_[0].file + " has a mistake; there: `" + config::hint::sudo() +
+    if (!folder_.problems().empty())
+        problem = folder_.problems()[0].file + " has a mistake; there: `" + config::hint::sudo() +
                   "hearsay config check`";
     for (const auto& [key, check] : checks_) {
         lookout_.leave(key, value_for(check));
@@ -90,6 +91,7 @@ void Offering::tell() {
 }
 
 void Offering::add_descriptors(std::vector<pollfd>& descriptors) const {
+    descriptors.push_back({folder_.fd(), POLLIN, 0});
     for (const auto& [key, check] : checks_) check.add_descriptors(descriptors);
 }
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cli/program_check.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/temporary_folder.h"
 

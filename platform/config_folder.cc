@@ -1,0 +1,146 @@
+#include "platform/config_folder.h"
+
+#include <sys/inotify.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <filesystem>
+#include <set>
+
+#include "config/read_files.h"
+#include "os/atomic_file.h"
+#include "os/service_log.h"
+
+namespace hearsay::platform {
+namespace {
+
+std::string file_name_of(const ConfigFolder::File& file) {
+    return std::filesystem::path(file.path).filename();
+}
+
+}  // namespace
+
+std::uint64_t written_ms(const std::string& file) {
+    std::uint64_t latest = 0;
+    struct stat about {};
+    for (const auto look : {stat, lstat})
+        if (look(file.c_str(), &about) == 0)
+            latest =
+                std::max(latest, static_cast<std::uint64_t>(about.st_ctim.tv_sec) * 1000 +
+                                     static_cast<std::uint64_t>(about.st_ctim.tv_nsec) / 1'000'000);
+    return latest;
+}
+
+ConfigFolder::ConfigFolder(std::string path, const std::string& state, Parser parser,
+                           Clock::duration grace)
+    : path_(std::move(path)),
+      parser_(std::move(parser)),
+      grace_(grace),
+      watch_(inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) {
+    if (state.empty()) return;
+    copies_ = state + "/good/";
+    mkdir(state.c_str(), 0700);  // save() reports a folder that is missing
+    is_first_use_ = mkdir(copies_.c_str(), 0700) == 0;
+    for (const File& copy : parser_(copies_))
+        if (copy.errors.empty())
+            versions_[file_name_of(copy)] = {copy.text, copy.defects.size(), 0, 0, std::nullopt};
+}
+
+bool ConfigFolder::take_hint() {
+    std::array<char, 4096> events;
+    return ::read(fd(), events.data(), events.size()) > 0;
+}
+
+// Names, sizes and times of change: a mode that was corrected changes them too.
+std::string ConfigFolder::fingerprint() const {
+    std::vector<std::string> files;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(path_, error), end; !error && entry != end;
+         entry.increment(error)) {
+        struct stat about {};
+        stat(entry->path().c_str(), &about);  // a dangling link counts with zeros
+        files.push_back(entry->path().native() + " " + std::to_string(about.st_size) + " " +
+                        std::to_string(about.st_ino) + " " + std::to_string(about.st_ctim.tv_sec) +
+                        "." + std::to_string(about.st_ctim.tv_nsec) + "\n");
+    }
+    std::sort(files.begin(), files.end());
+    std::string all;
+    for (const std::string& file : files) all += file;
+    return all;
+}
+
+bool ConfigFolder::refresh() {
+    // Each time: the folder may be another one by now.
+    inotify_add_watch(fd(), path_.c_str(), IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_ATTRIB);
+    const auto before = std::exchange(fingerprint_, fingerprint());
+    if (before != fingerprint_) read(!before);
+    const auto gone = std::erase_if(versions_, [&](const auto& entry) {
+        const bool is_gone = entry.second.gone_at && *entry.second.gone_at <= Clock::now();
+        if (is_gone) remove_copy(entry.first);
+        return is_gone;
+    });
+    return before != fingerprint_ || gone > 0;
+}
+
+void ConfigFolder::read(bool is_first) {
+    problems_.clear();
+    warnings_ = config::unread_files_in(path_);
+    std::set<std::string> present;
+    std::set<std::string> new_texts;
+    for (const File& file : parser_(path_)) {
+        problems_.insert(problems_.end(), file.errors.begin(), file.errors.end());
+        problems_.insert(problems_.end(), file.defects.begin(), file.defects.end());
+        if (file.is_empty) continue;
+        const std::string name = file_name_of(file);
+        present.insert(name);
+        if (!versions_.contains(name)) new_texts.insert(file.text);
+        take(file, versions_[name]);
+    }
+    for (auto& [name, version] : versions_) {
+        if (present.contains(name))
+            version.gone_at.reset();
+        else if (is_first || new_texts.contains(version.text))  // or it was renamed
+            version.gone_at = Clock::now();
+        else if (!version.gone_at)
+            version.gone_at = Clock::now() + grace_;
+    }
+    for (const config::Problem& problem : problems_) os::log_warning(config::to_text(problem));
+    for (const std::string& warning : warnings_) os::log_warning(warning);
+}
+
+void ConfigFolder::take(const File& file, Version& version) {
+    if (version.edited_ms == 0) version.edited_ms = written_ms(file.path);
+    const bool has_good = !version.text.empty();
+    if (!file.errors.empty() || (has_good && file.defects.size() > version.defects)) {
+        warnings_.push_back(file.path +
+                            (has_good ? ": its last good version goes on" : ": left out") +
+                            " until it is fixed");
+        return;
+    }
+    const std::uint64_t edited_ms = std::exchange(version.edited_ms, 0);
+    if (file.text != version.text)
+        version = {file.text, file.defects.size(), edited_ms, 0, std::nullopt};
+}
+
+void ConfigFolder::save() {
+    for (auto& [name, version] : versions_) {
+        if (std::exchange(version.since_ms, 0) == 0 || copies_.empty()) continue;
+        const std::string copy = copies_ + name;
+        if (const auto error = os::replace_file(copy, version.text, 0600, os::Durability::synced)) {
+            os::log_warning("cannot keep the last good version in " + copy + ": " +
+                            error.message());
+            remove_copy(name);  // an older one may allow more
+        }
+    }
+}
+
+void ConfigFolder::remove_copy(const std::string& name) const {
+    const std::string copy = copies_ + name;
+    if (copies_.empty() || access(copy.c_str(), F_OK) != 0 || unlink(copy.c_str()) == 0) return;
+    const std::string why = std::strerror(errno);
+    os::log_warning("cannot remove the outdated " + copy + ": " + why);
+}
+
+}  // namespace hearsay::platform
