@@ -135,9 +135,10 @@ private:
     }
 
     Amount bytes() {
-        const auto size = parse_size(value_.text);
+        const auto size = key_.is_rate() ? parse_rate(value_.text) : parse_size(value_.text);
         if (size) return bounded(*size, in_quotes(value_.text));
-        refuse_unit(size.error(), "64MiB, 512KiB, 100kB, or an integer of bytes");
+        refuse_unit(size.error(), key_.is_rate() ? "10MB/s, 80Mbit, or an integer of bytes a second"
+                                                 : "64MiB, 512KiB, 100kB, or an integer of bytes");
         return std::nullopt;
     }
 

@@ -45,6 +45,7 @@ struct Key {
     Field (*field)(Config&);
     std::string_view help;  // its effect, in a sentence or two
 
+    bool is_rate() const { return kind == Kind::size && name == "rate"; }
     std::string path() const { return std::string(section) + "." + std::string(name); }
 };
 

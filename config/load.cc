@@ -11,6 +11,7 @@
 #include "config/keys.h"
 #include "config/parse.h"
 #include "config/read_files.h"
+#include "config/text/duration.h"
 #include "config/text/encoding.h"
 #include "config/text/endpoint.h"
 #include "config/text/suggest.h"
@@ -141,6 +142,8 @@ private:
         if (assign(key, value, file(), loaded_.config, loaded_.problems)) {
             remember(key, value);
             if (key.kind == Kind::hosts) look_twice(key, value);
+            if (key.kind == Kind::duration) note_doubt(key, value, duration_doubt(value.text));
+            if (key.is_rate()) note_doubt(key, value, rate_doubt(value.text));
         }
         if (loaded_.problems.size() != before + 1) return;
         std::string& what = loaded_.problems.back().what;
@@ -149,9 +152,12 @@ private:
 
     // Addresses that somebody else would read otherwise.
     void look_twice(const Key& key, const Value& value) {
-        for (const Value& item : value.items)
-            if (const std::string doubt = port_doubt(item.text); !doubt.empty())
-                loaded_.doubts.push_back({file(), item.line, item.column, key.path(), doubt});
+        for (const Value& item : value.items) note_doubt(key, item, port_doubt(item.text));
+    }
+
+    void note_doubt(const Key& key, const Value& at, const std::string& doubt) {
+        if (!doubt.empty())
+            loaded_.doubts.push_back({file(), at.line, at.column, key.path(), doubt});
     }
 
     // Remembers where a value and its parts stand, for what validate() will say of them.

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "cli/shared/text.h"
+#include "cli/shared/visit.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
 #include "config/text/typed.h"
@@ -71,6 +72,11 @@ Result<Duration, config::UnitError> parse_typed_duration(const std::string& text
     return config::parse_duration(is_bare ? text + "s" : text);
 }
 
+void warn_of_months(const std::string& option, const std::string& text) {
+    const std::string doubt = config::duration_doubt(text);
+    if (!doubt.empty()) warn_once(option + ": " + doubt);
+}
+
 }  // namespace
 
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& text,
@@ -83,6 +89,7 @@ CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& 
 }
 
 Milliseconds duration_argument(const std::string& option, const std::string& text) {
+    warn_of_months(option, text);
     const auto duration = parse_typed_duration(text);
     if (!duration)
         throw CLI::ValidationError(option, printable(text) + " " +
@@ -92,6 +99,7 @@ Milliseconds duration_argument(const std::string& option, const std::string& tex
 }
 
 Milliseconds ago_argument(const std::string& option, const std::string& text) {
+    warn_of_months(option, without_ago(text));
     const std::string typed = config::small_letters(config::trimmed(config::as_typed(text)));
     if (const auto ago = parse_typed_duration(without_ago(typed)))
         return std::chrono::duration_cast<Milliseconds>(*ago);

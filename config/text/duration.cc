@@ -35,6 +35,14 @@ constexpr std::array<Unit, 9> kSizeUnits{{{"TiB", 1ULL << 40},
                                           {"kB", 1'000},
                                           {"B", 1}}};
 
+// In bytes. Networks count bits in powers of 1000.
+constexpr std::array<Unit, 6> kBitUnits{{{"Gibit", 1 << 27},
+                                         {"Mibit", 1 << 17},
+                                         {"Kibit", 1 << 7},
+                                         {"Gbit", 125'000'000},
+                                         {"Mbit", 125'000},
+                                         {"kbit", 125}}};
+
 // What else people call the units above.
 struct Spelling {
     std::string_view usual;  // in small letters
@@ -51,6 +59,7 @@ constexpr Spelling kDurationSpellings[] = {
 constexpr Spelling kSizeSpellings[] = {
     {"k", "KiB"}, {"m", "MiB"}, {"g", "GiB"}, {"t", "TiB"}, {"byte", "B"}, {"bytes", "B"},
 };
+constexpr Spelling kBitSpellings[] = {{"kbits", "kbit"}, {"mbits", "Mbit"}, {"gbits", "Gbit"}};
 
 constexpr std::uint64_t kDurationMax = std::numeric_limits<Duration::rep>::max();
 constexpr std::size_t kFractionDigitsMax = 3;
@@ -80,7 +89,8 @@ Result<std::uint64_t, UnitError> fraction_of(std::string_view digits, std::uint6
         numerator = numerator * 10 + static_cast<std::uint64_t>(digit - '0');
         denominator *= 10;
     }
-    if (numerator * factor % denominator != 0) return UnitError::too_fine;
+    // 1.1GiB is no whole number of bytes, and is rounded down.
+    if (factor == 1 && numerator != 0) return UnitError::too_fine;
     return numerator * factor / denominator;
 }
 
@@ -174,6 +184,42 @@ Result<std::uint64_t, UnitError> parse_size(std::string_view text) {
     text = trimmed(text);
     const bool is_plain = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
     return parse(is_plain ? std::string(text) + "B" : text, kSizeUnits, kSizeSpellings, kMost);
+}
+
+Result<std::uint64_t, UnitError> parse_rate(std::string_view text) {
+    const std::string typed(trimmed(as_typed(text)));
+    std::string amount = typed;
+    for (const std::string_view per_second : {"/s", "/sec", "/second", "ps"})
+        if (small_letters(typed).ends_with(per_second))
+            amount = trimmed(std::string_view(typed).substr(0, typed.size() - per_second.size()));
+    // Mb/s and Mbps are bits. Without the time, Mb has always been read as a size.
+    if (amount != typed && amount.ends_with('b')) amount += "it";
+    const auto from_bits = parse(amount, kBitUnits, kBitSpellings, UINT64_MAX);
+    const auto bytes = from_bits ? from_bits : parse_size(amount);
+    // Rounded down to 0, it would mean no limit.
+    if (bytes && *bytes == 0 && amount.find_first_of("123456789") != amount.npos)
+        return UnitError::too_fine;
+    return bytes;
+}
+
+std::string rate_doubt(std::string_view text) {
+    const std::string typed(trimmed(as_typed(text)));
+    const std::size_t unit_at = typed.find_last_of(" 0123456789") + 1;
+    const Unit* const unit = find_unit(typed.substr(unit_at), kSizeUnits, {});
+    if (!typed.ends_with('b') || !parse_size(typed) || unit == nullptr) return "";
+    const std::string bytes = typed.substr(0, unit_at) + std::string(unit->name);
+    const std::string bits = bytes.substr(0, bytes.size() - 1) + "bit";
+    return "\"" + typed + "\" is read as bytes a second, not bits; write \"" + bytes + "/s\"" +
+           (parse_rate(bits) ? ", or \"" + bits + "\" for bits" : "");
+}
+
+std::string duration_doubt(std::string_view text) {
+    const std::string typed(trimmed(as_typed(text)));
+    const auto duration = parse_duration(typed);
+    const bool is_bare_m = typed.find_first_not_of(" 0123456789.,") + 1 == typed.size();
+    if (!duration || !is_bare_m || !typed.ends_with('M')) return "";
+    return "\"" + typed + "\" is read as minutes, not months; write " + format_duration(*duration) +
+           ", or days, as 30d";
 }
 
 std::string format_size(std::uint64_t bytes) {

@@ -30,8 +30,15 @@ std::string format_duration(Duration duration);
 // "64MiB", "100kB", "4096" (bytes). Units: B kB MB GB TB (powers of 1000), KiB MiB GiB TiB (of
 // 1024), and K M G T, which are those of 1024.
 Result<std::uint64_t, UnitError> parse_size(std::string_view text);
+// Bytes a second: a size, also as "10MB/s"; or bits, as "80Mbit", "80Mbit/s", "80Mb/s", "80Mbps".
+Result<std::uint64_t, UnitError> parse_rate(std::string_view text);
 // The largest power of 1024 of which it is a whole number, else plain bytes: "64MiB", "1500B".
 std::string format_size(std::uint64_t bytes);
+
+// For what is valid but often meant otherwise, "10Mb" and "1M": how it is read and what to write.
+// Else empty.
+std::string rate_doubt(std::string_view text);
+std::string duration_doubt(std::string_view text);
 
 // Rounded: "17", "12.3k", "4.5M".
 std::string count_text(double count);
