@@ -1285,6 +1285,7 @@ class Run(Iterator[Result]):
         self._timeout = 0
         self._at_once: int | None = None
         self._is_kept = self._is_stopped = self._has_failed = False
+        self._had_daemon = False  # once it has answered, a missing daemon is taken to be restarting
         self._members: dict[str, dict[str, Any]] = {}
         self._if_away: dict[str, Result] = {}  # what kept messages say
         self._open: dict[str, Result] = {}     # "asked", "waiting" or "running"
@@ -1302,8 +1303,10 @@ class Run(Iterator[Result]):
         self._is_stopped = True
 
     def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
-        with Client(self._path, reconnect=bool(self._members)) as client:
-            return client._ask_newer(op, payload, **keys)
+        with Client(self._path, reconnect=self._had_daemon) as client:
+            reply = client._ask_newer(op, payload, **keys)
+        self._had_daemon = True
+        return reply
 
     def _order(self, step: str) -> bytes:
         head = json.dumps({"step": step, "run": self.id, "timeout": self._timeout})
@@ -1314,7 +1317,9 @@ class Run(Iterator[Result]):
         self._if_away = {host: Result(host, label, "later") for host, label in zip(ids, labels)}
 
     def _read_members(self) -> None:
-        self._members = {member["id"]: member for member in self._call("members")["members"]}
+        with Client(self._path) as client:
+            self._members = {member["id"]: member for member in client.members()}
+        self._had_daemon = True
 
     def _course(self) -> Iterator[Result]:
         yield from self._ask_all()
@@ -1325,15 +1330,17 @@ class Run(Iterator[Result]):
             yield from self._ask_those("asked", "look")
             if self._with("running") or self._with("asked"):
                 time.sleep(max(0, next_round - time.monotonic()))
-                self._read_members()
+                try:
+                    self._read_members()
+                except Error:  # all hosts are unknown for now; each is reported when its deadline passes
+                    self._members = {}
 
     def _with(self, status: str) -> list[str]:
         return [host for host, result in self._open.items() if result.status == status]
 
-    def _ask_all(self) -> Iterator[Result]:
+    def _find_hosts(self, answers: dict[str, Answer], too_old: list[str]) -> None:
+        """Adds to both, so that a host that answered before a restart of our daemon is not forgotten."""
         self._read_members()
-        answers: dict[str, Answer] = {}
-        too_old: list[str] = []
         # What is kept may be for a host that has left the lists: its name must not cost the others.
         for to in self._to if self._is_kept and self._to else [""]:
             try:
@@ -1345,6 +1352,19 @@ class Run(Iterator[Result]):
                 if not to or error.code != "no_such_member":
                     raise
         self._read_members()
+
+    def _ask_all(self) -> Iterator[Result]:
+        answers: dict[str, Answer] = {}
+        too_old: list[str] = []
+        while True:
+            try:
+                self._find_hosts(answers, too_old)
+                break
+            except (Closed, NotRunning, Refused) as error:
+                if not self._had_daemon or isinstance(error, Refused) and error.code != "leaving":
+                    raise
+            Client(self._path, reconnect=True).close()  # raises NotRunning if the daemon stays away
+            time.sleep(_RUN_DAEMON_BACK)  # it has to meet the other hosts first
         self._began = time.monotonic()
         for host, member in self._members.items():
             if member["label"] in too_old and host not in answers:
