@@ -114,7 +114,7 @@ add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.
 set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 
 add_subdirectory(plugins)
-foreach(FOLDER crypto wire config gossip daemon client handlers)
+foreach(FOLDER crypto wire config gossip daemon shared client handlers)
   add_subdirectory(unit/${FOLDER})
 endforeach()
 add_subdirectory(sim)

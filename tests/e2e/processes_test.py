@@ -13,7 +13,7 @@ import subprocess
 import threading
 import unittest
 
-from background import Background, start_service, write_toml
+from support.background import Background, start_service, write_toml
 from support.harness import Case
 from support.waiting import PATIENCE, SLACK, becomes_true, eventually
 
@@ -31,7 +31,7 @@ FLAWS = {
     "no-shebang": (b"exit 7\n", 0o755, "its first line has to say what runs it, as #!/bin/sh", 126),
 }
 OWN_EXIT_CODE = {"subscribe": 1, "answer": 2, "once": 127, "hold": 127}  # for any flaw
-RUNS_WITHOUT_SHEBANG = {("check", "path"), ("check", "PATH"), ("run", "PATH")}
+SHELL_FALLBACK = {("check", "path"), ("check", "PATH"), ("run", "PATH")}
 DESCENDANTS = {
     "child": "{} &",
     "own-group": "timeout 1h {} &",
@@ -151,8 +151,9 @@ class Processes(Case):
             with self.subTest(flaw=flaw, starter=starter):
                 *_, explanation, expected = FLAWS[flaw]
                 code = job.exit_code()
-                if flaw == "no-shebang" and (starter, lookup) in RUNS_WITHOUT_SHEBANG:
-                    self.assertEqual(code, 7)
+                if flaw in ("no-shebang", "bom", "utf16") and (starter, lookup) in SHELL_FALLBACK:
+                    self.assertEqual(explanation in job.output(), flaw != "no-shebang", job.output())
+                    self.assertIn(code, (7, 126) if flaw == "utf16" else (7,))  # as /bin/sh reads it
                     continue
                 self.assertRegex(job.output(), f"cannot run \\S*{flaw}: {explanation}", f"exit code {code}")
                 self.assertEqual(code, OWN_EXIT_CODE.get(starter, expected))
@@ -191,6 +192,12 @@ class Processes(Case):
             with self.subTest(starter):
                 self.assertEqual(job.exit_code(), 7)
                 self.assertIn("low\nhigh", job.output())
+
+    def test_a_command_can_end_its_listener_by_the_parent_pid(self):
+        script = self.script("quit", f"kill $PPID; exec {self.worker} $1")
+        for starter in ("subscribe", "answer"):
+            with self.subTest(starter):
+                self.assertEqual(self.start(starter, script, starter).program.wait(), 128 + signal.SIGTERM)
 
     def test_config_check_warns_of_what_cannot_start(self):
         crlf = self.file("crlf", *FLAWS["crlf"][:2])

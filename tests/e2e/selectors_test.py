@@ -3,7 +3,7 @@ import getpass
 import json
 import unittest
 
-from background import Background, start_service, write_toml
+from support.background import Background, start_service, write_toml
 from support.api import Refused
 from support.bad_days import come_back
 from support.sharing import FileHost, SharingCase

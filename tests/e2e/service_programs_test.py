@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-from background import Background, service_words, start_service, write_toml
+from support.background import Background, service_words, start_service, write_toml
 from support.harness import Case
 from support.host import BUILD
 from support.waiting import PATIENCE, SLACK, eventually

@@ -7,7 +7,7 @@
 
 #include "cli/program_check.h"
 #include "tests/catch.h"
-#include "tests/unit/daemon/temporary_folder.h"
+#include "tests/support/temporary_folder.h"
 
 namespace hearsay::client {
 

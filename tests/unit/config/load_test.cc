@@ -496,5 +496,32 @@ TEST_CASE("a file over 256KiB is refused", "[config][files]") {
     CHECK(all_text(load_files(large)) == large + ": is too large; at most 256KiB\n");
 }
 
+TEST_CASE("rates are read as people type them, and one that may be meant in bits is doubted") {
+    for (const std::string rate : {"10MB", "10MB/s", "10 MB/sec", "10MBps", "10000000", "80Mbit",
+                                   "80 mbit/s", "80Mbps", "80Mb/s", "0.08Gbit", "10Mb", "10 mb"}) {
+        CAPTURE(rate);
+        const std::string line = "rate = \"" + rate + "\"\n";
+        const Loaded loaded = load_text("[files]\n" + line + "[flood]\n" + line, "f");
+        REQUIRE(loaded.is_good());
+        CHECK(loaded.config.files.rate == 10'000'000);
+        CHECK(loaded.config.flood.rate == 10'000'000);
+        CHECK(loaded.doubts.size() == (rate.ends_with('b') ? 2 : 0));
+        for (const Problem& doubt : loaded.doubts)
+            CHECK_THAT(doubt.what, Catch::Contains("MB/s") && Catch::Contains("Mbit"));
+    }
+    CHECK(load_text("[files]\nroom = \"1.1GiB\"", "f").config.files.room == 1'181'116'006);
+    for (const std::string line : {"room = \"1GB/s\"", "room = \"8Gbit\"", "rate = \"1GB/h\"",
+                                   "rate = \"0.001kbit\"", "rate = \"/s\""})
+        CHECK_FALSE(load_text("[files]\n" + line, "f").is_good());
+}
+
+TEST_CASE("1M stays one minute, and is doubted") {
+    const Loaded loaded = load_text("[flood]\nlifetime = \"1M\"", "f");
+    CHECK(loaded.config.flood.lifetime == std::chrono::minutes(1));
+    CHECK_THAT(loaded.doubts.at(0).what, Catch::Contains("1min") && Catch::Contains("30d"));
+    for (const std::string clear : {"1m", "1MIN", "0H1M"})
+        CHECK(load_text("[flood]\nlifetime = \"" + clear + "\"", "f").doubts.empty());
+}
+
 }  // namespace
 }  // namespace hearsay::config

@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "tests/catch.h"
-#include "tests/unit/daemon/temporary_folder.h"
+#include "tests/support/temporary_folder.h"
 
 namespace hearsay::handlers {
 

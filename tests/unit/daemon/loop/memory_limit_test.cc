@@ -4,7 +4,7 @@
 #include <fstream>
 
 #include "tests/catch.h"
-#include "tests/unit/daemon/temporary_folder.h"
+#include "tests/support/temporary_folder.h"
 
 using namespace hearsay;
 using namespace hearsay::host;

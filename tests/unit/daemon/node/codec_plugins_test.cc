@@ -8,7 +8,7 @@
 #include "daemon/loop/startup_error.h"
 #include "os/log.h"
 #include "tests/catch.h"
-#include "tests/unit/daemon/temporary_folder.h"
+#include "tests/support/temporary_folder.h"
 #include "wire/codec_plugin.h"
 #include "wire/sample_frames.h"
 

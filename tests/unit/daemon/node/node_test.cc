@@ -8,7 +8,7 @@
 #include "daemon/node/findings.h"
 #include "os/log.h"
 #include "tests/catch.h"
-#include "tests/unit/daemon/temporary_folder.h"
+#include "tests/support/temporary_folder.h"
 
 using namespace hearsay;
 using namespace hearsay::host;
