@@ -350,8 +350,8 @@ Failure hearsay_client::make_ready(const Deadline& deadline) {
 Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrupted) {
     if (!connection.is_ours()) listening.let_go_of_values();
     lose_questions();
+    Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
     while (true) {
-        Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
         // So it does when all are taken: that is no reason to ask without a pause.
         if (!reconnects || Clock::now() - opened_at >= kPause) {
             opened_at = Clock::now();

@@ -231,6 +231,9 @@ private:
     void take_turn() {
         const auto members = static_cast<int>(at_once_ == 0 ? members_.size() : 0);
         next_turn_ = Clock::now() + std::clamp(members * kTurnPerMember, kTurn, kRetry);
+        // The time to meet the others counts from the daemon's return.
+        if (ask_all_at_ && client_.fd() < 0 && Clock::now() < daemon_lost_at_ + kLostAfter)
+            ask_all_at_ = Clock::now() + kDaemonBack;
         if (ask_all_at_ && Clock::now() >= *ask_all_at_) {
             ask_all();
             ask_all_at_.reset();
@@ -295,8 +298,10 @@ private:
         const std::string question = item.id;
         if (item.kind == HEARSAY_ASKED) {
             // Our own daemon was restarted, and has to meet the others first.
-            if (to_all_.erase(question) > 0 && std::string_view(item.event) == "lost")
-                ask_all_at_ = Clock::now() + kDaemonBack;
+            if (to_all_.erase(question) > 0 && std::string_view(item.event) == "lost") {
+                daemon_lost_at_ = Clock::now();
+                ask_all_at_ = daemon_lost_at_ + kDaemonBack;
+            }
             for (auto& [id, host] : hosts_)
                 if (host.question == question) miss(host, "gone", "");
         }
@@ -406,6 +411,7 @@ private:
     std::set<std::string> changed_;
     std::set<std::string> to_all_;  // open questions that find out who is meant
     std::optional<Clock::time_point> ask_all_at_;
+    Clock::time_point daemon_lost_at_;
     Clock::time_point began_ = Clock::now();
     Clock::time_point members_read_at_;
     Clock::time_point next_turn_;

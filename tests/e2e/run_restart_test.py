@@ -2,6 +2,7 @@
 import concurrent.futures
 import json
 import signal
+import time
 import unittest
 import unittest.mock
 
@@ -41,7 +42,7 @@ class Restarts(RunCase):
                 self.assertEqual(sorted(results()), [("beta", status), ("gamma", status)])
         self.assertEqual(sorted(self.written()), sorted(["beta", "gamma"] * len(self.askers)), "once for each asker")
 
-    def restart_in_question(self, number, *words, is_second=False, **options):
+    def restart_in_question(self, number, *words, is_second=False, downtime=0, **options):
         """The test answers in the place of gamma's service, and leaves the question open."""
         self.services["gamma"].stop()
         with self.gamma.api() as api:
@@ -54,11 +55,12 @@ class Restarts(RunCase):
                     api.next_event("question")
             self.a.stop(number)
         self.services["gamma"].start()
+        time.sleep(downtime)
         self.restart(number)
         self.assert_results("ok")
 
     def test_in_the_first_question(self):
-        self.restart_in_question(signal.SIGTERM)
+        self.restart_in_question(signal.SIGTERM, downtime=12)  # longer than a request waits
 
     def test_in_the_first_question_of_a_run_for_later(self):
         self.restart_in_question(signal.SIGKILL, "--later", "2h", later=7200)
