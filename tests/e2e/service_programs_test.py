@@ -34,6 +34,10 @@ class Options(Case):
                     self.assertIn(text, done.stderr if code else done.stdout)
                     self.assertEqual(done.stdout if code else done.stderr, "")
 
+    def test_no_service_contains_the_command(self):
+        self.assertTrue(b"N3CLI" in (BUILD / "client/hearsay").read_bytes(), "the mangled namespace of its parser")
+        self.assertEqual([name for name, program in PROGRAMS.items() if b"N3CLI" in program.read_bytes()], [])
+
     def test_the_socket_is_named_in_either_form(self):
         host = self.daemon("alpha")
         for name, words in (("handlers", service_words(host, "handlers")), ("files", [PROGRAMS["files"]]),

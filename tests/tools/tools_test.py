@@ -26,6 +26,28 @@ class InFolder(unittest.TestCase):
         return done.returncode, done.stdout
 
 
+class Layers(InFolder):
+    def test_what_goes_against_the_layers_is_refused(self):
+        for name, line, refusal in (("cli/a.cc", '#include "client/hearsay.h"', ""),
+                                    ("client/a.cc", '#include "cli/verbs.h"', "client may not include cli"),
+                                    ("cli/a.cc", "int pid = fork();", "only os/process/ may call fork()"),
+                                    ("addons/a.cc", "", "missing in MAY_INCLUDE")):
+            with self.subTest(name, line=line):
+                self.write(name, line)
+                code, said = self.call(sys.executable, TOOLS.parent / "tidy.py")
+                (self.folder / name).unlink()
+                self.assertEqual(code, int(bool(refusal)))
+                self.assertIn(refusal, said)
+
+    def test_a_rule_that_would_allow_a_cycle_is_refused(self):
+        rules = (TOOLS.parent / "tidy.py").read_text()
+        for rule in ('"client/top": {"addons/files/local", "platform"}', '"addons/duties/top": {"addons/web"}'):
+            self.write("tidy.py", rules.replace("MAY_INCLUDE = {", "MAY_INCLUDE = {" + rule + ","))
+            code, said = self.call(sys.executable, "tidy.py")
+            self.assertEqual(code, 1)
+            self.assertIn("may not include each other", said)
+
+
 class Runner(InFolder):
     def run_tests(self, *words, build="true", cmake="", **tests):
         self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"

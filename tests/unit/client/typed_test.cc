@@ -228,6 +228,13 @@ TEST_CASE("a payload that begins with a dash is told where to stand") {
     CHECK(asked("publish t --lifetime 5s -- -x", R"("ok":true,"message":"a/0")")["size"] == 2);
 }
 
+TEST_CASE("1M on the command line is one minute, with a warning") {
+    CHECK(asked("publish t x --lifetime 1M", R"("ok":true,"message":"a/0")")["lifetime"] == 60);
+    CHECK_THAT(run("publish t x --lifetime 1M --socket /nowhere").err,
+               Catch::Contains("--lifetime: \"1M\" is read as minutes"));
+    CHECK_THAT(run("publish t x --lifetime 1m --socket /nowhere").err, !Catch::Contains("minutes"));
+}
+
 TEST_CASE("two tags in one word are told how to be written") {
     const Outcome outcome = run("tags set role=db,zone=b --socket /nowhere");
     CHECK(outcome.exit_code == 2);
