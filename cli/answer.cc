@@ -44,14 +44,15 @@ void answer(const Globals& globals, const AnswerOptions& options) {
 void add_answer(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<AnswerOptions>();
     CLI::App& verb =
-        *app.add_subcommand("answer", "Answer questions of any host with what a command prints");
+        *app.add_subcommand("answer", "Reply to requests with the output of a command");
     verb.add_option("TOPIC", options->topics,
                     "Topics; * stands for any run of characters, ? for one (quote them)")
         ->required();
-    verb.add_option("--exec-jobs", options->jobs, "So many at once at most (4)")
+    verb.add_option("--exec-jobs", options->jobs, "Maximum number of parallel commands (4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N");
-    add_command(verb, "--exec", options->command, "Run this for each, without a shell; stands last")
+    add_command(verb, "--exec", options->command,
+                "Run this for each request, without a shell; must come last")
         ->required();
     on_run(verb, options, [&globals](const AnswerOptions& chosen) { answer(globals, chosen); });
 }

@@ -167,12 +167,13 @@ void ask(const Globals& globals, const AskOptions& options) {
 
 void add_ask(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<AskOptions>();
-    CLI::App& verb = *app.add_subcommand("ask", "Ask all hosts, or some, and show what each says");
+    CLI::App& verb =
+        *app.add_subcommand("ask", "Send a request to all hosts, or some, and show each reply");
     verb.add_option("TOPIC", options->topic, "What it is about: 1 to 255 bytes")->required();
     verb.add_option("TEXT", options->question,
-                    "More of the question, at most 1 MiB; -: read it from standard input");
+                    "The payload, at most 1 MiB; -: read it from standard input");
     add_to_option(verb, options->to);
-    add_duration(verb, "--timeout", options->timeout, "For how long a host may be silent (10s)");
+    add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });
 }

@@ -33,6 +33,22 @@ std::string token_is_seen() {
            "history";
 }
 
+void group_verbs(CLI::App& app) {
+    constexpr std::pair<const char*, const char*> kGroups[] = {
+        {"Monitoring", "status top doctor metrics check"},
+        {"Membership", "members links ping tags events network connect disconnect forget wait"},
+        {"Messaging", "publish subscribe kept withdraw ask answer"},
+        {"Remote execution", "run handlers"},
+        {"Key-value store", "set get unset"},
+        {"Service discovery and failover", "services duties once hold"},
+        {"File distribution", "share files"},
+        {"This host", "key leave version config reload"}};
+    for (const auto& [group, verbs] : kGroups) {
+        std::istringstream names(verbs);
+        for (std::string name; names >> name;) app.get_subcommand(name)->group(group);
+    }
+}
+
 void build(CLI::App& app, Globals& globals) {
     app.name("hearsay");
     app.set_version_flag("--version", std::string("hearsay ") + config::kVersion);
@@ -71,6 +87,7 @@ void build(CLI::App& app, Globals& globals) {
     add_wait(app, globals);
     add_check(app, globals);
     add_complete(app, globals);
+    group_verbs(app);
 }
 
 std::vector<const CLI::App*> verbs_of(const CLI::App& app) {
@@ -88,6 +105,19 @@ std::string suggestion(const CLI::App& app, const std::string& word) {
     for (const CLI::App* const verb : verbs_of(app))
         if (!verb->get_group().empty()) names.push_back(verb->get_name());  // not the hidden ones
     return config::did_you_mean(word, std::vector<std::string_view>(names.begin(), names.end()));
+}
+
+// For a verb of comparable tools: ours. Else empty.
+std::string suggestion_by_meaning(const std::string& word) {
+    constexpr std::pair<std::string_view, const char*> kSynonyms[] = {
+        {"exec", R"("run")"},
+        {"kv", R"("set", "get" or "unset")"},
+        {"lock", R"("hold" or "once")"},
+        {"nodes", R"("members")"},
+        {"revoke", R"("network ban" or "network role --remove")"}};
+    for (const auto& [theirs, ours] : kSynonyms)
+        if (word == theirs) return std::string(" (did you mean ") + ours + "?)";
+    return "";
 }
 
 // For a verb that stands below another: "ban" is "network ban".
@@ -158,10 +188,10 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
         const CLI::App* const next = verb_named(*level, word);
         if (next == nullptr) {
             const std::string serf = level == &app ? in_place_of_serf(word) : "";
-            const std::string below =
-                level == &app && serf.empty() ? suggestion_below(app, word) : "";
-            return {level, "there is no verb \"" + printable(word) + "\"" +
-                               (below.empty() ? suggestion(*level, word) : below) + serf};
+            std::string hint = suggestion_by_meaning(word);
+            if (hint.empty() && level == &app && serf.empty()) hint = suggestion_below(app, word);
+            if (hint.empty()) hint = suggestion(*level, word);
+            return {level, "there is no verb \"" + printable(word) + "\"" + hint + serf};
         }
         level = next;
     }
@@ -275,7 +305,7 @@ int finish(int exit_code) {
 int run_command(int count, char** arguments) {
     Globals globals;
     globals.decide_installation();  // for mistakes in the arguments
-    CLI::App app("Publish to, listen to and look after the hearsay daemon of this host.");
+    CLI::App app("Use and administer a hearsay network through the daemon of this host.");
     build(app, globals);
     unguard(app);
     std::vector<std::string> words(arguments + 1, arguments + count);

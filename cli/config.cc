@@ -264,7 +264,7 @@ void add_config(CLI::App& app, Globals& globals) {
     parent.require_subcommand(1);
 
     auto check_options = std::make_shared<ConfigOptions>();
-    CLI::App& check_verb = *parent.add_subcommand("check", "Read the files and tell every problem");
+    CLI::App& check_verb = *parent.add_subcommand("check", "Validate the configuration files");
     check_verb.add_option("FILE", check_options->file, usual_file());
     add_json_flag(check_verb, check_options->is_json);
     on_run(check_verb, check_options, check);
@@ -278,7 +278,7 @@ void add_config(CLI::App& app, Globals& globals) {
            [&globals](const ConfigOptions& chosen) { show(globals, chosen); });
 
     auto reload_options = std::make_shared<ConfigOptions>();
-    CLI::App& reload_verb = *app.add_subcommand("reload", "Let the daemon read its files again");
+    CLI::App& reload_verb = *app.add_subcommand("reload", "Reload the configuration of the daemon");
     add_json_flag(reload_verb, reload_options->is_json);
     on_run(reload_verb, reload_options,
            [&globals](const ConfigOptions& chosen) { reload(globals, chosen); });

@@ -79,7 +79,7 @@ void show_version(const Globals& globals, const ControlOptions& options) {
 
 void add_control(CLI::App& app, Globals& globals) {
     auto connect = std::make_shared<ControlOptions>();
-    CLI::App& connect_verb = *app.add_subcommand("connect", "Dial a host by its address");
+    CLI::App& connect_verb = *app.add_subcommand("connect", "Connect to a host by its address");
     connect_verb.add_option("ADDRESS", connect->target, "HOST or HOST:PORT")->required();
     on_run(connect_verb, connect,
            [&globals](const ControlOptions& chosen) { connect_to(globals, chosen); });
@@ -97,7 +97,7 @@ void add_control(CLI::App& app, Globals& globals) {
 
     auto forget = std::make_shared<ControlOptions>();
     CLI::App& forget_verb =
-        *app.add_subcommand("forget", "Take a member that is gone for good out of the lists");
+        *app.add_subcommand("forget", "Remove a decommissioned host from the member list");
     forget_verb.add_option("MEMBER", forget->target, "Its name, key, or the beginning of its key")
         ->required();
     on_run(forget_verb, forget, [&globals](const ControlOptions& chosen) {
@@ -114,11 +114,12 @@ void add_control(CLI::App& app, Globals& globals) {
 
     auto leave = std::make_shared<ControlOptions>();
     CLI::App& leave_verb =
-        *app.add_subcommand("leave", "Say goodbye and stop the daemon until it is started again");
+        *app.add_subcommand("leave", "Stop the daemon cleanly; the host stays a member");
     on_run(leave_verb, leave, [&globals](const ControlOptions&) { Visit(globals).ask("leave"); });
 
     auto version = std::make_shared<ControlOptions>();
-    CLI::App& version_verb = *app.add_subcommand("version", "Of this command and of the daemon");
+    CLI::App& version_verb =
+        *app.add_subcommand("version", "Show the versions of this command and the daemon");
     add_json_flag(version_verb, version->is_json);
     on_run(version_verb, version,
            [&globals](const ControlOptions& chosen) { show_version(globals, chosen); });

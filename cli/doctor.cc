@@ -106,8 +106,7 @@ void diagnose(const Globals& globals, const DoctorOptions& options) {
 
 void add_doctor(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<DoctorOptions>();
-    CLI::App& verb = *app.add_subcommand(
-        "doctor", "Find out why hosts do not find each other, and what mends it");
+    CLI::App& verb = *app.add_subcommand("doctor", "Troubleshoot this host and suggest fixes");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const DoctorOptions& chosen) { diagnose(globals, chosen); });
 }

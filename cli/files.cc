@@ -214,12 +214,12 @@ void list_files(Visit& visit, const Globals& globals, bool is_json) {
 
 void add_share(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<ShareOptions>();
-    CLI::App& verb = *app.add_subcommand("share", "Give a file or folder to all hosts, or some");
-    verb.add_option("FILE", options->path, "The file or folder")->required();
+    CLI::App& verb = *app.add_subcommand("share", "Send a file or directory to all hosts, or some");
+    verb.add_option("FILE", options->path, "The file or directory")->required();
     add_to_option(verb, options->to);
     add_duration(verb, "--lifetime", options->lifetime,
-                 "For how long hosts that are off can get it (7d)");
-    verb.add_option("--as", options->name, "The name it lands under")->type_name("NAME");
+                 "How long offline hosts can still fetch it (7d)");
+    verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
     verb.add_flag("--no-wait", options->is_detached, "End as soon as it is on its way");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {

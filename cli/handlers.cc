@@ -95,7 +95,7 @@ void show_handlers(const Globals& globals, const HandlersOptions& options) {
 void add_handlers(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<HandlersOptions>();
     CLI::App& verb = *app.add_subcommand(
-        "handlers", "What runs for messages on this host, how it ended and what waits");
+        "handlers", "List the handlers of this host, with their results and queues");
     add_json_flag(verb, options->is_json);
     verb.add_option("--file", options->file, "Read this status instead of that of the service")
         ->type_name("FILE");

@@ -208,41 +208,40 @@ KeepingVerb add_verb(CLI::App& network, Globals& globals, const char* name, cons
 
 void add_keeping(CLI::App& network, Globals& globals) {
     const char* const host = "Its name, key, or the beginning of its key";
-    const KeepingVerb out =
-        add_verb(network, globals, "ban", "Put a host out, everywhere and at once", ban);
+    const KeepingVerb out = add_verb(network, globals, "ban", "Revoke a host on all members", ban);
     out.app.add_option("HOST", out.options.host, host)->required();
-    out.app.add_flag("--yes", out.options.is_sure, "Also this host, which keeps the network");
+    out.app.add_flag("--yes", out.options.is_sure,
+                     "Confirm banning this host, which holds the admin key");
     const KeepingVerb back =
-        add_verb(network, globals, "unban", "Let a banned host in again", accept);
+        add_verb(network, globals, "unban", "Admit a banned host again", accept);
     back.app.add_option("HOST", back.options.host, host)->required();
-    const KeepingVerb in = add_verb(network, globals, "accept", "Let in a host that waits", accept);
+    const KeepingVerb in = add_verb(network, globals, "accept", "Admit a host that waits", accept);
     in.app.add_option("HOST", in.options.host, host)->required();
 
-    const KeepingVerb role =
-        add_verb(network, globals, "role", "Give hosts a role, or take it", set_role);
+    const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);
     role.app.add_option("ROLE", role.options.role, "1 to 32 characters of a-z 0-9 -")->required();
     role.app.add_option("HOST", role.options.hosts, "Any number of them")->required();
-    role.app.add_flag("--remove", role.options.is_removed, "Take it from them");
+    role.app.add_flag("--remove", role.options.is_removed, "Revoke the role");
 
     const KeepingVerb rule =
-        add_verb(network, globals, "allow", "Who may publish on a topic: these roles only", allow);
+        add_verb(network, globals, "allow", "Restrict publishing on a topic to roles (ACL)", allow);
     rule.app.add_option("TOPIC", rule.options.topic, "Or a pattern with * and ?")->required();
     rule.app.add_option("ROLE", rule.options.roles, "Any number of them");
-    rule.app.add_flag("--everyone", rule.options.is_for_everyone, "Lift the rule");
+    rule.app.add_flag("--everyone", rule.options.is_for_everyone, "Remove the restriction");
 
     const KeepingVerb rules =
         add_verb(network, globals, "rules",
-                 "Who belongs, who waits, who is out, and who may say what", show_rules);
+                 "List admitted, waiting and banned hosts, roles and topic ACLs", show_rules);
     add_json_flag(rules.app, rules.options.is_json);
 
     const KeepingVerb key =
-        add_verb(network, globals, "keeper", "Which key keeps the network", keeper);
+        add_verb(network, globals, "keeper", "Show or manage the admin key of the network", keeper);
     key.app.add_option("STEP", key.options.step, "create, follow, export, import")
         ->check(CLI::IsMember({"create", "follow", "export", "import"}));
     key.app.add_option("KEY", key.options.key, "With follow: the key to follow");
     key.app
         .add_flag("--recover", key.options.is_recovery,
-                  "Keep the network here, by its recovery line")
+                  "Restore the admin key here from its recovery line")
         ->excludes("STEP");
     add_json_flag(key.app, key.options.is_json);
 }

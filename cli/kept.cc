@@ -88,13 +88,14 @@ void withdraw(const Globals& globals, const KeptOptions& options) {
 
 void add_kept(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<KeptOptions>();
-    CLI::App& listing = *app.add_subcommand("kept", "Messages that wait for hosts that are off");
+    CLI::App& listing =
+        *app.add_subcommand("kept", "List durable messages that wait for offline hosts");
     listing.add_option("TOPIC", options->topics, "Only these; * stands for any run of characters")
         ->transform(typed_text);
     add_json_flag(listing, options->is_json);
     on_run(listing, options, [&globals](const KeptOptions& chosen) { list_kept(globals, chosen); });
 
-    CLI::App& ending = *app.add_subcommand("withdraw", "End a kept message before its time");
+    CLI::App& ending = *app.add_subcommand("withdraw", "Cancel a kept message before it expires");
     CLI::Option* const ids = ending.add_option("ID", options->ids, "As `hearsay kept` shows it");
     ending.add_option("--topic", options->topics, "All that this host has published there")
         ->type_name("TOPIC")

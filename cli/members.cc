@@ -109,7 +109,7 @@ void watch_members(const Globals& globals) {
 
 void add_members(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<MembersOptions>();
-    CLI::App& members = *app.add_subcommand("members", "Who is in the network");
+    CLI::App& members = *app.add_subcommand("members", "List the hosts in the network");
     CLI::Option* const json = add_json_flag(members, options->is_json);
     members.add_flag("--watch", options->is_watch, "Keep showing them")->excludes(json);
     add_reconnect_flag(members, options->reconnects)->needs("--watch");

@@ -30,7 +30,8 @@ void print_metrics(const Globals& globals) {
 }  // namespace
 
 void add_metrics(CLI::App& app, Globals& globals) {
-    CLI::App& verb = *app.add_subcommand("metrics", "Figures of this host for Prometheus");
+    CLI::App& verb =
+        *app.add_subcommand("metrics", "Print the metrics of this host for Prometheus");
     verb.callback([&globals] { print_metrics(globals); });
 }
 

@@ -141,10 +141,11 @@ void leave(const Globals& globals, const NetworkOptions&) {
 }  // namespace
 
 void add_network(CLI::App& app, Globals& globals) {
-    CLI::App& parent = *app.add_subcommand("network", "Create, join and look after the network");
+    CLI::App& parent =
+        *app.add_subcommand("network", "Create or join a network, and control access to it");
     parent.require_subcommand(1);
     NetworkOptions* options = nullptr;
-    add(parent, globals, "create", "Begin a network and print its token", create, &options, true)
+    add(parent, globals, "create", "Create a network and print its token", create, &options, true)
         .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
         ->required();
     add(parent, globals, "open", "Join the open network of a name, which anybody can", open,
@@ -161,17 +162,19 @@ void add_network(CLI::App& app, Globals& globals) {
     CLI::App& printing = add(parent, globals, "token", "Print the token: whoever has it can join",
                              token, &options, true);
     CLI::Option* fresh =
-        printing.add_flag("--new", options->is_new, "An invitation; the ones before end");
-    printing.add_option("--role", options->roles, "Of whoever joins with it")
+        printing.add_flag("--new", options->is_new, "Create an invitation and revoke earlier ones");
+    printing.add_option("--role", options->roles, "Role of the hosts that join with it")
         ->type_name("ROLE")
         ->needs(fresh);
-    add_duration(printing, "--expires", options->expires, "It ends by itself, like 2d")
+    add_duration(printing, "--expires", options->expires, "Expire after this time, such as 2d")
         ->needs(fresh);
     printing
-        .add_flag("--passing", options->is_passing, "Who joins with it is not listed once gone")
+        .add_flag("--passing", options->is_passing,
+                  "Ephemeral: hosts that join with it are not listed once gone")
         ->needs(fresh);
     add(parent, globals, "show", "The network of this host", show_network, &options, true);
-    add(parent, globals, "leave", "Forget the network; the daemon stays", leave, &options, false);
+    add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
+        false);
     add_rotate(parent, globals);
     add_keeping(parent, globals);
 }

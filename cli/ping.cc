@@ -108,14 +108,14 @@ void ping(const Globals& globals, const PingOptions& options) {
 
 void add_ping(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<PingOptions>();
-    CLI::App& verb = *app.add_subcommand("ping", "Measure the round trip to a member");
+    CLI::App& verb = *app.add_subcommand("ping", "Measure the latency to a member");
     verb.add_option("MEMBER", options->member,
                     "Its name, address, key, or the beginning of its key")
         ->required();
     verb.add_option("--count", options->count, "How many times (3)")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
-    add_duration(verb, "--interval", options->interval, "Pause between two (1s)");
+    add_duration(verb, "--interval", options->interval, "Time between pings (1s)");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PingOptions& chosen) { ping(globals, chosen); });
 }

@@ -248,8 +248,8 @@ void add_publish(CLI::App& app, Globals& globals) {
         ->excludes(payload);
     add_to_option(verb, options->to);
     add_duration(verb, "--lifetime", options->lifetime,
-                 "1s to 30d; over 1h every host keeps it on disk for those that are off");
-    verb.add_flag("--no-wait", options->is_no_wait, "Be refused at once when there is no room");
+                 "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
+    verb.add_flag("--no-wait", options->is_no_wait, "Fail at once when the queue is full");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         publish_options(chosen);  // says what is wrong with them before the daemon is needed

@@ -161,7 +161,7 @@ void add_rotate(CLI::App& network, Globals& globals) {
     CLI::Option* step =
         verb.add_option("STEP", options->step, "By hand, with tokens: add, promote, finish")
             ->check(CLI::IsMember({"add", "promote", "finish"}));
-    add_duration(verb, "--wait", options->wait, "So long for hosts that are away (30s)")
+    add_duration(verb, "--wait", options->wait, "How long to wait for offline hosts (30s)")
         ->excludes(step);
     verb.add_flag("--force", options->is_forced, "Also if hosts are cut off by it");
     add_json_flag(verb, options->is_json);

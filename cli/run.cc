@@ -275,17 +275,17 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
 void add_run(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<RunOptions>();
     CLI::App& verb =
-        *app.add_subcommand("run", "Run a command on all hosts, or some, and name who did not");
+        *app.add_subcommand("run", "Run a command on all hosts, or some, and report each result");
     CLI::Option* const command =
         add_command(verb, "COMMAND", options->command,
-                    "The program and its words, without a shell; stands last");
+                    "The program and its arguments, without a shell; must come last");
     add_to_option(verb, options->to);
     CLI::Option* const later =
         add_duration(verb, "--later", options->later,
-                     "Hosts that are off run it if they are back in this time: 1h to 30d")
+                     "Offline hosts run it if they return within this time: 1h to 30d")
             ->needs(command);
     verb.add_option("--at-once", options->at_once,
-                    "So many hosts at a time; stops at the first failure")
+                    "Rolling: N hosts at a time; stops at the first failure")
         ->check(CLI::Range(1, 100'000))
         ->type_name("N")
         ->needs(command)
@@ -294,7 +294,7 @@ void add_run(CLI::App& app, Globals& globals) {
                  "End it after this time (what each host allows)")
         ->needs(command);
     CLI::Option* const results =
-        verb.add_option("--results", options->results, "Show how an earlier run stands")
+        verb.add_option("--results", options->results, "Show the results of an earlier run")
             ->type_name("ID")
             ->excludes(command);
     verb.add_option("--stop", options->stop, "End an earlier run everywhere")

@@ -148,8 +148,10 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
                       int (*run)(const DutyOptions&, platform::DaemonWatcher&)) {
     auto options = std::make_shared<DutyOptions>();
     verb.footer(kNoLock);
-    verb.add_option("NAME", options->duty.name, "Of the duty, the same on all hosts")->required();
-    verb.add_option("COMMAND", options->duty.command, "With its words, behind --; no shell")
+    verb.add_option("NAME", options->duty.name, "Name of the duty, the same on all hosts")
+        ->required();
+    verb.add_option("COMMAND", options->duty.command,
+                    "The program and its arguments, after --; no shell")
         ->required();
     verb.add_option("--prefer", options->duty.preferred,
                     "This host or @role if it can; of several, the first")
@@ -157,7 +159,7 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
         ->allow_extra_args(false)
         ->delimiter(',');
     verb.add_option("--among", options->duty.among,
-                    "So many hosts have this line: only where more than half of them are seen")
+                    "Number of candidate hosts; run only while a majority of them is reachable")
         ->check(CLI::Range(1, 4096))
         ->type_name("N");
     on_run(verb, options, [&globals, run](const DutyOptions& chosen) {
@@ -185,16 +187,16 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
 }  // namespace
 
 void add_services(CLI::App& app, Globals& globals) {
-    add_listing(*app.add_subcommand("services", "Who offers what, and why somebody does not"),
-                globals, {services::kServiceKeys, services::services_json, services_text});
-    add_listing(*app.add_subcommand("duties", "Who holds what, who waits, who ran what last"),
+    add_listing(*app.add_subcommand("services", "List services and their health"), globals,
+                {services::kServiceKeys, services::services_json, services_text});
+    add_listing(*app.add_subcommand("duties", "List duties: holders, standbys and last runs"),
                 globals, {duties::kDutyKeys, duties::duties_json, duties_text});
     CLI::App& once =
         *app.add_subcommand("once", "Of all hosts that call this now, one runs the command");
     add_duration(once, "--within", add_duty(once, globals, run_once).within,
-                 "Calls so near each other count as one (30s)");
+                 "Calls within this time count as one (30s)");
     CLI::App& hold =
-        *app.add_subcommand("hold", "One host runs the command, the next when that one fails");
+        *app.add_subcommand("hold", "Keep a command running on one host, with failover");
     add_duration(hold, "--grace", add_duty(hold, globals, run_hold).grace,
                  "From SIGTERM to SIGKILL when the duty is lost (10s)");
 }

@@ -154,7 +154,7 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
 void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
     CLI::Option* const json = add_json_flag(verb, options.is_json);
     json->description("One JSON object a line, for programs");
-    verb.add_option("--count", options.count, "End after so many")
+    verb.add_option("--count", options.count, "Exit after N items")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
         ->type_name("N");
     add_duration(verb, "--timeout", options.timeout,
@@ -165,11 +165,12 @@ void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
                         "Run this for each, without a shell: words may be quoted")
             ->type_name("COMMAND")
             ->excludes(json);
-    verb.add_option("--exec-jobs", options.exec_jobs, "So many at once at most (4)")
+    verb.add_option("--exec-jobs", options.exec_jobs, "Maximum number of parallel commands (4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N")
         ->needs(exec);
-    add_duration(verb, "--exec-timeout", options.exec_timeout, "End what takes longer (30s)")
+    add_duration(verb, "--exec-timeout", options.exec_timeout,
+                 "Stop a command that takes longer (30s)")
         ->needs(exec);
 }
 
@@ -236,13 +237,13 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         ->excludes("--exec");
     raw->excludes("--exec");
     add_duration(verb, "--since", options->since,
-                 "First what this host got after a message, in the last while, or since a time")
+                 "First replay what arrived after a message, within a duration, or since a time")
         ->type_name("ID|DURATION|TIME");
     verb.add_flag("--ordered", options->is_ordered,
                   "Each publisher's messages in the order it published them");
     verb.add_flag("--follow", options->follow,
-                  "Outlive the daemon, miss nothing and repeat nothing; with =NAME also when this "
-                  "is started again");
+                  "Resume after a daemon restart without loss or duplicates; with =NAME also after "
+                  "a restart of this command");
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);
         const hearsay_subscribe_options how = subscribe_options(chosen);

@@ -68,9 +68,9 @@ void add_tags(CLI::App& app, Globals& globals) {
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
     change(tags, globals, "set", "tags.set", "TAG",
-           "Set tags until the daemon ends or reloads others");
+           "Set tags until a restart, or a reload that changes them");
     change(tags, globals, "remove", "tags.remove", "KEY",
-           "Remove tags until the daemon ends or reloads others");
+           "Remove tags until a restart, or a reload that changes them");
 }
 
 }  // namespace hearsay::client

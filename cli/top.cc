@@ -221,11 +221,10 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
 
 void add_top(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<TopOptions>();
-    CLI::App& verb =
-        *app.add_subcommand("top", "Rates by topic and link, and what is refused, as they change");
+    CLI::App& verb = *app.add_subcommand("top", "Live throughput by topic and link, and refusals");
     verb.add_option("--count", options->count, "End after so many views; off a terminal, 1")
         ->type_name("N");
-    add_duration(verb, "--interval", options->interval, "Over which rates are taken (1s)");
+    add_duration(verb, "--interval", options->interval, "Sampling interval (1s)");
     add_reconnect_flag(verb, options->reconnects);
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const TopOptions& chosen) {

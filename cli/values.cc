@@ -203,21 +203,22 @@ void unset(const Globals& globals, const SetOptions& options) {
 
 void add_values(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SetOptions>();
-    CLI::App& setting =
-        *app.add_subcommand("set", "Leave a value for all hosts, also those that come later");
+    CLI::App& setting = *app.add_subcommand(
+        "set", "Set a value that all hosts can read, also those that join later");
     setting.add_option("KEY", options->key, "1 to 255 bytes, such as db/primary")->required();
     setting
         .add_option("VALUE", options->value,
                     "Text, with the key at most 900 bytes; standard input is not read")
         ->required();
-    add_duration(setting, "--for", options->lifetime, "It ends after this time");
+    add_duration(setting, "--for", options->lifetime, "TTL: it expires after this time");
     add_json_flag(setting, options->is_json);
     add_command(setting, "--while-running", options->command,
-                "Run this, and keep the value until it ends; stands last");
+                "Run this, and keep the value until it exits; must come last");
     on_run(setting, options, [&globals](const SetOptions& chosen) { set(globals, chosen); });
 
     auto get_options = std::make_shared<GetOptions>();
-    CLI::App& getting = *app.add_subcommand("get", "What hosts have set, the newest first");
+    CLI::App& getting =
+        *app.add_subcommand("get", "Read the values of all hosts, the newest first");
     getting.add_option("KEY", get_options->keys,
                        "Keys; * stands for any run of characters, ? for one (quote them)");
     getting.add_flag("--watch", get_options->is_watch, "Then each change, as it comes");
@@ -229,7 +230,7 @@ void add_values(CLI::App& app, Globals& globals) {
     on_run(getting, get_options, [&globals](const GetOptions& chosen) { get(globals, chosen); });
 
     auto unset_options = std::make_shared<SetOptions>();
-    CLI::App& unsetting = *app.add_subcommand("unset", "Take back a value of this host");
+    CLI::App& unsetting = *app.add_subcommand("unset", "Delete a value of this host");
     unsetting.add_option("KEY", unset_options->key, "What was set here")->required();
     add_json_flag(unsetting, unset_options->is_json);
     on_run(unsetting, unset_options,

@@ -37,8 +37,9 @@ class Verb:
         self.words = words
         text = subprocess.run([command, *words, "--help"], text=True, check=True,
                               capture_output=True).stdout
-        sections = dict(re.findall(r"^(\w+):\n((?:  .*\n)+)", text, re.M))
-        self.verbs = re.findall(r"^  (\w+)", sections.get("Subcommands", ""), re.M)
+        sections = dict(re.findall(r"^(\w[\w -]*):\n((?:  .*\n)+)", text, re.M))
+        self.verbs = [verb for title, lines in sections.items() if title not in ("Options", "Positionals")
+                      for verb in re.findall(r"^  (\w+)", lines, re.M)]
         self.is_half = re.search(r"^Usage: .* SUBCOMMAND$", text, re.M) is not None
         self.demanded, self.places = [], []
         for name, rest in re.findall(r"^  (\S+)(.*)", sections.get("Positionals", ""), re.M):

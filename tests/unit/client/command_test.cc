@@ -169,6 +169,16 @@ TEST_CASE("misspelt verbs get a suggestion and exit code 2") {
     CHECK(run("wait --members 2 --timeout soon").exit_code == 2);
 }
 
+TEST_CASE("the verbs of comparable tools lead to ours, and each of ours has a group") {
+    CHECK_THAT(run("exec uptime").err, Catch::Contains("mean \"run\""));
+    CHECK_THAT(run("kv put a b").err, Catch::Contains("mean \"set\""));
+    CHECK_THAT(run("lock job true").err, Catch::Contains("mean \"hold\""));
+    CHECK_THAT(run("nodes").err, Catch::Contains("mean \"members\""));
+    CHECK_THAT(run("network revoke laptop").err, Catch::Contains("mean \"network ban\""));
+    CHECK_THAT(run("--help").out,
+               Catch::Contains("Messaging:\n  publish") && !Catch::Contains("Subcommands:"));
+}
+
 TEST_CASE("a verb below another is named with that one") {
     const Outcome outcome = run("ban b");
     CHECK(outcome.exit_code == 2);
