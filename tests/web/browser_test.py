@@ -51,7 +51,7 @@ class Page(Viewed):
         c = self.daemon(three).start()
         c.call("network.join", token=a.call("network.token")["token"], seeds=[a.address()])
         eventually(lambda: "alive" in self.rows().get(three, ""), "the third to come")
-        eventually(lambda: f"{three} came" in self.browser.text("#news"), "it to be told aloud")
+        eventually(lambda: f"{three} joined" in self.browser.text("#news"), "it to be told aloud")
 
         def published():
             c.call("publish", b"v2 is out", topic="deploy")
@@ -228,7 +228,7 @@ class Many(Viewed):
         self.crowd.when_asked = "refuses"
         self.open(1280)
         eventually(lambda: self.crowd.questions, "the question")
-        self.assertIn("only they know", self.browser.text("#legend"))
+        self.assertIn("have not reported", self.browser.text("#legend"))
         own, others = (self.browser.run(f"return document.querySelector('#picture .{kind}')"
                                         ".getAttribute('d').split('M').length - 1")
                        for kind in ("own", "others"))

@@ -112,9 +112,9 @@ const members = new Table(byId("members-table"), "Members of the network", [
   { name: "State", value: (m) => m.state,
     show: (cell, m) => cell.append(make("span", { class: "state " + m.state }, m.state)) },
   { name: "Address", value: (m) => m.address, show: showAddress },
-  { name: "Round trip", number: true, value: (m) => m.rtt,
+  { name: "Latency", number: true, value: (m) => m.rtt,
     show: (cell, m) => cell.append(m.self ? "–" : roundTrip(m.rtt)) },
-  { name: "For", number: true, wide: true, value: (m) => m.age,
+  { name: "Duration", number: true, wide: true, value: (m) => m.age,
     show: (cell, m) => cell.append(span(m.age)) },
 ], 0, false);
 
@@ -205,15 +205,15 @@ function showFigures(state) {
   const figures = [
     ["Members alive", alive, alive < state.members.length ? " of " + state.members.length : ""],
     ["Links of this host", links, ""],
-    ["Messages received", count(Math.round(rates.messages_delivered * 10) / 10), " a second"],
-    ["Messages published here", count(Math.round(rates.messages_published * 10) / 10), " a second"],
-    ["Traffic in and out", bytes(rates.bytes_received + rates.bytes_sent), " a second"],
+    ["Messages received", count(Math.round(rates.messages_delivered * 10) / 10), " per second"],
+    ["Messages published here", count(Math.round(rates.messages_published * 10) / 10), " per second"],
+    ["Traffic in and out", bytes(rates.bytes_received + rates.bytes_sent), " per second"],
   ];
   byId("figures").replaceChildren(...figures.map(([name, value, more]) =>
     make("div", {}, make("dt", {}, name), make("dd", {}, String(value), make("small", {}, more)))));
 }
 
-const kWords = { alive: "came", suspect: "fell silent", failed: "failed", left: "left" };
+const kWords = { alive: "joined", suspect: "is suspect", failed: "failed", left: "left" };
 
 function showChanges(state) {
   const latest = state.members.filter((m) => !m.self).sort((a, b) => a.age - b.age);

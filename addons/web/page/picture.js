@@ -6,7 +6,7 @@ const kClear = 24;       // pixels around this host that links of others keep ou
 const kFew = [[], [4], [1, 4], [0, 2, 4], [0, 2, 3, 5]];  // seats in three rows
 
 const view = draw("svg",
-  { role: "listbox", "aria-label": "Members and whom they are linked with" });
+  { role: "listbox", "aria-label": "Members and their links" });
 const [othersLines, ownLines, pickedLines] = ["others", "own", "picked"].map((kind) =>
   view.appendChild(draw("path", { class: kind })));
 const hosts = new Map();  // by id: {member, node, seat, x, y, peers}; this host comes first
@@ -144,10 +144,10 @@ function told({ member, peers }) {
 }
 
 function legend() {
-  if (hosts.size < 2) return "Nobody else is known yet.";
+  if (hosts.size < 2) return "No other host is known yet.";
   if (!areLinksKnown)
-    return "Lines are links of this host. Whom the others are linked with, only they know.";
-  return "Strong lines are links of this host, fine ones those of others. " +
+    return "Lines are links of this host. The other hosts have not reported theirs.";
+  return "Thick lines are links of this host, thin ones those of others. " +
     "Choose a host to see its links.";
 }
 

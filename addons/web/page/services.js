@@ -10,9 +10,9 @@ const services = new Table(byId("services"), "Services and who offers them", [
   { name: "Service", value: (s) => s.service },
   { name: "Host", value: (s) => s.label },
   { name: "Port", number: true, value: (s) => s.port },
-  { name: "State", value: (s) => (s.well ? "well" : "out"),
+  { name: "State", value: (s) => (s.well ? "healthy" : "failing"),
     show: (cell, s) => cell.append(
-      make("span", { class: s.well ? "state" : "state failed" }, s.well ? "well" : "out"),
+      make("span", { class: s.well ? "state" : "state failed" }, s.well ? "healthy" : "failing"),
       make("div", { class: "note" }, s.why)) },
   sinceColumn,
 ], 3, false);
