@@ -2,7 +2,7 @@
 #include <sys/mman.h>
 
 #include "addons/files/local/io.h"
-#include "platform/fields.h"
+#include "config/text/timestamp.h"
 #include "tests/catch.h"
 
 namespace hearsay {
@@ -18,7 +18,7 @@ TEST_CASE("a file is written and read beyond 4 GiB", "[wide]") {
 }
 
 TEST_CASE("a date beyond 2038 is told as it is", "[wide]") {
-    CHECK_THAT(services::time_text(2'208'988'800'000), Catch::StartsWith("2040-01-01T00:00:00"));
+    CHECK_THAT(config::time_text(2'208'988'800'000), Catch::StartsWith("2040-01-01T00:00:00"));
 }
 
 }  // namespace hearsay
