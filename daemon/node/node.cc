@@ -252,7 +252,8 @@ std::optional<Refusal> Node::rotate_network(Rotation step) {
     switch (step) {
         case Rotation::add:
             if (secrets.size() >= crypto::kNetworkSecretsMax) return refusals::kTooManySecrets;
-            secrets.insert(secrets.begin() + 1, p.random.secret());
+            secrets.insert(secrets.begin() + 1,
+                           p.engine ? p.engine->draw_secret() : p.random.secret());
             break;
         case Rotation::promote:
             if (secrets.size() < 2) return refusals::kNoSecondSecret;

@@ -193,6 +193,19 @@ class Secret(Kept):
         b.call("network.join", token=token)
         self.assertNotIn("beta", self.good(a.command("network", "rotate", "finish")).stderr)
 
+    def test_no_new_secret_is_mistaken_for_the_one_that_a_host_has(self):
+        """Hosts show 8 bits of their secrets: 1 random secret in 85 would look like beta's."""
+        a, _ = self.network_of("alpha", "beta")
+        a.call("network.rotate", step="add")
+        token = a.call("network.token")["token"]
+        with a.api() as api:
+            for _ in range(100):  # with two secrets held it is 1 in 23
+                for step in ("add", "promote"):
+                    api.call("network.rotate", step=step)
+                self.assertEqual([host["secret"] for host in api.call("network.rules")["hosts"]
+                                  if host["name"] == "beta"], ["no"])
+                api.call("network.join", token=token)
+
     def test_steps_by_hand_hold_after_one_command_and_a_restart(self):
         a, = self.network_of("alpha")
         self.good(a.command("network", "rotate"))

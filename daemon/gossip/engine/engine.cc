@@ -236,6 +236,8 @@ bool Engine::is_outdated(const crypto::Network& token) const {
     return parts_->secrets.is_outdated(token);
 }
 
+crypto::Secret Engine::draw_secret() { return parts_->secrets.draw_secret(); }
+
 bool Engine::disconnect(const crypto::NodeId& member) {
     if (parts_->links.find(member) == nullptr) return false;
     parts_->disconnects.push_back(member);

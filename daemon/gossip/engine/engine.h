@@ -83,6 +83,8 @@ public:
     std::optional<crypto::Network> take_network();
     // Whether the keeper has replaced the secrets of this token by those that are held here.
     bool is_outdated(const crypto::Network& token) const;
+    // A new network secret that keeping() does not mistake for one that members have.
+    crypto::Secret draw_secret();
     // False when no such member is linked. It is not dialled again for a minute.
     bool disconnect(const crypto::NodeId& member);
     // Asks a neighbour for an answer now. One pinged event with the ticket follows, at the latest

@@ -55,6 +55,13 @@ SecretMarks marks_with(const crypto::Mac& needed, SecretPrints all) {
     return marks;
 }
 
+SecretMarks marks_in_use(const SecretPrints& held, const Membership& membership) {
+    SecretMarks shown;
+    shown.set(mark_of(held));
+    for (const auto& [id, member] : membership.all()) shown.set(member.secrets_mark());
+    return shown;
+}
+
 }  // namespace
 
 Secrets::Secrets(Core& core, Links& links, Membership& membership, Keeping& keeping, Instant now)
@@ -122,9 +129,7 @@ std::optional<Refusal> Secrets::decide(const ChangeSecret& order, Now now) {
 // one stays: who is away may have no other.
 Secrets::Prints Secrets::make_offer() {
     const Prints held = prints_of(core_.network);
-    SecretMarks shown;
-    shown.set(mark_of(held));
-    for (const auto& [id, member] : membership_.all()) shown.set(member.secrets_mark());
+    const SecretMarks shown = marks_in_use(held, membership_);
     Prints offer{held.front(), {}};
     if (held.size() > 1) offer.push_back(held.back());
     for (int tries = 0; tries < kOfferTries; ++tries) {
@@ -138,6 +143,17 @@ Secrets::Prints Secrets::make_offer() {
             break;
     }
     return offer;
+}
+
+crypto::Secret Secrets::draw_secret() {
+    Prints all = prints_of(core_.network);
+    const SecretMarks shown = marks_in_use(all, membership_);
+    all.emplace_back();
+    for (int tries = 1;; ++tries) {
+        crypto::Secret secret = core_.random.secret();
+        all.back() = print_of(secret);
+        if (tries == kOfferTries || (marks_with(all.back(), all) & shown).none()) return secret;
+    }
 }
 
 // Which a host that is a step behind may still have.

@@ -28,6 +28,8 @@ public:
     void handle_network_set(Instant now);
     // Whether the keeper has replaced the secrets of this token by those that are held here.
     bool is_outdated(const crypto::Network& token) const;
+    // One to add by hand, such that no mark of today says that a host has it. A mark has 8 bits.
+    crypto::Secret draw_secret();
     // Adds who has which.
     void describe(KeepingSnapshot& snapshot) const;
 
