@@ -53,11 +53,12 @@ class RunCourse {
 public:
     using Clock = std::chrono::steady_clock;
 
-    RunCourse(const std::string& socket, const hearsay_run_options& options)
+    RunCourse(const hearsay_client& owner, const hearsay_run_options& options)
         : to_(options.to, options.to + options.to_count),
           at_once_(options.at_once),
           order_{"start", "", (std::uint64_t{options.timeout_ms} + 999) / 1000} {
-        client_.connect(socket);
+        client_.get()->on_warning = owner.on_warning;
+        client_.connect(owner.path);
         client_.set_reconnect();
         read_members();
     }
@@ -444,7 +445,7 @@ std::shared_ptr<RunCourse> new_course(hearsay_client& handle, const hearsay_run_
     const hearsay_run_options chosen = options == nullptr ? hearsay_run_options{} : *options;
     if (!are_there(chosen.to, chosen.to_count))
         throw Error(HEARSAY_BAD_ARGUMENT, "`to` lacks a word", "");
-    return std::make_shared<RunCourse>(handle.path, chosen);
+    return std::make_shared<RunCourse>(handle, chosen);
 }
 
 }  // namespace
