@@ -139,7 +139,7 @@ class Many(Viewed):
         eventually(lambda: len(self.browser.texts("#members-table tbody tr")) == 100, "all rows")
 
     def wait_for_links(self):
-        eventually(lambda: "fine ones those of others" in self.browser.text("#legend"), "all links")
+        eventually(lambda: "thin ones those of others" in self.browser.text("#legend"), "all links")
 
     def test_each_name_can_be_read_in_the_picture(self):
         for width in WIDTHS:
