@@ -130,7 +130,7 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
  * slowed it; "": none has. */
 const char* hearsay_slowed(const hearsay_client* handle);
 
-/* To some hosts only: the `count` words of `to`, at most 16, are tags ("tier=web"), hosts (a name,
+/* To some hosts only: the `count` words of `to`, at most 16, are tags ("app=web"), hosts (a name,
  * a label, a key or how one begins) and roles that the keeper gave ("ops", or "@ops" where a host
  * has that name). Who matches one of them gets the message, and nobody else. */
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, size_t count,

@@ -85,7 +85,7 @@ public:
     bool operator()(std::vector<Tag>* field) {
         if (value_.type != ValueType::table)
             return report(value_, "expected a table of strings, found " + describe(value_) +
-                                      R"(; it is written like { role = "web" })");
+                                      R"(; it is written like { app = "web" })");
         std::vector<Tag> tags = *field;
         for (const Value& item : value_.items)
             if (item.type == ValueType::string)

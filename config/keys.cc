@@ -24,15 +24,15 @@ constexpr std::uint64_t kSocketPathSizeMax = 107;  // sun_path of unix(7), less 
 constexpr Key kKeys[] = {
     {"node", "name", Kind::text, {0, 63}, kFixed,
      [](Config& c) -> Field { return &c.node.name; },
-     "What other hosts call this one, of A-Z a-z 0-9 . _ and -. Empty: the host's name."},
+     "This host's name in the network, of A-Z a-z 0-9 . _ and -. Empty: the hostname."},
     {"node", "state_dir", Kind::text, {1, kPathSizeMax}, kFixed,
      [](Config& c) -> Field { return &c.node.state_dir; },
-     "Directory of the identity key, the network file and what is remembered between runs. An "
-     "absolute path."},
+     "Directory of the identity key, the network file and other persistent state. An absolute "
+     "path."},
     {"node", "tags", Kind::tags, {0, 16}, kReloadable,
      [](Config& c) -> Field { return &c.node.tags; },
-     "Words about this host that every member sees, such as { role = \"web\" }. A key has 1 to "
-     "32 of a-z 0-9 . _ and -, a value at most 128 bytes; all together at most 600."},
+     "Self-declared labels that every member sees, such as { app = \"web\" }. A key has 1 to 32 "
+     "of a-z 0-9 . _ and -, a value at most 128 bytes; all together at most 600."},
 
     {"network", "file", Kind::text, {0, kPathSizeMax}, kFixed,
      [](Config& c) -> Field { return &c.network.file; },
@@ -40,8 +40,8 @@ constexpr Key kKeys[] = {
      "\"network\" in node.state_dir."},
     {"network", "keeper", Kind::text, {0, 52}, kFixed,
      [](Config& c) -> Field { return &c.network.keeper; },
-     "Key of the keeper that this host follows, as hearsay network keeper prints it. Needed only "
-     "for a network that was made without one. Empty: none was named."},
+     "Public admin (keeper) key that this host trusts, as hearsay network keeper prints it. "
+     "Needed only for a network that was created without one. Empty: not set."},
 
     {"listen", "addresses", Kind::names, {1, 16}, kFixed,
      [](Config& c) -> Field { return &c.listen.addresses; },
@@ -49,65 +49,64 @@ constexpr Key kKeys[] = {
      "the host."},
     {"listen", "port", Kind::count, {0, 65535}, kFixed,
      [](Config& c) -> Field { return &c.listen.port; },
-     "UDP port. 0 takes any free one, which suits tests only."},
+     "UDP port. 0 picks a free one, for tests only."},
     {"listen", "receive_buffer", Kind::size, {64 * kKiB, 256 * kMiB}, kFixed,
      [](Config& c) -> Field { return &c.listen.receive_buffer; },
-     "Socket buffer asked of the system for datagrams not read yet. The system may grant less."},
+     "Requested size of the socket's receive buffer. The kernel may grant less."},
     {"listen", "send_buffer", Kind::size, {64 * kKiB, 256 * kMiB}, kFixed,
      [](Config& c) -> Field { return &c.listen.send_buffer; },
-     "Socket buffer asked of the system for datagrams not sent yet. The system may grant less."},
+     "Requested size of the socket's send buffer. The kernel may grant less."},
 
     {"discovery", "seeds", Kind::hosts, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.discovery.seeds; },
-     "Hosts to dial, as \"name\", \"192.0.2.1:4327\" or \"[2001:db8::1]:4327\". Names are looked "
-     "up again and again, so they may change. Needed only for hosts that no beacon reaches."},
+     "Hosts to connect to, as \"name\", \"192.0.2.1:4327\" or \"[2001:db8::1]:4327\". Names are "
+     "resolved repeatedly, so their addresses may change. Needed only for hosts that multicast "
+     "does not reach."},
     {"discovery", "beacon", Kind::flag, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.discovery.beacon; },
-     "Whether to find and be found by hosts on the same LAN, by multicast."},
+     "Whether to send and receive multicast beacons, which discover hosts on the same LAN."},
     {"discovery", "beacon_interval", Kind::duration, between(1s, 1h), kReloadable,
      [](Config& c) -> Field { return &c.discovery.beacon_interval; },
      "Time between two beacons. The first ones after start are sent faster."},
     {"discovery", "interfaces", Kind::names, {0, 64}, kReloadable,
      [](Config& c) -> Field { return &c.discovery.interfaces; },
-     "Network interfaces that carry beacons. Empty: every one that can multicast, but not lo."},
+     "Network interfaces for beacons. Empty: all that support multicast, except lo."},
     {"discovery", "remember", Kind::flag, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.discovery.remember; },
-     "Whether to dial, after a restart, the members known before it."},
+     "Whether to reconnect to known members after a restart."},
     {"discovery", "scan", Kind::ranges, {0, 16}, kReloadable,
      [](Config& c) -> Field { return &c.discovery.scan; },
-     "Ranges of addresses to try one by one, as \"10.1.2.0/24\", at most a /16 (IPv6: a /112) "
-     "each: for hosts that neither beacons nor seeds reach. 64 addresses a second are asked, at "
-     "the port this host listens on."},
+     "Address ranges to scan for hosts that neither beacons nor seeds reach, as \"10.1.2.0/24\", "
+     "each at most a /16 (IPv6: a /112). Probes 64 addresses per second, on the port that this "
+     "host listens on."},
 
     {"link", "heartbeat_interval", Kind::duration, between(50ms, 10s), kFixed,
      [](Config& c) -> Field { return &c.link.heartbeat_interval; },
-     "Longest silence towards a neighbour. At most half of link.dead_after."},
+     "Maximum time between packets to a neighbour. At most half of link.dead_after."},
     {"link", "probe_after", Kind::duration, between(50ms, 1min), kFixed,
      [](Config& c) -> Field { return &c.link.probe_after; },
-     "Silence of a neighbour after which it is probed faster. Less than link.dead_after."},
+     "A neighbour that is silent for this long is probed more often. Less than link.dead_after."},
     {"link", "dead_after", Kind::duration, between(100ms, 5min), kFixed,
      [](Config& c) -> Field { return &c.link.dead_after; },
-     "Silence of a neighbour after which the link is given up."},
+     "The link to a neighbour that is silent for this long is closed."},
 
     {"flood", "lifetime", Kind::duration, between(1s, 1h), kReloadable,
      [](Config& c) -> Field { return &c.flood.lifetime; },
-     "How long a message is passed on and kept for those who missed it, if its publisher asks "
-     "for nothing else."},
+     "Default TTL: how long a message is relayed, and stored for hosts that missed it."},
     {"flood", "clock_skew_max", Kind::duration, between(1s, 1h), kReloadable,
      [](Config& c) -> Field { return &c.flood.clock_skew_max; },
      "How far a publisher's clock may be ahead of this host's before its messages are refused."},
     {"flood", "batch_delay", Kind::duration, between(0ms, 100ms), kReloadable,
      [](Config& c) -> Field { return &c.flood.batch_delay; },
-     "How long messages that follow each other wait for company, to be signed together. The first "
-     "never waits."},
+     "How long consecutive messages wait to be signed as one batch. The first never waits."},
     {"flood", "redundancy", Kind::count, {0, 4}, kReloadable,
      [](Config& c) -> Field { return &c.flood.redundancy; },
-     "Neighbours from which each message is taken; the others only tell what they have. 1 is the "
-     "cheapest, more are quicker where datagrams are lost. 0: from all."},
+     "Number of neighbours that send this host each message; the others only announce it. 1 uses "
+     "the least bandwidth, more reduce latency under packet loss. 0: all."},
     {"flood", "rate", Kind::size, {0, 100 * kGiB}, kReloadable,
      [](Config& c) -> Field { return &c.flood.rate; },
-     "Bytes a second that this host's own messages may leave with, all copies and headers counted; "
-     "at least 8KiB. What is over it waits here. 0: no limit."},
+     "Outbound bandwidth limit for messages published on this host, including all copies and "
+     "headers; at least 8KiB per second. The excess is queued. 0: no limit."},
     {"flood", "leaf", Kind::flag, kNoBound, kFixed,
      [](Config& c) -> Field { return &c.flood.leaf; },
      "Whether this host is a leaf, for a slow or metered link. A leaf receives only flood.topics "
@@ -123,25 +122,25 @@ constexpr Key kKeys[] = {
 
     {"limits", "links", Kind::count, {1, 64}, kFixed,
      [](Config& c) -> Field { return &c.limits.links; },
-     "Neighbours at once."},
+     "Maximum number of neighbours."},
     {"limits", "members", Kind::count, {16, 65536}, kFixed,
      [](Config& c) -> Field { return &c.limits.members; },
-     "Members known at once."},
+     "Maximum number of known members."},
     {"limits", "store", Kind::size, {kMiB, 16 * kGiB}, kFixed,
      [](Config& c) -> Field { return &c.limits.store; },
-     "Memory for messages kept for those who missed them. Grows with use."},
+     "Memory for messages stored for hosts that missed them. Allocated on demand."},
     {"limits", "dedup_entries", Kind::count, {1024, 1 << 24}, kFixed,
      [](Config& c) -> Field { return &c.limits.dedup_entries; },
-     "Messages remembered so as to be delivered once. Grows with use."},
+     "Messages tracked for deduplication. Allocated on demand."},
     {"limits", "streams", Kind::count, {16, 1 << 20}, kFixed,
      [](Config& c) -> Field { return &c.limits.streams; },
-     "Publishers remembered, each counted once for every start of its daemon."},
+     "Publishers tracked; each start of a daemon counts separately."},
     {"limits", "verify_per_second", Kind::count, {100, 10'000'000}, kReloadable,
      [](Config& c) -> Field { return &c.limits.verify_per_second; },
-     "Signatures checked in a second, of all sources together."},
+     "Rate limit on signature checks, for all sources together."},
     {"limits", "publisher_rate", Kind::count, {1, 10'000'000}, kReloadable,
      [](Config& c) -> Field { return &c.limits.publisher_rate; },
-     "Batches accepted in a second of one publisher."},
+     "Rate limit for each publisher, in batches per second."},
     {"limits", "workers", Kind::count, {0, 64}, kFixed,
      [](Config& c) -> Field { return &c.limits.workers; },
      "Threads that check signatures. 0: one less than the cores, from 1 to 8."},
@@ -151,12 +150,12 @@ constexpr Key kKeys[] = {
      "Encodings of frames offered to neighbours, the preferred one first."},
     {"wire", "plugins", Kind::names, {0, 7}, kFixed,
      [](Config& c) -> Field { return &c.wire.plugins; },
-     "Shared objects with further codecs, by absolute path; wire.codecs then names those to use. "
-     "They run inside the daemon and are trusted as it is."},
+     "Codec plugins: absolute paths of shared objects. Enable them in wire.codecs. They run "
+     "inside the daemon, with its privileges."},
     {"wire", "datagram_size", Kind::count, {1200, 8192}, kFixed,
      [](Config& c) -> Field { return &c.wire.datagram_size; },
-     "Largest UDP payload sent and taken, in bytes. 1200 passes every path; larger ones are tried "
-     "on each path first, and used where they arrive."},
+     "Largest UDP payload to send and accept, in bytes. 1200 fits every path; larger sizes are "
+     "used after probing the path MTU."},
 
     {"api", "socket", Kind::text, {1, kSocketPathSizeMax}, kFixed,
      [](Config& c) -> Field { return &c.api.socket; },
@@ -173,33 +172,33 @@ constexpr Key kKeys[] = {
      "all who may use the socket."},
     {"api", "clients", Kind::count, {1, 4096}, kFixed,
      [](Config& c) -> Field { return &c.api.clients; },
-     "Connections to the socket at once. A few more are kept for root and users who have few."},
+     "Maximum concurrent connections. A few more are reserved for root and for users who have "
+     "few."},
     {"api", "subscriber_queue", Kind::size, {64 * kKiB, kGiB}, kFixed,
      [](Config& c) -> Field { return &c.api.subscriber_queue; },
-     "Memory for what one slow reader has not read yet. Beyond it messages are dropped and "
-     "counted."},
+     "Queue size for each slow subscriber. Excess messages are dropped and counted."},
 
     {"log", "level", Kind::level, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.log.level; },
-     "The least serious messages that are logged."},
+     "Minimum severity to log."},
 
     {"files", "senders", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.files.senders; },
-     "Whose files this host takes: roles that the keeper gave, keys of hosts, or \"*\" for every"
-     " member. Empty: only its own."},
+     "Whose files this host accepts: roles such as \"@ops\", host keys, or \"*\" for every "
+     "member. Empty: only its own."},
     {"files", "folder", Kind::text, {1, 900}, kReloadable,
      [](Config& c) -> Field { return &c.files.folder; },
-     "Where files land. An absolute path, which the user _hearsay-files may write to."},
+     "Destination directory. An absolute path, writable by the user _hearsay-files."},
     {"files", "room", Kind::size, {kMiB, 1024 * kTiB}, kReloadable,
      [](Config& c) -> Field { return &c.files.room; },
-     "Disk that all files may take together. While a file is replaced, both versions count."},
+     "Disk quota for all files together. While a file is replaced, both versions count."},
     {"files", "rate", Kind::size, {0, 100 * kGiB}, kReloadable,
      [](Config& c) -> Field { return &c.files.rate; },
-     "Bytes a second that files may come with, and again that they may be passed on with; at "
-     "least 64KiB. 0: no limit."},
+     "Bandwidth limit for file transfers, in each direction; at least 64KiB per second. 0: no "
+     "limit."},
     {"files", "port", Kind::count, {0, 65535}, kReloadable,
      [](Config& c) -> Field { return &c.files.port; },
-     "TCP port, on listen.addresses, where other hosts get pieces of files. 0: any free one."},
+     "TCP port for file transfers, on listen.addresses. 0 picks a free one."},
 };
 
 bool is_same_name(std::string_view name, std::string_view typed) {

@@ -78,7 +78,7 @@ void add_payload(Json& object, std::string_view payload) {
 
 void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
     verb.add_option("--to", to,
-                    "Only to these hosts: a tag (tier=web), a host or a @role; may be repeated")
+                    "Only to these hosts: a tag (app=web), a host or a @role; may be repeated")
         ->type_name("WHOM")
         ->allow_extra_args(false)
         ->transform(typed_text)

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """The living hosts of a hearsay network as an inventory for Ansible, grouped by their tags.
 
-    ansible -i /usr/share/hearsay/ansible_inventory.py tag_tier_web -m ping
+    ansible -i /usr/share/hearsay/ansible_inventory.py tag_app_web -m ping
 
-Group `hearsay` has them all, group `tag_tier_web` those with the tag tier=web. It asks the daemon of
+Group `hearsay` has them all, group `tag_app_web` those with the tag app=web. It asks the daemon of
 this host, at $HEARSAY_SOCKET where that is set.
 """
 from __future__ import annotations

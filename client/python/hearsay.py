@@ -285,7 +285,7 @@ class Client:
         every host keeps the message, of at most 64 KiB, for those that are off. When there is no room,
         waits for up to 10 seconds, or not at all without `wait`, and raises Refused (`busy`).
 
-        `to` sends it to some hosts only: up to 16 tags ("tier=web"), names, keys or roles that the
+        `to` sends it to some hosts only: up to 16 tags ("app=web"), names, keys or roles that the
         keeper gave. The log names those whose daemon is too old for that.
         """
         data = _bytes_of(payload)

@@ -31,7 +31,7 @@ class Pictures(Viewed):
             address = f"10.20.0.{number}"
             subprocess.run(["ip", "address", "add", f"{address}/24", "dev", "lo"], check=True)
             daemon = self.daemon(name)
-            daemon.write_config(f'[node.tags]\ntier = "{name.split("-")[0]}"\n',
+            daemon.write_config(f'[node.tags]\napp = "{name.split("-")[0]}"\n',
                                 listen=f'addresses = ["{address}"]\nport = 4327\n')
             daemons.append(daemon.start())
         first = daemons[0]

@@ -130,7 +130,7 @@ TEST_CASE("a wrong type is told with the right one", "[config][load]") {
           "you mean publishers = [\"alice\"]?)\n");
     CHECK(problems_of("[node]\ntags = [\"web\"]\n") ==
           "hearsay.toml:2:8: node.tags: expected a table of strings, found a list; it is written "
-          "like { role = \"web\" }\n");
+          "like { app = \"web\" }\n");
     CHECK(problems_of("[log]\nlevel = 2020-01-01\n") ==
           "hearsay.toml:2:9: log.level: expected a string, found a date or time; \"error\", "
           "\"warning\", \"info\" or \"debug\"\n");
