@@ -138,6 +138,7 @@ void add_handler_files(const std::vector<config::HandlerFile>& files, config::Lo
                        std::vector<std::string>& warnings) {
     for (const config::HandlerFile& file : files) {
         loaded.files.push_back(file.file);
+        for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
         for (const config::Problem& mistake : file.mistakes()) loaded.problems.push_back(mistake);
         for (const config::Handler& handler : file.handlers)
             for (const Finding& finding : problems_of_host(handler))
@@ -167,6 +168,7 @@ void add_service_files(const std::string& place, config::Loaded& loaded,
                                                ? config::load_services(place)
                                                : std::vector{config::load_service_file(place)}) {
         loaded.files.push_back(file.file);
+        for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
         loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
         for (const Finding& finding : problems_of_host(file)) warnings.push_back(finding.text);
     }

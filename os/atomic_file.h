@@ -14,7 +14,7 @@ namespace hearsay::os {
 
 enum class Durability {
     synced,  // on disk when the call returns: file and folder
-    lazy,    // whole or not there after a crash, but it may be the older one; does not wait
+    lazy,    // does not wait; after a power loss it may be the older one, or empty
 };
 
 // After an error the old file is still there, unless only the sync of the folder failed.

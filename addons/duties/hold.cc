@@ -48,7 +48,8 @@ private:
         if (!lookout_.is_steady() || std::exchange(has_looked_for_hosts_, true)) return;
         for (const std::string& word : contender_.unknown_hosts())
             tell("--prefer " + word +
-                 ": no such host is known now; `hearsay members` shows their names");
+                 ": no such host is known now; `hearsay members` shows their names, and a role is "
+                 "written @ROLE");
     }
 
     void wait_for_turn() {

@@ -262,6 +262,9 @@ private:
         if (*parsed < std::chrono::seconds(1) || *parsed > kTimeoutMax)
             return refuse(value, in_quotes(value.text) + " is out of bound; 1s to 1d");
         timeout = *parsed;
+        if (const std::string doubt = duration_doubt(value.text); !doubt.empty())
+            result_.doubts.push_back(
+                {result_.file, value.line, value.column, table_ + ".timeout", doubt});
     }
 
     void note_dead(const Value& value, std::string what) {

@@ -36,6 +36,7 @@ struct HandlerFile {
     std::vector<Problem> dead_words = {};
     std::string text = {};
     bool says_nothing = false;  // it is empty, or all remarks
+    std::vector<Problem> doubts = {};  // what is valid and may be meant otherwise
 
     // Both kinds.
     std::vector<Problem> mistakes() const;

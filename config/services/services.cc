@@ -146,9 +146,14 @@ ServiceFile read_service_text(const std::string& text, const std::string& file) 
             result.problems.push_back({file, at.line, at.column, std::move(key), what});
     };
     for (const toml::table& part : parse(text_of_file(text), file, result.problems))
-        for (const auto& [key, node] : part)
-            report(take_service_key(key.str(), value_of(node), result.service), key.source().begin,
+        for (const auto& [key, node] : part) {
+            const Value value = value_of(node);
+            report(take_service_key(key.str(), value, result.service), key.source().begin,
                    shown(key.str()));
+            const bool is_time = key.str() == "interval" || key.str() == "timeout";
+            if (const std::string doubt = duration_doubt(value.text); is_time && !doubt.empty())
+                result.doubts.push_back({file, value.line, value.column, shown(key.str()), doubt});
+        }
     result.says_nothing = result.problems.empty() && result.service == Service();
     if (result.problems.empty()) report(complete_service(file, result.service), {}, "");
     return result;

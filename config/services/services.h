@@ -34,6 +34,7 @@ struct ServiceFile {
     std::vector<Problem> problems;
     std::string text = {};
     bool says_nothing = false;  // it is empty, or all comments
+    std::vector<Problem> doubts = {};  // what is valid and may be meant otherwise
 };
 
 // A label of a host name (RFC 1123, 2.1) in small letters.

@@ -205,7 +205,11 @@ Result<std::uint64_t, UnitError> parse_rate(std::string_view text) {
 std::string rate_doubt(std::string_view text) {
     const std::string typed(trimmed(as_typed(text)));
     const std::size_t unit_at = typed.find_last_of(" 0123456789") + 1;
-    const Unit* const unit = find_unit(typed.substr(unit_at), kSizeUnits, {});
+    const std::string written = typed.substr(unit_at);
+    if (parse_rate(typed) && written.find("b/") == 1 && written == small_letters(written))
+        return "\"" + typed + "\" is read as bits a second; write \"" +
+               typed.substr(0, unit_at + 2) + "it\", or a capital B for bytes";
+    const Unit* const unit = find_unit(written, kSizeUnits, {});
     if (!typed.ends_with('b') || !parse_size(typed) || unit == nullptr) return "";
     const std::string bytes = typed.substr(0, unit_at) + std::string(unit->name);
     const std::string bits = bytes.substr(0, bytes.size() - 1) + "bit";

@@ -38,6 +38,15 @@ class Options(Case):
         self.assertTrue(b"N3CLI" in (BUILD / "client/hearsay").read_bytes(), "the mangled namespace of its parser")
         self.assertEqual([name for name, program in PROGRAMS.items() if b"N3CLI" in program.read_bytes()], [])
 
+    def test_config_check_says_how_1M_is_read(self):
+        host = self.daemon("alpha")
+        for file in (write_toml(host.folder / "services.d/a.toml", port=80, interval="1M"),
+                     write_toml(host.folder / "handlers.d/a.toml", "[[run]]",
+                                from_=["@ops"], user="root", timeout="1M")):
+            done = host.command("config", "check", str(file))
+            self.assertEqual(done.returncode, 0)
+            self.assertIn('"1M" is read as minutes', done.stderr)
+
     def test_the_socket_is_named_in_either_form(self):
         host = self.daemon("alpha")
         for name, words in (("handlers", service_words(host, "handlers")), ("files", [PROGRAMS["files"]]),

@@ -509,6 +509,8 @@ TEST_CASE("rates are read as people type them, and one that may be meant in bits
         for (const Problem& doubt : loaded.doubts)
             CHECK_THAT(doubt.what, Catch::Contains("MB/s") && Catch::Contains("Mbit"));
     }
+    CHECK_THAT(load_text("[files]\nrate = \"10mb/s\"", "f").doubts.at(0).what,
+               Catch::Contains("read as bits"));
     CHECK(load_text("[files]\nroom = \"1.1GiB\"", "f").config.files.room == 1'181'116'006);
     for (const std::string line : {"room = \"1GB/s\"", "room = \"8Gbit\"", "rate = \"1GB/h\"",
                                    "rate = \"0.001kbit\"", "rate = \"/s\""})
