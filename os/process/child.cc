@@ -1,12 +1,16 @@
 #include "os/process/child.h"
 
+#include <poll.h>
 #include <pwd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <system_error>
 
+#include "os/clock.h"
+#include "os/process/descendants.h"
 #include "os/process/program.h"
 #include "os/process/supervisor.h"
 #include "os/signals.h"
@@ -28,6 +32,8 @@ std::vector<pid_t>& unreaped() {
 
 Child::Child(const ChildOptions& options) {
     std::erase_if(unreaped(), [](pid_t pid) { return waitpid(pid, nullptr, WNOHANG) != 0; });
+    // The first process of a container inherits whatever a supervisor has released.
+    while (getpid() == 1 && waitpid(-1, nullptr, WNOHANG) > 0) continue;
     if (!options.user.empty()) {
         // Loads the name service modules once, here, instead of in each child.
         [[maybe_unused]] static const bool is_loaded = getpwuid(0) != nullptr;
@@ -58,10 +64,13 @@ Child::~Child() {
 void Child::order(char signal) const { send(fd(), &signal, 1, MSG_NOSIGNAL | MSG_DONTWAIT); }
 
 void Child::read_reports() {
+    if (is_over_) return;
     using Kind = SupervisorReport::Kind;
     SupervisorReport message{};
     ssize_t size = 0;
     while ((size = recv(fd(), &message, sizeof message, MSG_DONTWAIT)) > 0) {
+        if (message.kind == Kind::started) program_ = message.value;
+        if (message.kind == Kind::over) program_ = 0;
         if (message.kind == Kind::exec_failed) exit_.exec_error = message.value;
         if (message.kind == Kind::killed_leftovers) exit_.killed_leftovers = true;
         if (message.kind == Kind::exited) exit_.code = message.value;
@@ -69,9 +78,16 @@ void Child::read_reports() {
         has_exited_ |= message.kind == Kind::exited || message.kind == Kind::signalled;
     }
     is_over_ = size == 0 || errno != EAGAIN;
-    // Without a report: somebody has killed the supervisor.
+    if (is_over_ && program_ != 0) kill_unsupervised();
     if (is_over_ && !std::exchange(has_exited_, true)) exit_.signal = SIGKILL;
     if (exit_.signal != 0) exit_.code = kExitBySignal + exit_.signal;
+}
+
+// Somebody has killed the supervisor. A session has its pid, which is ours until we reap it.
+void Child::kill_unsupervised() const {
+    if (!has_exited_) ::kill(-program_, SIGKILL);
+    const Instant until = monotonic_now() + kKillPatience;
+    while (kill_session(supervisor_) && monotonic_now() < until) poll(nullptr, 0, 10);
 }
 
 std::optional<ChildExit> Child::exit() {
@@ -94,7 +110,9 @@ int run_in_foreground(const std::vector<std::string>& words,
     if (pid < 0) fail_to_start(errno);
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, &inherited, nullptr);
-        _exit(report_exec_error(words[0], exec_program(words)));
+        const int error = exec_program(words);
+        dprintf(STDERR_FILENO, "%s: ", program_invocation_short_name);
+        _exit(report_exec_error(words[0], error));
     }
     int status = 0;
     while (waitpid(pid, &status, WNOHANG) == 0) {

@@ -17,8 +17,9 @@ struct ChildExit {
     bool killed_leftovers = false;  // it exited by itself and left processes, see Scope::contained
 };
 
-// A program or function in a process group of its own, with default signals, under a supervisor.
-// No method waits for it. Destruction has the same effect as our exit, see Scope.
+// A program or function in a process group of its own, under a supervisor.
+// No method waits for it, unless the supervisor is killed. Destruction has the same effect as our
+// exit, see Scope.
 class Child {
 public:
     // Throws std::system_error.
@@ -41,9 +42,11 @@ public:
 private:
     void order(char signal) const;
     void read_reports();
+    void kill_unsupervised() const;
 
     FileDescriptor socket_;
     pid_t supervisor_ = 0;
+    pid_t program_ = 0;  // 0: the supervisor leaves nothing to clean up
     ChildExit exit_;
     bool has_exited_ = false;
     bool is_over_ = false;

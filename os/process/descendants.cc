@@ -40,6 +40,8 @@ std::optional<Descendant> read_process(const FileDescriptor& folder) {
                                          &process.session, &threads, &process.start_time) != 6)
         return std::nullopt;
     process.is_zombie = state == 'Z' && threads <= 1;  // others may outlive the main thread
+    const std::string_view name(std::strchr(std::as_const(text).data(), '(') + 1, fields);
+    process.is_user_switch = name == "su" || name == "runuser" || name == "sudo";
     return process;
 }
 
@@ -67,19 +69,38 @@ void Descendant::send(int signal) const {
         kill(pid, signal);
 }
 
-std::vector<Descendant> find_descendants(bool in_our_session) {
+std::optional<std::vector<Descendant>> find_descendants(std::set<pid_t>* sessions) {
     // Not getpid(): /proc may belong to an outer PID namespace.
     const auto self = read_process(open_process("self"));
-    if (!self) return {};
     std::multimap<pid_t, Descendant> rest = processes_by_parent();
+    if (!self || rest.empty()) return std::nullopt;
+    const auto is_in_scope = [&](const Descendant& each) {
+        return sessions == nullptr || each.session == self->session ||
+               sessions->contains(each.session);
+    };
     std::vector<Descendant> found{*self};
     for (std::size_t i = 0; i < found.size(); ++i)
-        while (const auto child = rest.extract(found[i].pid)) found.push_back(child.mapped());
+        while (const auto child = rest.extract(found[i].pid)) {
+            if (sessions != nullptr && found[i].is_user_switch && is_in_scope(found[i]))
+                sessions->insert(child.mapped().session);
+            found.push_back(child.mapped());
+        }
     std::erase_if(found, [&](const Descendant& each) {
-        return each.pid == self->pid || each.is_zombie ||
-               (in_our_session && each.session != self->session);
+        return each.pid == self->pid || each.is_zombie || !is_in_scope(each);
     });
     return found;
+}
+
+bool kill_session(pid_t session) {
+    const auto self = read_process(open_process("self"));
+    if (!self || self->pid != getpid()) return false;  // its numbers are another namespace's
+    bool has_any = false;
+    for (const auto& [parent, process] : processes_by_parent()) {
+        if (process.session != session || process.is_zombie) continue;
+        process.send(SIGKILL);
+        has_any = true;
+    }
+    return has_any;
 }
 
 }  // namespace hearsay::os

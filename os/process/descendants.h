@@ -3,6 +3,8 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <vector>
 
 namespace hearsay::os {
@@ -15,13 +17,20 @@ struct Descendant {
     pid_t session = 0;
     std::uint64_t start_time = 0;
     bool is_zombie = false;
+    bool is_user_switch = false;  // su, runuser or sudo
 
     // Never reaches another process that has got the same pid since.
     void send(int signal) const;
 };
 
-// The living ones; with `in_our_session`, only those that have not left it by setsid(2). Orphans
-// are found only if this process is a subreaper. None without /proc.
-std::vector<Descendant> find_descendants(bool in_our_session);
+// The living ones. Orphans are found only if this process is a subreaper. None: /proc cannot be
+// read.
+//
+// With `sessions`, only those in our session or one of these. A session that su, runuser or sudo
+// has made for its command is added: that command has not asked to be detached.
+std::optional<std::vector<Descendant>> find_descendants(std::set<pid_t>* sessions);
+
+// Sends SIGKILL to every living process of a session. False: there was none.
+bool kill_session(pid_t session);
 
 }  // namespace hearsay::os

@@ -26,8 +26,6 @@ using ReportKind = SupervisorReport::Kind;
 constexpr int kFirstFreeDescriptor = STDERR_FILENO + 1;
 // For leftovers that are about to exit, as the tee of `exec > >(tee log)` is. A guess.
 constexpr Duration kLinger = 100ms;
-// For a process that SIGKILL does not end: it hangs in a file system, or is another user's.
-constexpr Duration kKillPatience = 5s;
 // No signal tells that a process has left the session.
 constexpr int kRescanMs = 100;
 
@@ -37,7 +35,7 @@ int checked(int result) {
 }
 
 void report(int socket, ReportKind kind, int value = 0) {
-    const SupervisorReport message{kind, static_cast<std::uint8_t>(value)};
+    const SupervisorReport message{kind, value};
     send(socket, &message, sizeof message, MSG_NOSIGNAL);  // fails when the owner has gone
 }
 
@@ -70,7 +68,11 @@ void close_all_but(int& socket) {
 
 int run_program(const ChildOptions& options, int socket) try {
     setpgid(0, 0);
-    for (int number = 1; number < NSIG; ++number) signal(number, SIG_DFL);
+    report(socket, ReportKind::started, getpid());
+    // A session keeps what nohup has ignored, but not what service_main() has.
+    for (int number = 1; number < NSIG; ++number)
+        if (options.scope != Scope::session || number == SIGPIPE || number == SIGXFSZ)
+            signal(number, SIG_DFL);
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -119,12 +121,13 @@ private:
         while (has_members() && !has_given_up()) turn(kRescanMs);
     }
 
-    bool has_members() const {
+    bool has_members() {
         if (!has_children_ || scope_ == Scope::contained) return has_children_;
         if (has_group_) return true;
         // A scan can miss a process whose parent exits meanwhile.
         for (int scan = 0; scan < 2; ++scan)
-            if (!find_descendants(true).empty()) return true;
+            if (const auto found = find_descendants(&sessions_); !found || !found->empty())
+                return true;
         return false;
     }
 
@@ -138,7 +141,7 @@ private:
         pollfd entries[] = {{has_owner_ ? socket_ : -1, POLLIN, 0}, {signals_.fd(), POLLIN, 0}};
         poll(entries, 2, wait_ms);
         while (const auto signal = signals_.take())
-            if (signal->number != SIGCHLD) pass_to_owner(*signal);
+            if (signal->number != SIGCHLD) pass_on(*signal);
         reap();
         if (entries[0].revents != 0)
             read_order();
@@ -146,11 +149,17 @@ private:
             stop(SIGKILL);  // those that were forked since
     }
 
-    // A job's `kill $PPID` means the command that has started it.
-    void pass_to_owner(const Signals::Signal& signal) const {
+    // A job's `kill $PPID` means our owner. Anybody else means the program.
+    void pass_on(const Signals::Signal& signal) const {
+        if (scope_ == Scope::session || is_stopping_) return;
         const pid_t group = getpgid(signal.sender);
-        if (scope_ == Scope::job && group == program_ && getppid() == owner_)
-            kill(owner_, signal.number);
+        // A sender that has exited is the job's /bin/kill, unless it has signalled the owner too.
+        pollfd order{socket_, POLLIN, 0};
+        const bool is_from_job =
+            scope_ == Scope::job &&
+            (group == program_ || (group < 0 && poll(&order, 1, kRescanMs) == 0));
+        if (is_from_job && getppid() == owner_) kill(owner_, signal.number);
+        if (!is_from_job && has_group_ && signal.number == SIGTERM) kill(-program_, SIGTERM);
     }
 
     void read_order() {
@@ -176,7 +185,8 @@ private:
         if (number == SIGKILL && !killed_at_) killed_at_ = monotonic_now();
         if (!has_children_) return;
         // Found first, so that what a trap starts to clean up is left alone.
-        const auto members = find_descendants(scope_ != Scope::contained);
+        const auto members = find_descendants(scope_ == Scope::contained ? nullptr : &sessions_)
+                                 .value_or(std::vector<Descendant>());
         for (const int each : {number, SIGCONT}) {  // a stopped process would not notice
             if (has_group_) kill(-program_, each);
             for (const Descendant& member : members)
@@ -194,7 +204,8 @@ private:
     int socket_;
     pid_t owner_;
     pid_t program_;  // leads a process group
-    Signals signals_{{SIGCHLD, SIGTERM, SIGINT, SIGHUP}};
+    Signals signals_{{SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}};
+    std::set<pid_t> sessions_;   // in scope, beside ours
     std::optional<int> status_;  // of waitpid()
     std::optional<Instant> killed_at_;
     bool is_stopping_ = false;
@@ -218,8 +229,10 @@ void supervise(const ChildOptions& options, int socket, pid_t owner) noexcept {
         setpgid(program, program);  // whoever of the two is first
         close_all_but(socket);
         Supervisor(options.scope, socket, owner, program).run();
-    } catch (const std::exception& error) {
-        dprintf(STDERR_FILENO, "%s\n", error.what());
+        report(socket, ReportKind::over);
+    } catch (const std::system_error& error) {
+        if (options.explains_exec_error) dprintf(STDERR_FILENO, "%s\n", error.what());
+        report(socket, ReportKind::exec_failed, error.code().value());
         report(socket, ReportKind::exited, kExitCannotRun);
     }
     _exit(0);

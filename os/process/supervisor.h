@@ -2,7 +2,7 @@
 
 #include <sys/types.h>
 
-#include <cstdint>
+#include <chrono>
 
 #include "os/process/child_options.h"
 
@@ -10,11 +10,14 @@
 // none escapes, and it outlives an owner that is killed, so that they still end.
 namespace hearsay::os {
 
+// For a process that SIGKILL does not end: it hangs in a file system, or is another user's.
+inline constexpr std::chrono::seconds kKillPatience{5};
+
 // From the supervisor to the owner. The owner sends single bytes, SIGTERM or SIGKILL.
 struct SupervisorReport {
-    enum class Kind : std::uint8_t { exec_failed, killed_leftovers, exited, signalled };
+    enum class Kind { started, exec_failed, killed_leftovers, exited, signalled, over };
     Kind kind;
-    std::uint8_t value;  // errno, exit code or signal
+    int value;  // pid, errno, exit code or signal
 };
 
 // Called after fork(), with all signals blocked. Exits, closing `socket`, when the child is over.

@@ -194,7 +194,7 @@ class Processes(Case):
                 self.assertIn("low\nhigh", job.output())
 
     def test_a_command_can_end_its_listener_by_the_parent_pid(self):
-        script = self.script("quit", f"kill $PPID; exec {self.worker} $1")
+        script = self.script("quit", f"/bin/kill $PPID; exec {self.worker} $1")
         for starter in ("subscribe", "answer"):
             with self.subTest(starter):
                 self.assertEqual(self.start(starter, script, starter).program.wait(), 128 + signal.SIGTERM)

@@ -93,6 +93,33 @@ TEST_CASE("leftovers are killed, awaited or released, as the scope says", "[nati
     wait_until([&] { return !session.has_worker(); });
 }
 
+TEST_CASE("the session that su makes for its command stays in scope", "[native]") {
+    // Like su -c, this forks, makes a session and waits; and it needs no root.
+    const host::TemporaryFolder folder;
+    std::filesystem::create_symlink(find_program("setsid"), folder / "su");
+    for (const Scope scope : {Scope::session, Scope::job}) {
+        Tree tree(scope, folder / "su --fork --wait", "sleep 60");
+        tree.child->terminate();
+        tree.wait();
+        CHECK_FALSE(tree.has_worker());
+    }
+}
+
+TEST_CASE("a child whose supervisor is killed does not run on") {
+    Tree session(Scope::session, "timeout 60", "kill -9 $PPID; sleep 60");
+    session.wait();
+    CHECK_FALSE(session.has_worker());
+    Tree job(Scope::job, "", "kill -9 $PPID; sleep 60");
+    job.wait();
+    wait_until([&] { return !job.has_worker(); });
+}
+
+TEST_CASE("a session keeps the protection of nohup") {
+    const auto disposition = std::signal(SIGHUP, SIG_IGN);
+    CHECK(run_to_end({Scope::session, {"sh", "-c", "kill -HUP $$"}}).code == 0);
+    std::signal(SIGHUP, disposition);
+}
+
 TEST_CASE("a child gets our descriptors only on request, and never those with close-on-exec") {
     for (const int flags : {0, O_CLOEXEC})
         for (const bool inherits : {false, true}) {
