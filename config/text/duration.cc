@@ -57,7 +57,8 @@ constexpr Spelling kDurationSpellings[] = {
 };
 // A letter alone is a power of 1024, as it is for dd, systemd and most others.
 constexpr Spelling kSizeSpellings[] = {
-    {"k", "KiB"}, {"m", "MiB"}, {"g", "GiB"}, {"t", "TiB"}, {"byte", "B"}, {"bytes", "B"},
+    {"k", "KiB"},   {"m", "MiB"},    {"g", "GiB"},    {"t", "TiB"},    {"byte", "B"},
+    {"bytes", "B"}, {"kbyte", "kB"}, {"mbyte", "MB"}, {"gbyte", "GB"},
 };
 constexpr Spelling kBitSpellings[] = {{"kbits", "kbit"}, {"mbits", "Mbit"}, {"gbits", "Gbit"}};
 
@@ -189,7 +190,7 @@ Result<std::uint64_t, UnitError> parse_size(std::string_view text) {
 Result<std::uint64_t, UnitError> parse_rate(std::string_view text) {
     const std::string typed(trimmed(as_typed(text)));
     std::string amount = typed;
-    for (const std::string_view per_second : {"/s", "/sec", "/second", "ps"})
+    for (const std::string_view per_second : {"/s", "/ s", "/sec", "/second", "ps"})
         if (small_letters(typed).ends_with(per_second))
             amount = trimmed(std::string_view(typed).substr(0, typed.size() - per_second.size()));
     // Mb/s and Mbps are bits. Without the time, Mb has always been read as a size.
@@ -206,9 +207,13 @@ std::string rate_doubt(std::string_view text) {
     const std::string typed(trimmed(as_typed(text)));
     const std::size_t unit_at = typed.find_last_of(" 0123456789") + 1;
     const std::string written = typed.substr(unit_at);
-    if (parse_rate(typed) && written.find("b/") == 1 && written == small_letters(written))
+    if (!parse_rate(typed)) return "";
+    if (written.ends_with("BPS"))
+        return "\"" + typed +
+               "\" is read as bytes a second; write B/s for bytes, or bit/s for bits";
+    if (written.find("b/") != written.npos && written == small_letters(written))
         return "\"" + typed + "\" is read as bits a second; write \"" +
-               typed.substr(0, unit_at + 2) + "it\", or a capital B for bytes";
+               typed.substr(0, typed.find('/')) + "it\", or a capital B for bytes";
     const Unit* const unit = find_unit(written, kSizeUnits, {});
     if (!typed.ends_with('b') || !parse_size(typed) || unit == nullptr) return "";
     const std::string bytes = typed.substr(0, unit_at) + std::string(unit->name);

@@ -497,8 +497,9 @@ TEST_CASE("a file over 256KiB is refused", "[config][files]") {
 }
 
 TEST_CASE("rates are read as people type them, and one that may be meant in bits is doubted") {
-    for (const std::string rate : {"10MB", "10MB/s", "10 MB/sec", "10MBps", "10000000", "80Mbit",
-                                   "80 mbit/s", "80Mbps", "80Mb/s", "0.08Gbit", "10Mb", "10 mb"}) {
+    for (const std::string rate :
+         {"10MB", "10MB/s", "10 MB/sec", "10MBps", "10MByte/s", "10 MB / s", "10000000", "80Mbit",
+          "80 mbit/s", "80Mbps", "80Mb/s", "0.08Gbit", "10Mb", "10 mb"}) {
         CAPTURE(rate);
         const std::string line = "rate = \"" + rate + "\"\n";
         const Loaded loaded = load_text("[files]\n" + line + "[flood]\n" + line, "f");
