@@ -79,7 +79,9 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
         return found;
     }
     if (const std::string flaw = os::flaw_of_script(path); !flaw.empty())
-        add("cannot run " + path + ": " + flaw, "head -1 " + shell_word(path) + " | cat -A");
+        // /bin/sh may still cope with the script of a health check.
+        add((command.kind == "handler" ? "cannot run " : "") + path + ": " + flaw,
+            "head -1 " + shell_word(path) + " | cat -A");
     if (user != nullptr && !may_run(*user, about))
         add(command.user + " may not run " + path,
             config::hint::sudo() + "chmod a+x " + shell_word(path));

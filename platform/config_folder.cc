@@ -43,9 +43,12 @@ ConfigFolder::ConfigFolder(std::string path, const std::string& state, Parser pa
     copies_ = state + "/good/";
     mkdir(state.c_str(), 0700);  // save() reports a folder that is missing
     is_first_use_ = mkdir(copies_.c_str(), 0700) == 0;
-    for (const File& copy : parser_(copies_))
-        if (copy.errors.empty())
-            versions_[file_name_of(copy)] = {copy.text, copy.defects.size(), 0, 0, std::nullopt};
+    for (const File& copy : parser_(copies_)) {
+        if (copy.path == copies_) continue;  // it cannot be listed
+        // Also one that is of no use, so that it is removed with its file.
+        Version& version = versions_[file_name_of(copy)];
+        if (copy.errors.empty()) version = {copy.text, copy.defects.size(), 0, 0, std::nullopt};
+    }
 }
 
 bool ConfigFolder::take_hint() {
@@ -75,17 +78,25 @@ bool ConfigFolder::refresh() {
     // Each time: the folder may be another one by now.
     inotify_add_watch(fd(), path_.c_str(), IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_ATTRIB);
     const auto before = std::exchange(fingerprint_, fingerprint());
-    if (before != fingerprint_) read(!before);
+    const std::vector<config::Problem> known = problems_;
+    // A read error may pass without any change to the file.
+    if (before != fingerprint_ || has_unread_) read(!before);
+    const bool has_changed = before != fingerprint_ || problems_ != known;
+    if (has_changed) {
+        for (const config::Problem& problem : problems_) os::log_warning(config::to_text(problem));
+        for (const std::string& warning : warnings_) os::log_warning(warning);
+    }
     const auto gone = std::erase_if(versions_, [&](const auto& entry) {
         const bool is_gone = entry.second.gone_at && *entry.second.gone_at <= Clock::now();
         if (is_gone) remove_copy(entry.first);
         return is_gone;
     });
-    return before != fingerprint_ || gone > 0;
+    return has_changed || gone > 0;
 }
 
 void ConfigFolder::read(bool is_first) {
     problems_.clear();
+    has_unread_ = false;
     warnings_ = config::unread_files_in(path_);
     std::set<std::string> present;
     std::set<std::string> new_texts;
@@ -93,6 +104,8 @@ void ConfigFolder::read(bool is_first) {
         problems_.insert(problems_.end(), file.errors.begin(), file.errors.end());
         problems_.insert(problems_.end(), file.defects.begin(), file.defects.end());
         if (file.is_empty) continue;
+        has_unread_ |= file.text.empty();
+        if (file.path == path_) return;  // it cannot be listed, so no file is known to be gone
         const std::string name = file_name_of(file);
         present.insert(name);
         if (!versions_.contains(name)) new_texts.insert(file.text);
@@ -106,8 +119,6 @@ void ConfigFolder::read(bool is_first) {
         else if (!version.gone_at)
             version.gone_at = Clock::now() + grace_;
     }
-    for (const config::Problem& problem : problems_) os::log_warning(config::to_text(problem));
-    for (const std::string& warning : warnings_) os::log_warning(warning);
 }
 
 void ConfigFolder::take(const File& file, Version& version) {

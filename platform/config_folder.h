@@ -26,6 +26,7 @@ public:
         std::vector<config::Problem> defects;
         bool is_empty;  // but for comments
     };
+    // A folder that cannot be listed is reported as a file with that error.
     using Parser = std::function<std::vector<File>(const std::string& folder)>;
 
     struct Version {
@@ -71,6 +72,7 @@ private:
     std::map<std::string, Version> versions_;
     std::vector<config::Problem> problems_;
     std::vector<std::string> warnings_;
+    bool has_unread_ = false;
     bool is_first_use_ = false;
 };
 

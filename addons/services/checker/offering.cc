@@ -16,8 +16,10 @@ constexpr Span kGoneAfter = 500ms;
 
 std::vector<ConfigFolder::File> parse_folder(const std::string& folder) {
     std::vector<ConfigFolder::File> files;
+    // A file of no bytes may be waiting for the output of `generate >file`.
     for (const config::ServiceFile& file : config::load_services(folder))
-        files.push_back({file.file, file.text, file.problems, {}, file.says_nothing});
+        files.push_back(
+            {file.file, file.text, file.problems, {}, file.says_nothing && !file.text.empty()});
     return files;
 }
 
@@ -53,6 +55,7 @@ void Offering::update_checks() {
         checks_.insert(before.extract(key));
         checks_[key].configure(service);
     }
+    for (const auto& [key, check] : before) os::log_info(check.service().name + ": withdrawn");
 }
 
 std::string Offering::value_for(const Check& check) const {

@@ -17,8 +17,9 @@ std::vector<ConfigFolder::File> parse_words(const std::string& folder) {
         const auto problems_if = [&](const char* word) {
             return std::vector<config::Problem>(file.text == word ? 1 : 0);
         };
-        files.push_back(
-            {file.name, file.text, problems_if("error"), problems_if("defect"), file.text.empty()});
+        files.push_back({file.name, file.text, problems_if("error"), problems_if("defect"),
+                         file.text.empty() && file.error.empty()});
+        if (!file.error.empty()) files.back().errors.emplace_back();
     }
     return files;
 }
@@ -84,6 +85,18 @@ TEST_CASE("a renamed file is in force once, and an emptied one ends with the gra
     CHECK(watched.in_force() == "good");
     std::filesystem::resize_file(watched.files / "b.toml", 0);
     CHECK(watched.in_force().empty());
+}
+
+TEST_CASE("a folder that cannot be listed has lost no file") {
+    Watched watched;
+    watched.restart({});
+    watched.write("good");
+    CHECK(watched.in_force() == "good");
+    std::filesystem::remove_all(watched.files.path());
+    std::filesystem::create_symlink(watched.files.path(), watched.files.path());
+    CHECK(watched.in_force() == "good");
+    CHECK(watched.folder->problems().size() == 1);
+    CHECK_FALSE(watched.folder->refresh());
 }
 
 TEST_CASE("unknown roles are not the same as none, and an outsider's do not count") {
