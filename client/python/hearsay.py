@@ -391,9 +391,12 @@ class Client:
         try:
             connection.send(data, self._timeout, lambda: self._is_held(request))
             reply: dict[str, Any] | None = connection.receive(self._timeout)
+            was_held = False
             while reply is None and self._is_held(request):
+                was_held = True
                 reply = connection.receive(self._timeout)
-            reply = reply or connection.receive(0)  # it may have come while the daemon was asked
+            # It may have come while the daemon was asked, or follow a hold that has only just ended.
+            reply = reply or connection.receive(self._timeout if was_held else 0)
             if reply is None:
                 raise NoAnswer(f"the daemon has not answered `{request['op']}` "
                                f"in {self._timeout:g} s")

@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import subprocess
+import threading
 import time
 import unittest
 import unittest.mock
@@ -57,6 +58,19 @@ class HeldPublish(Case):
         self.assertEqual((in_c.result(), hurried_c.result()), (OK, TIMEOUT))
         self.assertIn("/", in_python.result())
         self.assertIsInstance(hurried_python.exception(), hearsay.NoAnswer)
+
+    def test_python_waits_for_the_reply_when_the_hold_has_just_ended(self):
+        a, = self.network_of("alpha")
+        client = self.enterContext(hearsay.Client(f"{a.folder}/api", 3))
+
+        def probes():
+            yield True
+            threading.Timer(0.2, a.process.send_signal, [signal.SIGCONT]).start()
+            yield False
+
+        self.enterContext(unittest.mock.patch.object(client, "_is_held", side_effect=probes()))
+        a.process.send_signal(signal.SIGSTOP)
+        self.assertIn("/", client.publish("t", "late"))
 
     def test_a_daemon_that_hangs_still_times_out(self):
         a, = self.network_of("alpha")
