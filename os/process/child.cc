@@ -46,6 +46,7 @@ Child::Child(const ChildOptions& options) {
     sigset_t before;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, &before);
+    std::fflush(stdout);  // or the child has a copy, which TSan's _exit() prints
     const pid_t owner = getpid();
     supervisor_ = fork();
     const int error = errno;

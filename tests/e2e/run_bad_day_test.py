@@ -61,6 +61,7 @@ class BadDays(RunCase):
 
     def test_a_host_whose_service_hangs_is_named_and_does_not_run_it_later(self):
         self.hosts("beta")
+        eventually(lambda: self.on_web("true").returncode == 0, "the service to take orders")
         self.services["beta"].process.send_signal(signal.SIGSTOP)
         self.assertEqual(self.on_web(*self.script("echo first >> $OUT")).stdout, "silent: beta\n")
         self.services["beta"].process.send_signal(signal.SIGCONT)

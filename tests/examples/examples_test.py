@@ -16,6 +16,7 @@ import unittest
 from support.documents import ROOT, printed
 from support.harness import Case
 from support.installed import install
+from support.typed import Typed
 from support.waiting import eventually
 
 
@@ -109,7 +110,7 @@ class Example(Case):
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
                 start_new_session=True,
                 env={**surroundings, **environment(self.folder, self.alpha.folder / "api")})
-        self.addCleanup(self.end, process)
+        self.addCleanup(Typed.end, process)
         return process
 
     def build(self):
@@ -124,15 +125,6 @@ class Example(Case):
         self.alpha.call("publish", word.encode(), topic=PROGRAM.topic)
         said = self.output.read_text(errors="replace")
         return PROGRAM.topic in said and word in said
-
-    @staticmethod
-    def end(process):
-        """The program and what it has started, a session of their own."""
-        try:
-            os.killpg(process.pid, signal.SIGKILL)
-        except ProcessLookupError:
-            pass  # all have ended
-        process.wait()
 
 
 if __name__ == "__main__":
