@@ -125,12 +125,24 @@ struct Wire {
 
 // [api]
 struct Api {
+    // One [[api.topic]]: the users and @groups who may use topics, and keys of values, that fit
+    // the pattern `match`. An empty list restricts nobody.
+    struct Topic {
+        std::string match;
+        std::vector<std::string> read;
+        std::vector<std::string> write;
+        bool operator==(const Topic&) const = default;
+    };
+
     std::string socket = "/run/hearsay/hearsay.sock";
     std::string group = "hearsay";  // who may use it, beside root and the daemon's user
     // Users or @groups who may publish, and who may connect, reload, leave or change the
     // network. Empty: all who may use the socket.
     std::vector<std::string> publishers;
     std::vector<std::string> administrators;
+    std::vector<std::string> runners;  // who may use `hearsay run`; empty: the publishers
+    std::vector<std::string> keepers;  // who may use secrets; empty: the administrators
+    std::vector<Topic> topics;
     std::uint32_t clients = 256;               // connections at once
     std::uint64_t subscriber_queue = 8 << 20;  // bytes queued for one slow reader
     bool operator==(const Api&) const = default;
@@ -151,6 +163,7 @@ struct Files {
     std::uint64_t room = std::uint64_t{10} << 30;
     std::uint64_t rate = 0;             // bytes a second; 0: no limit
     std::uint16_t port = kDefaultPort;  // of TCP; 0: any free one
+    std::string group;  // that may read sealed files; empty: none
     bool operator==(const Files&) const = default;
 };
 

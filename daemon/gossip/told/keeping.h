@@ -58,6 +58,7 @@ struct KeepingSnapshot {
         bool is_too_old = false;  // its version refuses nobody
         bool has_little_room = false;  // its version drops rules in force when its table is full
         HasSecret secret{};
+        std::string listed_name = {};  // as the keeper key has signed it; empty: it has not
     };
     struct Rule {
         std::string pattern;             // of topics, with * and ?

@@ -42,6 +42,10 @@ struct Letter {
     bool is_again = false;  // it did not arrive the short way
     // Of a reminder, with the question: whose answer has not come.
     std::vector<std::uint64_t> silent;
+    // The local account that the publisher says has sent it. For logs, never for a permission.
+    std::string user;
+    // The payload is encrypted for its recipients. In a Delivery it has been opened.
+    bool is_sealed = false;
 
     bool operator==(const Letter&) const = default;
 };

@@ -38,6 +38,7 @@ struct MemberSnapshot {
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
     bool keeps_messages = false;                  // that live for more than an hour
     bool is_leaf = false;                         // flood.leaf
+    bool opens_sealed = false;
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };
