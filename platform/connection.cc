@@ -21,6 +21,12 @@ void wait_for_daemon(const std::function<void()>& attempt) {
     }
 }
 
+void pin_network(client::Client& client) try {
+    client.request(R"({"op":"network.pin"})");
+} catch (const client::Error& error) {
+    if (error.name() != "unknown_op") throw;
+}
+
 int bounded_wait(const client::Client& client, int wait_ms) {
     const bool is_bounded = wait_ms >= 0 && wait_ms < kReconnectMs;
     return client.fd() >= 0 || is_bounded ? wait_ms : kReconnectMs;

@@ -14,6 +14,11 @@ inline constexpr int kReconnectMs = 200;
 // daemon is back.
 void wait_for_daemon(const std::function<void()>& attempt);
 
+// For a service that grants rights, whenever it connects: binds its grants to the network and
+// keeper of this host (NetworkState::distrust). Does nothing with a daemon that is too old for it.
+// Throws client::Error.
+void pin_network(client::Client& client);
+
 // The time limit for a poll() on client.fd(), of which there is none while the client reconnects.
 int bounded_wait(const client::Client& client, int wait_ms);
 

@@ -55,6 +55,7 @@ void NetworkState::take_rules(std::string_view reply) {
     roles_of_host_.clear();
     roles_for_pattern_.clear();
     outsiders_.clear();
+    distrust_ = text_at(reply, "untrusted");
     for (const std::string_view listed : list_at(reply, "hosts")) {
         const std::string id = text_at(listed, "id");
         const bool is_in = text_at(listed, "standing") == "in";
@@ -109,6 +110,23 @@ config::HostFacts NetworkState::facts_of(const std::string& id) const {
     config::HostFacts facts{id, host(id).name, host(id).label, {}};
     if (const auto* const roles = roles_of(id)) facts.roles = *roles;
     return facts;
+}
+
+bool NetworkState::selects(const config::SelectorPolicy& policy, std::string_view word,
+                           const config::HostFacts& host) const {
+    const bool is_long = word.size() >= config::kGrantKeyPrefixMin;
+    if (!distrust_.empty()) return is_long && host.key.starts_with(word);
+    if (!config::selects(policy, word, host)) return false;
+    return !is_long || !begins_known_key(word) ||
+           config::selects(policy, word, {host.key, {}, {}, host.roles});
+}
+
+bool NetworkState::begins_known_key(std::string_view word) const {
+    const auto begins_one_of = [&](const auto& by_key) {
+        const auto next = by_key.lower_bound(std::string(word));
+        return next != by_key.end() && next->first.starts_with(word);
+    };
+    return begins_one_of(hosts_) || begins_one_of(roles_of_host_);
 }
 
 const SaidByHost& NetworkState::about(const std::string& key) const {

@@ -66,6 +66,13 @@ public:
     // Valid until this state changes or `id` ends.
     config::HostFacts facts_of(const std::string& id) const;
 
+    // Why grants do not apply to this network, with the fix; empty: they do. See pin_network().
+    const std::string& distrust() const { return distrust_; }
+    // config::selects() for a word that grants a right. Only keys count while the network is not
+    // trusted, and a word that begins a known key is never a name: a host chooses its own.
+    bool selects(const config::SelectorPolicy& policy, std::string_view word,
+                 const config::HostFacts& host) const;
+
     const std::map<std::string, SaidByHost>& values() const { return values_; }
     const SaidByHost& about(const std::string& key) const;
     // Empty: it says nothing.
@@ -76,7 +83,10 @@ public:
 private:
     using RolesBy = std::map<std::string, std::vector<std::string>>;
 
+    bool begins_known_key(std::string_view word) const;
+
     std::string self_;
+    std::string distrust_;
     bool has_link_ = false;
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;

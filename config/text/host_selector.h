@@ -30,11 +30,15 @@ struct SelectorPolicy {
     const char* ambiguous_means;  // for a word that is both a role and a host's name
 };
 
+// 80 bits of a key: too many for a host to generate a key that begins the same.
+inline constexpr std::size_t kGrantKeyPrefixMin = 16;
+
 namespace selectors {
 using Names = SelectorPolicy::Names;
-inline constexpr SelectorPolicy kHandlerFrom{Names::exact, 16, true, true, "both"};
-inline constexpr SelectorPolicy kRunFrom{Names::none, 16, false, false, "neither"};
-inline constexpr SelectorPolicy kFileSenders{Names::none, 16, true, true, "the role"};
+inline constexpr SelectorPolicy kHandlerFrom{Names::exact, kGrantKeyPrefixMin, true, true, "both"};
+inline constexpr SelectorPolicy kRunFrom{Names::none, kGrantKeyPrefixMin, false, false, "neither"};
+inline constexpr SelectorPolicy kFileSenders{Names::none, kGrantKeyPrefixMin, true, true,
+                                             "the role"};
 inline constexpr SelectorPolicy kPrefer{Names::any_case, 8, false, false, "the host"};
 // `--to`, and HOST in commands. For `--to` the daemon tries a bare word as a role if no host fits.
 inline constexpr SelectorPolicy kMember{Names::any_label, 4, false, false, "the host"};

@@ -114,6 +114,36 @@ TEST_CASE("unknown roles are not the same as none, and an outsider's do not coun
     CHECK(state.host("c").state == HostState::suspect);
 }
 
+TEST_CASE("only keys select a host in an untrusted network") {
+    const std::string key(52, 'a');
+    const std::string hosts =
+        R"("hosts":[{"id":")" + key + R"(","standing":"in","roles":["ops"]}])";
+    NetworkState state;
+    const auto selects = [&](std::string_view word) {
+        config::HostFacts host = state.facts_of(key);
+        host.name = "db1";
+        return state.selects(config::selectors::kHandlerFrom, word, host);
+    };
+    state.take_rules(R"({"untrusted":"changed by ann",)" + hosts + "}");
+    CHECK(state.distrust() == "changed by ann");
+    for (const char* word : {"*", "@ops", "ops", "db1", "aaaa"}) CHECK_FALSE(selects(word));
+    CHECK((selects(key) && selects(key.substr(0, 16))));
+    state.take_rules("{" + hosts + "}");
+    for (const char* word : {"*", "@ops", "ops", "db1"}) CHECK(selects(word));
+}
+
+TEST_CASE("a name does not match a word that begins the key of another host") {
+    const std::string key(52, 'a');
+    const std::string other(52, 'b');
+    const std::string word = key.substr(0, 16);
+    NetworkState state;
+    state.take_rules(R"({"hosts":[{"id":")" + key + R"(","standing":"in"}]})");
+    const auto& policy = config::selectors::kHandlerFrom;
+    CHECK(state.selects(policy, word, {key, "db1", "db1", {}}));
+    CHECK_FALSE(state.selects(policy, word, {other, word, word, {}}));
+    CHECK(state.selects(policy, "productionserver", {other, "productionserver", "", {}}));
+}
+
 TEST_CASE("waiting for the daemon retries its errors, and no others") {
     int attempts = 0;
     wait_for_daemon([&] {
