@@ -57,6 +57,12 @@ struct ToJson {
         for (const config::Tag& tag : *value) tags[tag.key] = tag.value;
         return tags;
     }
+    Json operator()(const std::vector<config::Api::Topic>* value) const {
+        Json list = Json::array();
+        for (const config::Api::Topic& topic : *value)
+            list.push_back({{"match", topic.match}, {"read", topic.read}, {"write", topic.write}});
+        return list;
+    }
     Json operator()(const config::LogLevel* value) const {
         return std::string(config::to_text(*value));
     }
@@ -123,6 +129,14 @@ std::vector<std::string> doubts(const config::Loaded& loaded, const std::string&
     const config::Api& api = loaded.config.api;
     look_up("api.publishers", api.publishers);
     look_up("api.administrators", api.administrators);
+    look_up("api.runners", api.runners);
+    look_up("api.keepers", api.keepers);
+    for (const config::Api::Topic& topic : api.topics) {
+        look_up("api.topic.read", topic.read);
+        look_up("api.topic.write", topic.write);
+    }
+    if (const std::string& group = loaded.config.files.group; !group.empty())
+        look_up("files.group", {"@" + group});
     if (!api.group.empty() && api.group != config::Api().group)
         look_up("api.group", {"@" + api.group});
     return found;

@@ -8,6 +8,7 @@
 #include "config/text/range.h"
 #include "config/text/suggest.h"
 #include "config/text/typed.h"
+#include "config/topic_tables.h"
 
 namespace hearsay::config {
 namespace {
@@ -96,6 +97,16 @@ public:
         if (!is_within(key_, tags.size()))
             return refuse(std::to_string(tags.size()) + " entries are out of bound");
         *field = tags;
+        return true;
+    }
+
+    bool operator()(std::vector<Api::Topic>* field) {
+        const auto topics = read_topic_tables(value_, file_, problems_);
+        if (!topics) return false;
+        const std::size_t count = field->size() + topics->size();
+        if (!is_within(key_, count))
+            return refuse(std::to_string(count) + " tables are out of bound");
+        field->insert(field->end(), topics->begin(), topics->end());
         return true;
     }
 

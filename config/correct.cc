@@ -112,6 +112,8 @@ std::string likely(const Key& key, std::string_view raw) {
             return list_of(bare(raw, " \t[]"));
         case Kind::tags:
             return tags_of(bare(raw, " \t[]{}"));
+        case Kind::topics:
+            return {};
     }
     return {};
 }

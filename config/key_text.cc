@@ -4,6 +4,7 @@
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
 #include "config/text/toml.h"
+#include "config/topic_tables.h"
 
 namespace hearsay::config {
 namespace {
@@ -51,6 +52,11 @@ struct Writer {
                          [](const AddressRange& range) { return toml_string(to_text(range)); });
     }
     std::string operator()(const std::vector<Tag>* value) const { return tags_text(*value); }
+    std::string operator()(const std::vector<Api::Topic>* value) const {
+        return list_text(*value, [](const Api::Topic& topic) {
+            return "{ " + topic_table_text(topic, ", ") + " }";
+        });
+    }
     std::string operator()(const LogLevel* value) const { return toml_string(to_text(*value)); }
 
     std::string amount(std::uint64_t value) const {
@@ -81,12 +87,18 @@ std::string bound_text(const Key& key) {
         case Kind::ranges:
         case Kind::tags:
             return range_text(key, " entries");
+        case Kind::topics:
+            return range_text(key, " tables");
         case Kind::count:
         case Kind::size:
         case Kind::duration:
             return range_text(key, "");
     }
     return {};
+}
+
+std::string names_text(const std::vector<std::string>& names) {
+    return list_text(names, toml_string);
 }
 
 std::string value_text(const Key& key, const Config& config) {

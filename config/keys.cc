@@ -168,8 +168,22 @@ constexpr Key kKeys[] = {
      "Users or @groups who may publish. Empty: all who may use the socket."},
     {"api", "administrators", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.administrators; },
-     "Users or @groups who may connect, disconnect, reload, leave and change the network. Empty: "
-     "all who may use the socket."},
+     "Users or @groups who may connect, disconnect and reload, and who have the rights of "
+     "api.keepers while that is empty. Empty: all who may use the socket."},
+    {"api", "runners", Kind::names, {0, 256}, kReloadable,
+     [](Config& c) -> Field { return &c.api.runners; },
+     "Users or @groups who may start commands with hearsay run and read their text and output. "
+     "Empty: all publishers may start them, and all who may use the socket may read those that "
+     "are not sealed."},
+    {"api", "keepers", Kind::names, {0, 256}, kReloadable,
+     [](Config& c) -> Field { return &c.api.keepers; },
+     "Users or @groups who may see the token, use or export the keeper key, and create, join or "
+     "leave a network. Empty: the administrators; if that list is empty too, the publishers."},
+    {"api", "topic", Kind::topics, {0, 256}, kReloadable,
+     [](Config& c) -> Field { return &c.api.topics; },
+     "Rights for topics and keys of values, as tables [[api.topic]]: match is a pattern such as "
+     "\"db/*\", read and write list users or @groups. A list that is left out restricts nobody. "
+     "Every matching table must allow. The tables of all files add up."},
     {"api", "clients", Kind::count, {1, 4096}, kFixed,
      [](Config& c) -> Field { return &c.api.clients; },
      "Maximum concurrent connections. A few more are reserved for root and for users who have "
@@ -199,6 +213,10 @@ constexpr Key kKeys[] = {
     {"files", "port", Kind::count, {0, 65535}, kReloadable,
      [](Config& c) -> Field { return &c.files.port; },
      "TCP port for file transfers, on listen.addresses. 0 picks a free one."},
+    {"files", "group", Kind::text, {0, 32}, kReloadable,
+     [](Config& c) -> Field { return &c.files.group; },
+     "Group that may read files received with hearsay share --sealed. The user _hearsay-files "
+     "must be a member of it. Empty: only root and that user."},
 };
 
 bool is_same_name(std::string_view name, std::string_view typed) {

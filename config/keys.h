@@ -22,13 +22,15 @@ enum class Kind {
     hosts,     // list of "host" or "host:port"; the bound is on its entries
     ranges,    // list of "10.1.2.0/24"; the bound is on its entries
     tags,      // table of strings; the bound is on its entries
+    topics,    // the tables [[api.topic]]; the bound is on their number
     level,     // one of kLogLevels
 };
 
 // Where a value lives in a Config.
 using Field = std::variant<std::string*, bool*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
                            Duration*, std::vector<std::string>*, std::vector<HostPort>*,
-                           std::vector<AddressRange>*, std::vector<Tag>*, LogLevel*>;
+                           std::vector<AddressRange>*, std::vector<Tag>*, std::vector<Api::Topic>*,
+                           LogLevel*>;
 
 // Both ends are allowed. Always {0, 0} for flags and levels.
 struct Bound {
@@ -68,6 +70,8 @@ bool is_within(const Key& key, std::uint64_t amount);
 
 // The value of a key as TOML: what stands after "name = ". Of Config{}, the default.
 std::string value_text(const Key& key, const Config& config);
+// A list of strings as TOML: ["a", "b"].
+std::string names_text(const std::vector<std::string>& names);
 
 // Paths of the keys whose values differ, in the table's order.
 std::vector<std::string> changed_keys(const Config& a, const Config& b);

@@ -141,6 +141,7 @@ private:
         const std::size_t before = loaded_.problems.size();
         if (assign(key, value, file(), loaded_.config, loaded_.problems)) {
             remember(key, value);
+            if (key.kind == Kind::topics) remember_topics(key, value);
             if (key.kind == Kind::hosts) look_twice(key, value);
             if (key.kind == Kind::duration) note_doubt(key, value, duration_doubt(value.text));
             if (key.is_rate()) note_doubt(key, value, rate_doubt(value.text));
@@ -171,6 +172,27 @@ private:
                                          ? "." + item.name
                                          : "[" + std::to_string(count++) + "]";
             places_[key.path() + part] = {index, item.line, item.column};
+        }
+    }
+
+    // The tables of this file are the last of those that are loaded.
+    void remember_topics(const Key& key, const Value& value) {
+        const auto put = [this](const std::string& path, const Value& at) {
+            places_[path] = {loaded_.files.size() - 1, at.line, at.column};
+        };
+        std::size_t number = loaded_.config.api.topics.size() - value.items.size();
+        for (const Value& table : value.items) {
+            const std::string path = key.path() + "[" + std::to_string(number++) + "]";
+            put(path, table);
+            for (const Value& part : table.items) {
+                const std::string part_path = path + "." + small_letters(part.name);
+                put(part_path, part);
+                for (std::size_t i = 0; i < part.items.size(); ++i)
+                    put(part_path + "[" + std::to_string(i) + "]", part.items[i]);
+                if (part.type == ValueType::list && part.items.empty())
+                    note_doubt(key, part,
+                               R"(an empty list restricts nobody; ["root"] leaves only root)");
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 #include "config/show.h"
 
 #include "config/keys.h"
+#include "config/topic_tables.h"
 
 namespace hearsay::config {
 
@@ -9,7 +10,8 @@ namespace {
 bool is_new(const Key& key) {
     const std::string path = key.path();
     return key.section == "files" || path == "network.keeper" || path == "flood.rate" ||
-           path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag";
+           path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag" ||
+           path == "api.runners" || path == "api.keepers" || path == "api.topic";
 }
 
 std::string show(const Config& config, bool is_for_any) {
@@ -24,9 +26,13 @@ std::string show(const Config& config, bool is_for_any) {
             section = key.section;
             text += (text.empty() ? "[" : "\n[") + std::string(section) + "]\n";
         }
+        if (key.kind == Kind::topics && value != usual) continue;
         text += std::string(key.name) + " = " + value;
         text += value == usual ? "\n" : "  # default " + usual + "\n";
     }
+    // Last, because a key below such a table would belong to it.
+    for (const Api::Topic& topic : config.api.topics)
+        text += "\n[[api.topic]]\n" + topic_table_text(topic, "\n") + "\n";
     return text;
 }
 

@@ -3,8 +3,8 @@
 namespace hearsay::config {
 namespace {
 
-// No key of ours takes a list of lists; deeper values are not looked at.
-constexpr unsigned kDepthMax = 2;
+// The deepest values are the names in a list of [[api.topic]]; deeper ones are not looked at.
+constexpr unsigned kDepthMax = 3;
 
 }  // namespace
 

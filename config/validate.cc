@@ -98,9 +98,10 @@ std::string check_pattern(std::string_view pattern) {
 }
 
 // Any text is a topic, so these are legal. But a leaf with them would receive nothing.
-std::string pattern_doubt(std::string_view pattern) {
+std::string pattern_doubt(std::string_view pattern,
+                          const char* several = R"(several are written ["a", "b"])") {
     if (pattern.find(',') != pattern.npos)
-        return R"( is one pattern with a comma in it; several are written ["a", "b"])";
+        return std::string(" is one pattern with a comma in it; ") + several;
     if (pattern.starts_with(' ') || pattern.ends_with(' '))
         return " begins or ends with a space, which a topic must then have too";
     if (pattern.ends_with('#') || pattern.ends_with('>') || pattern.find("/+") != pattern.npos)
@@ -251,6 +252,15 @@ private:
                 in_quotes(api.group) + " is no name of a group; 1 to 32 of A-Z a-z " + "0-9 . _ -");
         names("api.publishers", api.publishers, check_account);
         names("api.administrators", api.administrators, check_account);
+        names("api.runners", api.runners, check_account);
+        names("api.keepers", api.keepers, check_account);
+        for (std::size_t i = 0; i < api.topics.size(); ++i) {
+            const Api::Topic& topic = api.topics[i];
+            if (const std::string wrong = check_pattern(topic.match); !wrong.empty())
+                add("api.topic", wrong, index_text(i) + ".match");
+            names("api.topic", topic.read, check_account, index_text(i) + ".read");
+            names("api.topic", topic.write, check_account, index_text(i) + ".write");
+        }
     }
 
     void flood() {
@@ -274,19 +284,25 @@ private:
         const Files& files = config_.files;
         names("files.senders", files.senders, check_sender);
         path("files.folder", files.folder);
+        if (!files.group.empty() && !is_account(files.group))
+            add("files.group", in_quotes(files.group) +
+                                   " is not the name of a group; 1 to 32 of A-Z a-z 0-9 . _ -, "
+                                   "without @");
         if (files.rate != 0 && files.rate < 64 << 10)  // a piece has to come within seconds
             add("files.rate",
                 format_size(files.rate) + " a second is too slow; 64KiB or more, or 0");
     }
 
-    // Each entry passes `check` and stands once.
-    void names(const std::string& key, const std::vector<std::string>& list, CheckName check) {
+    // Each entry passes `check` and stands once. `part`: where in the key's value the list is.
+    void names(const std::string& key, const std::vector<std::string>& list, CheckName check,
+               const std::string& part = "") {
         for (std::size_t i = 0; i < list.size(); ++i) {
             const std::string wrong = check(list[i]);
-            if (!wrong.empty()) add(key, wrong, index_text(i));
+            if (!wrong.empty()) add(key, wrong, part + index_text(i));
             const auto here = list.begin() + static_cast<std::ptrdiff_t>(i);
             if (std::find(list.begin(), here, list[i]) != here)
-                add(key, in_quotes(list[i]) + " stands twice; each entry once", index_text(i));
+                add(key, in_quotes(list[i]) + " stands twice; each entry once",
+                    part + index_text(i));
         }
     }
 
@@ -320,6 +336,16 @@ std::vector<Violation> find_doubts(const Config& config) {
         if (const std::string doubt = pattern_doubt(flood.topics[i]); !doubt.empty())
             doubts.push_back({"flood.topics", "[" + std::to_string(i) + "]", "",
                               in_quotes(flood.topics[i]) + doubt});
+    for (std::size_t i = 0; i < config.api.topics.size(); ++i) {
+        const Api::Topic& topic = config.api.topics[i];
+        const std::string element = "[" + std::to_string(i) + "]";
+        const std::string doubt = pattern_doubt(topic.match, "each pattern has a table of its own");
+        if (!doubt.empty())
+            doubts.push_back({"api.topic", element + ".match", "", in_quotes(topic.match) + doubt});
+        if (topic.read.empty() && topic.write.empty())
+            doubts.push_back(
+                {"api.topic", element, "", "has no effect without a name in read or write"});
+    }
     // No error, because `hearsay tags` can set the tag while the daemon runs.
     if (is_valid_tag_key(flood.site_tag) &&
         std::ranges::count(config.node.tags, flood.site_tag, &Tag::key) == 0)

@@ -12,6 +12,7 @@ ENTRIES = {
     "listen.addresses": "10.0.0.{n}", "discovery.interfaces": "eth{n}", "wire.codecs": "codec{n}",
     "wire.plugins": "/usr/lib/codec{n}.so", "api.publishers": "user{n}",
     "api.administrators": "@group{n}", "files.senders": "role{n}",
+    "api.runners": "runner{n}", "api.keepers": "keeper{n}", "flood.topics": "t{n}/*",
 }
 KEEPER = "4cvsf4myi6rwwhmvo52pxiidw56jprtpwpbtewvjnjqyz5e5evqa"
 # Given to a daemon too: nothing here leads off the machine.
@@ -32,7 +33,10 @@ USUAL = {
     "api.administrators": ["root"], "api.clients": 12, "api.subscriber_queue": "128KiB",
     "log.level": "debug", "network.keeper": KEEPER,
     "files.senders": ["ops"], "files.folder": "/srv/files", "files.room": "50GiB", "files.rate": "20MB",
-    "files.port": 4329, "flood.rate": "1MB",
+    "files.port": 4329, "flood.rate": "1MB", "files.group": "adm",
+    "flood.leaf": True, "flood.topics": ["alarm/*"], "flood.site_tag": "role",
+    "api.runners": ["@wheel"], "api.keepers": ["root"],
+    "api.topic": [{"match": "db/*", "read": ["alice"], "write": ["@wheel"]}],
 }
 
 
@@ -63,6 +67,8 @@ def at_bound(path: str, kind: str, amount: int, is_most: bool) -> object:
         return "debug" if is_most else "error"
     if kind == "tags":
         return {f"tag{number}": "x" for number in range(amount)}
+    if kind == "topics":
+        return [{"match": f"topic{number}/*", "read": ["alice"]} for number in range(amount)]
     if kind == "hosts":
         return [f"host{number}:{number + 1}" for number in range(amount)]
     if kind == "ranges":
@@ -72,6 +78,14 @@ def at_bound(path: str, kind: str, amount: int, is_most: bool) -> object:
     return amount
 
 
+def inline(value: object) -> str:
+    if isinstance(value, dict):
+        return "{ " + ", ".join(f"{key} = {inline(entry)}" for key, entry in value.items()) + " }"
+    if isinstance(value, list):
+        return "[" + ", ".join(inline(entry) for entry in value) + "]"
+    return json.dumps(value)
+
+
 def toml_of(values: dict[str, object]) -> str:
     text, last = "", ""
     for path, value in values.items():
@@ -79,11 +93,7 @@ def toml_of(values: dict[str, object]) -> str:
         if section != last:
             text += f"[{section}]\n"
             last = section
-        if isinstance(value, dict):
-            entries = ", ".join(f"{key} = {json.dumps(entry)}" for key, entry in value.items())
-            text += f"{name} = {{ {entries} }}\n"
-        else:
-            text += f"{name} = {json.dumps(value)}\n"
+        text += f"{name} = {inline(value)}\n"
     return text
 
 
