@@ -18,6 +18,7 @@ using hearsay::client::json_text;
 using hearsay::client::list_member;
 using hearsay::client::refuse_topic;
 using hearsay::client::seconds_text;
+using hearsay::client::Secrecy;
 
 namespace {
 
@@ -28,6 +29,9 @@ constexpr std::size_t kTextsMax = 256;
 // these have at most 48 KiB, however they are escaped.
 constexpr std::size_t kWordSizeMax = 255;
 constexpr std::size_t kWordsMax = 32;
+// The daemon's limit for a sealed message. Their list leaves 4 KiB of its 64 KiB line to the rest.
+constexpr std::size_t kRecipientsMax = 700;
+constexpr std::size_t kRecipientsSizeMax = std::size_t{60} << 10;
 
 bool is_text(const char* text) {
     return text != nullptr && strnlen(text, kTextSizeMax + 1) <= kTextSizeMax && is_utf8(text);
@@ -52,20 +56,59 @@ std::string text_member(const char* name, const char* text) {
 
 // `request` with its payload, to those of `to`. What the daemon says of them is kept.
 hearsay_code send_to(hearsay_client* handle, std::string request, const char* const* to,
-                     std::size_t count, const void* payload, std::size_t size) {
-    if (!are_words(to, count))
+                     std::size_t count, const void* payload, std::size_t size, Secrecy secrecy) {
+    if (secrecy == Secrecy::sealed) {
+        const auto recipients = hearsay::client::recipients_member(handle, to, count);
+        if (!recipients) return HEARSAY_BAD_ARGUMENT;
+        request += "," + *recipients;
+    } else if (!are_words(to, count)) {
         return handle->fail(HEARSAY_BAD_ARGUMENT,
                             "`to` has at most 16 words, each of at most 255 bytes");
+    } else if (count > 0) {
+        request += "," + list_member("to", to, count);
+    }
     if (payload == nullptr && size > 0)
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");
-    if (count > 0) request += "," + list_member("to", to, count);
     request += R"(,"size":)" + std::to_string(size);
     handle->reached = 0;
     handle->too_old.clear();
     handle->away.clear();
-    const hearsay_code code = handle->ask_newer(request, {static_cast<const char*>(payload), size});
+    const std::string_view bytes(static_cast<const char*>(payload), size);
+    const hearsay_code code = secrecy == Secrecy::sealed
+                                  ? hearsay::client::ask_sealing(handle, request, bytes)
+                                  : handle->ask_newer(request, bytes);
     if (code == HEARSAY_OK) hearsay::client::note_reach(handle);
     return code;
+}
+
+hearsay_code publish_letter(hearsay_client* handle, const char* const* to, std::size_t count,
+                            const char* topic, const void* payload, std::size_t size,
+                            const hearsay_publish_options* options, char* message_id,
+                            Secrecy secrecy) {
+    return guarded(handle, [&] {
+        if (!is_safe_topic(topic)) return refuse_topic(handle);
+        if (count == 0) return handle->fail(HEARSAY_BAD_ARGUMENT, "`to` needs a word");
+        const hearsay_code code =
+            send_to(handle, hearsay::client::publish_request(topic, options, secrecy), to, count,
+                    payload, size, secrecy);
+        return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
+    });
+}
+
+hearsay_code put_question(hearsay_client* handle, const char* const* to, std::size_t count,
+                          const char* topic, const void* payload, std::size_t size,
+                          std::uint32_t timeout_ms, char* question_id, Secrecy secrecy) {
+    return guarded(handle, [&] {
+        if (!is_safe_topic(topic)) return refuse_topic(handle);
+        std::string request = secrecy == Secrecy::sealed ? R"("op":"ask.sealed")" : R"("op":"ask")";
+        request += text_member("topic", topic);
+        if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
+        const hearsay_code code =
+            send_to(handle, std::move(request), to, count, payload, size, secrecy);
+        if (code != HEARSAY_OK) return code;
+        handle->open_question(json_text(json_member(handle->reply, "question")).value_or(""));
+        return copy_id(handle, "question", question_id);
+    });
 }
 
 std::string labels_in(std::string_view reply, const char* member) {
@@ -84,22 +127,48 @@ void hearsay::client::note_reach(hearsay_client* handle) {
     handle->reached = *hosts;
     handle->too_old = labels_in(handle->reply, "too_old");
     handle->away = labels_in(handle->reply, "away");
-    ListScanner warnings(json_member(handle->reply, "warnings"));
-    for (std::string_view text; handle->on_warning != nullptr && warnings.next(text);)
-        handle->on_warning(json_text(text).value_or(""));
+}
+
+std::optional<std::string> hearsay::client::recipients_member(hearsay_client* handle,
+                                                              const char* const* to,
+                                                              std::size_t count) {
+    if (to != nullptr && count > 0 && count <= kRecipientsMax &&
+        std::all_of(to, to + count, is_text)) {
+        std::string member = list_member("to", to, count);
+        if (member.size() <= kRecipientsSizeMax) return member;
+    }
+    handle->fail(HEARSAY_BAD_ARGUMENT,
+                 "sealing needs 1 to 700 recipients in `to`, of at most 60 KiB of UTF-8 together");
+    return std::nullopt;
+}
+
+hearsay_code hearsay::client::ask_sealing(hearsay_client* handle, std::string_view members,
+                                          std::string_view payload) {
+    const hearsay_code code = handle->ask(members, payload);
+    if (code == HEARSAY_REFUSED && handle->error_code == "unknown_op")
+        handle->error_text =
+            "hearsayd of this host is too old to seal, and has not sent this: upgrade and restart "
+            "it";
+    return code;
 }
 
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, std::size_t count,
                                 const char* topic, const void* payload, std::size_t size,
                                 const hearsay_publish_options* options, char* message_id) {
-    return guarded(handle, [&] {
-        if (!is_safe_topic(topic)) return refuse_topic(handle);
-        if (count == 0) return handle->fail(HEARSAY_BAD_ARGUMENT, "`to` needs a word");
-        const hearsay_code code = send_to(handle, hearsay::client::publish_request(topic, options),
-                                          to, count, payload, size);
-        return code == HEARSAY_OK ? copy_id(handle, "message", message_id) : code;
-    });
+    return publish_letter(handle, to, count, topic, payload, size, options, message_id,
+                          Secrecy::plain);
 }
+
+hearsay_code hearsay_publish_sealed(hearsay_client* handle, const char* const* to,
+                                    std::size_t count, const char* topic, const void* payload,
+                                    std::size_t size, const hearsay_publish_options* options,
+                                    char* message_id) {
+    return publish_letter(handle, to, count, topic, payload, size, options, message_id,
+                          Secrecy::sealed);
+}
+
+int hearsay_is_sealed(const hearsay_client* handle) { return handle->item.is_sealed ? 1 : 0; }
+const char* hearsay_user(const hearsay_client* handle) { return handle->item.user.c_str(); }
 
 std::size_t hearsay_reached(const hearsay_client* handle, const char** too_old) {
     if (too_old != nullptr) *too_old = handle->too_old.c_str();
@@ -133,15 +202,15 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id) {
 hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, std::size_t count,
                          const char* topic, const void* payload, std::size_t size,
                          std::uint32_t timeout_ms, char* question_id) {
-    return guarded(handle, [&] {
-        if (!is_safe_topic(topic)) return refuse_topic(handle);
-        std::string request = R"("op":"ask")" + text_member("topic", topic);
-        if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
-        const hearsay_code code = send_to(handle, std::move(request), to, count, payload, size);
-        if (code != HEARSAY_OK) return code;
-        handle->open_question(json_text(json_member(handle->reply, "question")).value_or(""));
-        return copy_id(handle, "question", question_id);
-    });
+    return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id,
+                        Secrecy::plain);
+}
+
+hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, std::size_t count,
+                                const char* topic, const void* payload, std::size_t size,
+                                std::uint32_t timeout_ms, char* question_id) {
+    return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id,
+                        Secrecy::sealed);
 }
 
 hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, std::size_t count) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <new>
+#include <optional>
 #include <stdexcept>
 
 #include "client/fork_count.h"
@@ -55,6 +56,12 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
 hearsay_code refuse_topic(hearsay_client* handle);
+// The member "to" of a sealed request; nullopt, and the handle has the reason: it cannot be sent.
+std::optional<std::string> recipients_member(hearsay_client* handle, const char* const* to,
+                                             std::size_t count);
+// ask() for an operation of sealing, which a daemon may be too old for.
+hearsay_code ask_sealing(hearsay_client* handle, std::string_view members,
+                         std::string_view payload = {});
 // Keeps what the reply says of the hosts that are meant, if it does.
 void note_reach(hearsay_client* handle);
 // The id that the reply has as `member`, for the program. `id` may be null.

@@ -45,7 +45,9 @@ int pause_before(const Deadline& deadline) {
 }
 
 bool is_publishing(std::string_view members) {
-    return members.starts_with(R"("op":"publish")") || members.starts_with(R"("op":"reply")");
+    return members.starts_with(R"("op":"publish")") ||
+           members.starts_with(R"("op":"publish.sealed")") ||
+           members.starts_with(R"("op":"reply")");
 }
 
 // Of the last message in a line; "" when there is none in it.
@@ -84,7 +86,7 @@ void hearsay_client::forget() {
     run_left = 0;
     listening = {};
     following = {};
-    listening_request = watch_request = 0;
+    listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
 }
@@ -133,6 +135,8 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
 }
 
 void hearsay_client::note_reply(std::string_view members, hearsay_code code) {
+    warnings = "[]";
+    if (code == HEARSAY_OK) note_warnings(reply);
     if (code == HEARSAY_OK && members.starts_with(R"("op":"subscribe")")) {
         const std::string_view list = json_member(reply, "uncovered");
         uncovered = list.empty() ? "[]" : list;
@@ -144,6 +148,16 @@ void hearsay_client::note_reply(std::string_view members, hearsay_code code) {
     // Searched first: to scan the ids of a thousand messages takes longer.
     if ((code == HEARSAY_OK || code == HEARSAY_REFUSED) && reply.find("slowed") != reply.npos)
         slowed = json_text(json_member(reply, "slowed")).value_or("");
+}
+
+void hearsay_client::note_warnings(std::string_view answer) {
+    // Searched first: to scan a long reply takes longer.
+    if (answer.find(R"("warnings")") == std::string_view::npos) return;
+    const std::string_view list = json_member(answer, "warnings");
+    if (!list.empty()) warnings = list;
+    hearsay::client::ListScanner texts(list);
+    for (std::string_view text; on_warning != nullptr && texts.next(text);)
+        on_warning(json_text(text).value_or(""));
 }
 
 hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_view payload) {
@@ -373,6 +387,7 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
 // Does not wait for the answers: note_answer() sees them.
 Failure hearsay_client::listen_again(const Deadline& deadline) {
     std::string requests;
+    repeated_from = last_id + 1;
     if (following.is_on()) {
         // It sends all again that is not confirmed.
         following.begin_anew();
@@ -392,6 +407,7 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
         if (what == "watch") watch_request = last_id;
     }
     if (listening.has_events()) requests += request_line(++last_id, R"("op":"events")");
+    repeated_to = last_id;
     if (listening.has_events() || listening.repeated().contains("watch"))
         keep(Frame{kMissedEvents, {}});
     return requests.empty() ? Failure{} : connection.write(requests, deadline);
@@ -437,6 +453,13 @@ void hearsay_client::note_answer(std::string_view line) {
     const bool is_unknown =
         json_member(json_member(line, "error"), "code") == "\"no_such_message\"";
     if (following.note_answer(request, !is_unknown)) return;
+    const std::uint64_t number = json_number(request).value_or(0);
+    if (number != 0 && number >= repeated_from && number <= repeated_to) {
+        note_warnings(line);
+        // The program would otherwise wait for ever, for what it is no longer allowed to get.
+        const auto code = json_text(json_member(json_member(line, "error"), "code"));
+        if (hearsay::client::is_denial(code.value_or(""))) refusal = line;
+    }
     if (request == std::to_string(watch_request)) return keep_values(line);
     if (request != std::to_string(listening_request)) return;
     listening_request = 0;

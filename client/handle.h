@@ -30,6 +30,8 @@ struct Item {
     std::string label;
     std::string created;
     std::string payload;
+    std::string user;
+    bool is_sealed = false;
     hearsay_item view{};
 
     // False: not a line of docs/API.md. Fills `view`, which is good while this stays in place.
@@ -78,7 +80,9 @@ struct hearsay_client {
     std::atomic<std::uint32_t> call_under_way = 0;
     std::chrono::steady_clock::time_point opened_at{};  // the last connection
     std::uint64_t listening_request = 0;  // that went on listening and is not answered yet
-    std::string refusal;                  // its answer, if that was a no
+    std::uint64_t repeated_from = 0;      // the first of the requests that went on with the rest
+    std::uint64_t repeated_to = 0;        // the last of them
+    std::string refusal;                  // an answer to one of these, if that was a no
     std::uint64_t watch_request = 0;      // that went on watching values
     std::set<std::string> questions;      // whose end has not come
     std::size_t reached = 0;              // by the last one, or by a message to some hosts
@@ -86,6 +90,7 @@ struct hearsay_client {
     std::string away;                     // those that a kept message waits for
     std::string slowed;
     std::string uncovered = "[]";
+    std::string warnings = "[]";
     std::string error_text;
     std::string error_code;
     std::string reply;
@@ -126,6 +131,7 @@ struct hearsay_client {
 
 private:
     void note_reply(std::string_view members, hearsay_code code);
+    void note_warnings(std::string_view answer);
     void explain_age(hearsay_code code);
     static std::string request_line(std::uint64_t id, std::string_view members);
     hearsay_code fail_refused(std::string_view answer);

@@ -196,6 +196,7 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
 }
 
 const char* hearsay_slowed(const hearsay_client* handle) { return handle->slowed.c_str(); }
+const char* hearsay_warnings(const hearsay_client* handle) { return handle->warnings.c_str(); }
 const char* hearsay_uncovered(const hearsay_client* handle) { return handle->uncovered.c_str(); }
 
 hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics,

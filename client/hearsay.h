@@ -94,6 +94,10 @@ const char* hearsay_error_code(const hearsay_client* handle);
 
 /* ---- asking ----------------------------------------------------------------------------- */
 
+/* Of the last request that the daemon answered: its warnings, such as that a subscription includes
+ * topics that this user may not read, as a JSON array of sentences; "[]": none. */
+const char* hearsay_warnings(const hearsay_client* handle);
+
 /* The daemon's version and that of its API. Both pointers may be NULL. */
 hearsay_code hearsay_version(hearsay_client* handle, const char** version, int* api);
 
@@ -192,6 +196,30 @@ hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, s
 hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
                            size_t size, int failed);
 
+/* ---- sealed messages -------------------------------------------------------------------- */
+
+/* hearsay_publish_to(), encrypted end to end: other hosts relay and store the message, and only
+ * the recipients can read it. They are fixed now. The `count` words of `to`, at most 700, are keys,
+ * roles ("@db") and names that the keeper has signed; anything else is refused with
+ * "bad_recipient".
+ *
+ * Nothing is ever sent in plain text instead: a daemon that is too old refuses with "unknown_op",
+ * and recipients that are too old get nothing. Check hearsay_reached() for those. */
+hearsay_code hearsay_publish_sealed(hearsay_client* handle, const char* const* to, size_t count,
+                                    const char* topic, const void* payload, size_t size,
+                                    const hearsay_publish_options* options, char* message_id);
+
+/* hearsay_ask() for such recipients, of which there is at least one. The answers are sealed too. */
+hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, size_t count,
+                                const char* topic, const void* payload, size_t size,
+                                uint32_t timeout_ms, char* question_id);
+
+/* Of the message or question that hearsay_next() gave last: 1 if it came sealed, else 0. */
+int hearsay_is_sealed(const hearsay_client* handle);
+/* Of the same: the user who sent it, if the sender's daemon says so, else "". This is that host's
+ * claim: good for logs, not for permissions. */
+const char* hearsay_user(const hearsay_client* handle);
+
 /* ---- a command on many hosts ------------------------------------------------------------ */
 
 typedef struct hearsay_run_options {
@@ -226,8 +254,17 @@ hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_
 /* The same for how an earlier one stands now. Of `options` only `to` counts. */
 hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
                                  const hearsay_run_options* options);
+/* hearsay_run() with the command and its output sealed. `options->to` is needed, as of
+ * hearsay_publish_sealed(). A recipient that cannot open it ends as "too_old". */
+hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words, size_t count,
+                                const hearsay_run_options* options, char* run_id);
+/* hearsay_run_results() finds a sealed run too, but may first send its id in plain text. This does
+ * not, and needs `options->to` unless the run is kept. */
+hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_id,
+                                        const hearsay_run_options* options);
 /* The next host whose status has changed. Waits `wait_ms` at most (negative: for ever), then
- * HEARSAY_TIMEOUT; signals and hearsay_interrupt() do not end that. */
+ * HEARSAY_TIMEOUT; signals and hearsay_interrupt() do not end that. HEARSAY_REFUSED: this user may
+ * no longer run commands; what has begun goes on. */
 hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms);
 /* From now on hearsay_run_next() ends it where it runs, and nobody begins it. Without this, what
  * has begun goes on when the handle is freed. */
@@ -313,7 +350,8 @@ typedef enum hearsay_kind {
     HEARSAY_EVENT,  /* `line`, `event`, and, of the member it is about, `name` and `label` */
     HEARSAY_LAGGED, /* this reader was too slow: `missed` messages and events are missing here */
     HEARSAY_GAP,    /* messages never reached this host, or the daemon no longer has all that was
-                       asked for: at least `missed`, of whatever topic; `line` says why */
+                       asked for: at least `missed`, of whatever topic; or they are sealed, and not
+                       for this user; `line` says why */
     HEARSAY_SIGNAL, /* only when waiting for ever: nothing came, but a signal handler has run */
 
     /* Of hearsay_ask(): what the host `publisher`, `name`, `label` says to the question `id`.

@@ -54,6 +54,8 @@ public:
         check(hearsay_request(get(), request.c_str(), &reply));
         return reply;
     }
+    // Of the last reply, as a JSON array: see hearsay_warnings().
+    std::string warnings() const { return hearsay_warnings(handle_.get()); }
     // The id of the message.
     std::string publish(const std::string& topic, std::string_view payload,
                         const hearsay_publish_options& options = {}) {
@@ -133,23 +135,46 @@ public:
         return true;
     }
 
+    // Only the hosts of `to` can read it: see hearsay_publish_sealed().
+    std::string publish_sealed(const std::vector<std::string>& to, const std::string& topic,
+                               std::string_view payload,
+                               const hearsay_publish_options& options = {}) {
+        const std::vector<const char*> words = views_of(to);
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_publish_sealed(get(), words.data(), words.size(), topic.c_str(),
+                                     payload.data(), payload.size(), &options, id));
+        return id;
+    }
+    std::string ask_sealed(const std::string& topic, std::string_view payload,
+                           const std::vector<std::string>& to, std::uint32_t timeout_ms = 0) {
+        const std::vector<const char*> words = views_of(to);
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_ask_sealed(get(), words.data(), words.size(), topic.c_str(), payload.data(),
+                                 payload.size(), timeout_ms, id));
+        return id;
+    }
+    // Of the message or question that next() gave last: see hearsay_is_sealed(), hearsay_user().
+    bool is_sealed() const { return hearsay_is_sealed(handle_.get()) != 0; }
+    std::string user() const { return hearsay_user(handle_.get()); }
+
     // A command on all hosts, or on those of `to`; returns the id of the run. See hearsay_run().
     std::string run(const std::vector<std::string>& command,
                     const std::vector<std::string>& to = {}, hearsay_run_options options = {}) {
-        const std::vector<const char*> words = views_of(command);
-        const std::vector<const char*> hosts = views_of(to);
-        if (!to.empty()) {
-            options.to = hosts.data();
-            options.to_count = hosts.size();
-        }
-        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
-        check(hearsay_run(get(), words.data(), words.size(), &options, id));
-        return id;
+        return run_with(hearsay_run, command, to, options);
+    }
+    std::string run_sealed(const std::vector<std::string>& command,
+                           const std::vector<std::string>& to, hearsay_run_options options = {}) {
+        return run_with(hearsay_run_sealed, command, to, options);
     }
     void run_results(const std::string& id, const std::vector<std::string>& to = {}) {
         const std::vector<const char*> hosts = views_of(to);
         const hearsay_run_options options{hosts.data(), hosts.size(), 0, 0, 0};
         check(hearsay_run_results(get(), id.c_str(), &options));
+    }
+    void run_results_sealed(const std::string& id, const std::vector<std::string>& to = {}) {
+        const std::vector<const char*> hosts = views_of(to);
+        const hearsay_run_options options{hosts.data(), hosts.size(), 0, 0, 0};
+        check(hearsay_run_results_sealed(get(), id.c_str(), &options));
     }
     // nullopt: nothing has changed in time. One without `host`: all are accounted for.
     std::optional<hearsay_run_host> run_next(int wait_ms = -1) {
@@ -229,6 +254,19 @@ private:
         std::vector<const char*> views;
         for (const std::string& text : texts) views.push_back(text.c_str());
         return views;
+    }
+
+    std::string run_with(decltype(&hearsay_run) start, const std::vector<std::string>& command,
+                         const std::vector<std::string>& to, hearsay_run_options options) {
+        const std::vector<const char*> words = views_of(command);
+        const std::vector<const char*> hosts = views_of(to);
+        if (!to.empty()) {
+            options.to = hosts.data();
+            options.to_count = hosts.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(start(get(), words.data(), words.size(), &options, id));
+        return id;
     }
 
     void check(hearsay_code code) const {

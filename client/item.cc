@@ -139,6 +139,8 @@ bool Item::read_members(std::string_view object) {
         if (key == "hops") is_good = read_number(value, view.hops);
         if (key == "lifetime") is_good = read_number(value, view.lifetime);
         if (key == "repeat") view.repeat = value == "true" ? 1 : 0;
+        if (key == "sealed") is_sealed = value == "true";
+        if (key == "user") user = json_text(value).value_or("");
         if (key == "count") is_good = read_number(value, run_size) && run_size > 0;
     }
     return is_good && scanner.is_whole();

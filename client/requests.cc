@@ -14,8 +14,10 @@ std::string seconds_text(std::uint32_t milliseconds) {
     return text;
 }
 
-std::string publish_request(const char* topic, const hearsay_publish_options* options) {
-    std::string request = R"("op":"publish","topic":)";
+std::string publish_request(const char* topic, const hearsay_publish_options* options,
+                            Secrecy secrecy) {
+    std::string request = secrecy == Secrecy::sealed ? R"("op":"publish.sealed","topic":)"
+                                                     : R"("op":"publish","topic":)";
     append_json_text(request, topic);
     if (options != nullptr && options->lifetime_ms > 0)
         request += R"(,"lifetime":)" + seconds_text(options->lifetime_ms);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "client/hearsay.h"
 
@@ -10,8 +11,14 @@
 // the daemon reads.
 namespace hearsay::client {
 
+enum class Secrecy : std::uint8_t { plain, sealed };
+
+// Whether an error code says that this user may not do it, so that a retry is of no use.
+inline bool is_denial(std::string_view code) { return code == "forbidden" || code == "reserved"; }
+
 // All but its "size" or "sizes".
-std::string publish_request(const char* topic, const hearsay_publish_options* options);
+std::string publish_request(const char* topic, const hearsay_publish_options* options,
+                            Secrecy secrecy = Secrecy::plain);
 // `op` is "subscribe" or "unsubscribe".
 std::string topics_request(const char* op, const char* const* topics, std::size_t count);
 // `name` is "topics", "keys" or "to".

@@ -8,6 +8,7 @@
 #include "client/call.h"
 #include "client/hearsay.hpp"
 #include "client/json_scan.h"
+#include "client/requests.h"
 #include "client/run_protocol.h"
 
 namespace hearsay::client {
@@ -49,12 +50,15 @@ std::string new_run_id() {
 // Takes each host from "asked" over "waiting" and "running" to an end. A host is first looked at,
 // and told to start only when it has said that it would: so who is named as off, silent or refusing
 // has not run it. Every question may be put again, which is all that restarts take. Throws Error.
+//
+// A sealed run resolves `to` once, to keys, and seals every question to some of those.
 class RunCourse {
 public:
     using Clock = std::chrono::steady_clock;
 
-    RunCourse(const hearsay_client& owner, const hearsay_run_options& options)
+    RunCourse(const hearsay_client& owner, const hearsay_run_options& options, Secrecy secrecy)
         : to_(options.to, options.to + options.to_count),
+          secrecy_(secrecy),
           at_once_(options.at_once),
           order_{"start", "", (std::uint64_t{options.timeout_ms} + 999) / 1000} {
         client_.get()->on_warning = owner.on_warning;
@@ -67,19 +71,23 @@ public:
         order_.words = std::move(words);
         if (order_.text().size() > kOrderSizeMax)
             throw Error(HEARSAY_BAD_ARGUMENT, "a command has at most 64 KiB", "");
+        if (secrecy_ == Secrecy::sealed) resolve_recipients();
         if (later_ms == 0)
             order_.id = new_run_id();
         else
             keep_order(later_ms);
-        ask_all();
+        secrecy_ == Secrecy::sealed ? ask_recipients() : ask_all();
     }
 
     void look_up(const std::string& id) {
         if (!is_run_id(id)) throw Error(HEARSAY_BAD_ARGUMENT, "that is not the id of a run", "");
         order_.id = id;
         only_looks_ = true;
+        const bool has_selection = !to_.empty();
         read_kept();
-        ask_all();
+        if (secrecy_ == Secrecy::plain) return ask_all();
+        has_selection || !is_kept_ ? resolve_recipients() : find_kept_recipients();
+        ask_recipients();
     }
 
     void stop() {
@@ -143,11 +151,13 @@ private:
         std::string question = {};  // that it has yet to answer
         Clock::time_point ask_at = {};
         Clock::time_point until = {};  // for so long it is asked again
+        Secrecy secrecy = Secrecy::plain;
     };
     struct Member {
         std::string label;
         bool is_too_old;
         bool may_be_restarting;
+        bool opens_sealed = false;
     };
 
     // ---- what this host knows
@@ -164,8 +174,45 @@ private:
             std::from_chars(age.data(), age.data() + age.size(), age_s);
             members_[text_at(one, "id")] = {
                 text_at(one, "label"), json_member(one, "keeps_messages") == "false",
-                state != "failed" && (state != "left" || age_s < kDaemonBack.count())};
+                state != "failed" && (state != "left" || age_s < kDaemonBack.count()),
+                json_member(one, "opens_sealed") == "true"};
         }
+    }
+
+    // Replaces the words of `to_` by keys, so that who gets a role meanwhile is sent nothing.
+    void resolve_recipients() {
+        if (to_.empty())
+            throw Error(HEARSAY_BAD_ARGUMENT, "a sealed run needs its recipients in `to`", "");
+        hearsay_client* const handle = client_.get();
+        std::vector<const char*> words(to_.size());
+        std::ranges::transform(to_, words.begin(), &std::string::c_str);
+        const auto member = recipients_member(handle, words.data(), words.size());
+        const hearsay_code code =
+            member ? ask_sealing(handle, R"("op":"recipients",)" + *member) : HEARSAY_BAD_ARGUMENT;
+        if (code != HEARSAY_OK) throw Error(code, handle->error_text.c_str(), handle->error_code);
+        to_.clear();
+        ListScanner list(json_member(handle->reply, "recipients"));
+        for (std::string_view one; list.next(one);) {
+            to_.push_back(text_at(one, "id"));
+            Host& host = add_recipient(to_.back(), text_at(one, "label"));
+            if (json_member(one, "too_old") == "true") set(host, {"too_old"});
+        }
+    }
+
+    // Those of a kept order. Who has left the lists is known only from what is kept.
+    void find_kept_recipients() {
+        for (const std::string& key : to_)
+            if (const auto found = members_.lower_bound(key);
+                found != members_.end() && found->first.starts_with(key))
+                add_recipient(found->first, found->second.label);
+    }
+
+    Host& add_recipient(const std::string& id, const std::string& label) {
+        Host& host = hosts_[id] = {id, label.empty() ? id.substr(0, 16) : label};
+        host.until = Clock::now() + kServiceBack;
+        host.secrecy = Secrecy::sealed;
+        changed_.insert(id);
+        return host;
     }
 
     void keep_order(std::uint32_t later_ms) {
@@ -173,8 +220,12 @@ private:
             throw Error(HEARSAY_BAD_ARGUMENT,
                         "a run for later waits 1 hour to 30 days, and is not rolling", "");
         const hearsay_publish_options options{std::max(later_ms, kKeptMinMs), 0};
-        order_.id = to_.empty() ? client_.publish(kRunTopic, order_.text(), options)
-                                : client_.publish_to(to_, kRunTopic, order_.text(), options);
+        if (secrecy_ == Secrecy::sealed)
+            order_.id = client_.publish_sealed(to_, kRunTopic, order_.text(), options);
+        else if (to_.empty())
+            order_.id = client_.publish(kRunTopic, order_.text(), options);
+        else
+            order_.id = client_.publish_to(to_, kRunTopic, order_.text(), options);
         is_kept_ = true;
         note_away(client_.get()->reply, "away");
     }
@@ -194,6 +245,7 @@ private:
             text_at(one, "topic") == kRunTopic) {
             is_kept_ = true;
             order_.id = text_at(one, "id");
+            if (json_member(one, "sealed") == "true") secrecy_ = Secrecy::sealed;
             if (to_.empty()) note_away(one, "waiting");
         }
         if (!to_.empty()) return;  // what is kept cannot be sorted by tags
@@ -227,6 +279,12 @@ private:
             for (const auto& [id, member] : members_)
                 if (member.label == label && !hosts_.contains(id))
                     set(hosts_[id] = {id, label}, {"too_old"});
+    }
+
+    void ask_recipients() {
+        for (auto& [id, host] : hosts_)
+            if (!host.is_over && !members_.contains(id)) give_up(host, {"off"});
+        ask_those("asked", {"look", order_.id});
     }
 
     void take_turn() {
@@ -271,25 +329,51 @@ private:
     }
 
     void ask_those(std::string_view status, const RunOrder& order) {
-        std::vector<std::string> ids;
+        std::map<Secrecy, std::vector<std::string>> due;
         for (auto& [id, host] : hosts_) {
             if (host.is_over || host.report.status != status || !host.question.empty() ||
                 host.ask_at > Clock::now())
                 continue;
+            std::vector<std::string>& ids = due[host.secrecy];
             members_.contains(id) ? ids.push_back(id) : miss(host, "gone", "");
             if (ids.size() == kHostsInQuestion) ask(std::exchange(ids, {}), order);
         }
-        if (!ids.empty()) ask(ids, order);
+        for (const auto& [secrecy, ids] : due)
+            if (!ids.empty()) ask(ids, order);
     }
 
+    // Precondition: all have the same secrecy.
     void ask(const std::vector<std::string>& ids, const RunOrder& order) {
         if (client_.get()->questions.size() >= kQuestionsMax) return;
+        const bool is_sealed = hosts_.at(ids.front()).secrecy == Secrecy::sealed;
         try {
             if (client_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
-            const std::string question = client_.ask(kRunTopic, order.text(), ids, kSilentAfterMs);
+            const std::string question =
+                is_sealed ? client_.ask_sealed(kRunTopic, order.text(), ids, kSilentAfterMs)
+                          : client_.ask(kRunTopic, order.text(), ids, kSilentAfterMs);
             for (const std::string& id : ids) hosts_.at(id).question = question;
+            if (is_sealed) note_too_old(ids);
         } catch (const Error& error) {
+            if (is_denial(error.name()) || error.name() == "unknown_op") throw;
+            // One host that can no longer be a recipient must not cost the question to the others.
+            if (error.name() == "bad_recipient" && ids.size() > 1) return ask_each(ids, order);
             for (const std::string& id : ids) miss(hosts_.at(id), "gone", error.what());
+        }
+    }
+
+    void ask_each(const std::vector<std::string>& ids, const RunOrder& order) {
+        for (const std::string& id : ids) ask({id}, order);
+    }
+
+    // Of those that the last question was for. Who was told to start is not known to have failed.
+    void note_too_old(const std::vector<std::string>& ids) {
+        const auto labels = texts_at(client_.get()->reply, "too_old");
+        for (const std::string& id : ids) {
+            Host& host = hosts_.at(id);
+            if (host.report.status != "asked" || std::ranges::count(labels, host.label) == 0)
+                continue;
+            host.question.clear();
+            set(host, {"too_old"});
         }
     }
 
@@ -328,6 +412,12 @@ private:
 
     void hear(Host& host, const RunReport& report) {
         host.question.clear();
+        // A host tells of a sealed run only when it is asked sealed.
+        if (only_looks_ && report.status == "refused" && host.secrecy == Secrecy::plain &&
+            member_now(host.id).opens_sealed) {
+            host.secrecy = Secrecy::sealed;
+            return;
+        }
         if (report.status != "new") return set(host, report);
         if (host.report.status == "running") {  // what is kept is on its way there
             host.ask_at = Clock::now() + kRetry;
@@ -401,6 +491,7 @@ private:
 
     Client client_;
     std::vector<std::string> to_;
+    Secrecy secrecy_;
     std::size_t at_once_;
     RunOrder order_;
     bool is_kept_ = false;
@@ -439,24 +530,22 @@ bool are_there(const char* const* words, std::size_t count) {
     return count == 0 || (words != nullptr && std::count(words, words + count, nullptr) == 0);
 }
 
-std::shared_ptr<RunCourse> new_course(hearsay_client& handle, const hearsay_run_options* options) {
+std::shared_ptr<RunCourse> new_course(hearsay_client& handle, const hearsay_run_options* options,
+                                      Secrecy secrecy) {
     handle.run.reset();
     if (!handle.is_connected) throw Error(HEARSAY_CLOSED, "not connected", "");
     const hearsay_run_options chosen = options == nullptr ? hearsay_run_options{} : *options;
     if (!are_there(chosen.to, chosen.to_count))
         throw Error(HEARSAY_BAD_ARGUMENT, "`to` lacks a word", "");
-    return std::make_shared<RunCourse>(handle, chosen);
+    return std::make_shared<RunCourse>(handle, chosen, secrecy);
 }
 
-}  // namespace
-}  // namespace hearsay::client
-
-hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, std::size_t count,
-                         const hearsay_run_options* options, char* run_id) {
-    return hearsay::client::with_run(handle, true, [&] {
-        if (count == 0 || !hearsay::client::are_there(words, count))
+hearsay_code begin_run(hearsay_client* handle, const char* const* words, std::size_t count,
+                       const hearsay_run_options* options, char* run_id, Secrecy secrecy) {
+    return with_run(handle, true, [&] {
+        if (count == 0 || !are_there(words, count))
             return handle->fail(HEARSAY_BAD_ARGUMENT, "a command is needed");
-        auto course = hearsay::client::new_course(*handle, options);
+        auto course = new_course(*handle, options, secrecy);
         course->begin({words, words + count}, options == nullptr ? 0 : options->later_ms);
         if (run_id != nullptr)
             run_id[course->id().copy(run_id, HEARSAY_MESSAGE_ID_SIZE - 1)] = '\0';
@@ -465,14 +554,39 @@ hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, std::
     });
 }
 
-hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
-                                 const hearsay_run_options* options) {
-    return hearsay::client::with_run(handle, true, [&] {
-        auto course = hearsay::client::new_course(*handle, options);
+hearsay_code look_up_run(hearsay_client* handle, const char* run_id,
+                         const hearsay_run_options* options, Secrecy secrecy) {
+    return with_run(handle, true, [&] {
+        auto course = new_course(*handle, options, secrecy);
         course->look_up(run_id == nullptr ? "" : run_id);
         handle->run = std::move(course);
         return HEARSAY_OK;
     });
+}
+
+}  // namespace
+}  // namespace hearsay::client
+
+hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, std::size_t count,
+                         const hearsay_run_options* options, char* run_id) {
+    return hearsay::client::begin_run(handle, words, count, options, run_id,
+                                      hearsay::client::Secrecy::plain);
+}
+
+hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words, std::size_t count,
+                                const hearsay_run_options* options, char* run_id) {
+    return hearsay::client::begin_run(handle, words, count, options, run_id,
+                                      hearsay::client::Secrecy::sealed);
+}
+
+hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
+                                 const hearsay_run_options* options) {
+    return hearsay::client::look_up_run(handle, run_id, options, hearsay::client::Secrecy::plain);
+}
+
+hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_id,
+                                        const hearsay_run_options* options) {
+    return hearsay::client::look_up_run(handle, run_id, options, hearsay::client::Secrecy::sealed);
 }
 
 hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms) {

@@ -1,6 +1,7 @@
 #include "platform/message_job.h"
 
 #include "config/text/escape.h"
+#include "platform/fields.h"
 
 namespace hearsay::platform {
 
@@ -18,6 +19,9 @@ os::Job job_for_message(const hearsay_item& item) {
                        {"HEARSAY_HOPS", std::to_string(item.hops)},
                        {"HEARSAY_REPEAT", item.repeat != 0 ? "1" : "0"},
                        {"HEARSAY_SIZE", std::to_string(item.payload_size)}};
+    // Always set, so that no value is inherited from the caller's environment.
+    job.environment.emplace_back("HEARSAY_SEALED", flag_at(item.line, "sealed") ? "1" : "0");
+    job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
     job.about = config::printable(item.topic) + " " + item.id;
     const std::chrono::duration<double> left(item.lifetime);
     if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);

@@ -17,6 +17,10 @@ std::string missing_text(const hearsay_item& item) {
         return "messages may be missing here: hearsayd does not know the message given with "
                "--since (it was here too long ago, before a restart, or never); all that is still "
                "there follows";
+    if (reason == "sealed")
+        return "a sealed message is left out here: only root, the user of hearsayd and those whom "
+               "an [[api.topic]] table names in `read` may read it; to allow it, add such a table "
+               "for its topic: man hearsay.toml";
     if (reason == "restarted")
         return "messages may be missing here: hearsayd has none from before its last start";
     if (reason == "never_came")
