@@ -22,6 +22,19 @@ Signature Ed25519Signer::sign(ByteView message) const {
     return signature;
 }
 
+std::optional<Secret> Ed25519Signer::unwrap_key(ByteView slot) const {
+    if (slot.size() != crypto_box_SEALBYTES + Secret::kSize) return std::nullopt;
+    Secret box_secret;
+    crypto_sign_ed25519_sk_to_curve25519(box_secret.mutable_view().data(), expanded_.data());
+    std::array<std::uint8_t, crypto_box_PUBLICKEYBYTES> box_key{};
+    Secret key;
+    if (crypto_scalarmult_base(box_key.data(), box_secret.view().data()) != 0 ||
+        crypto_box_seal_open(key.mutable_view().data(), slot.data(), slot.size(), box_key.data(),
+                             box_secret.view().data()) != 0)
+        return std::nullopt;
+    return key;
+}
+
 bool Ed25519Verifier::verify(const NodeId& signer, ByteView message,
                              const Signature& signature) const {
     return crypto_sign_verify_detached(signature.bytes.data(), message.data(), message.size(),

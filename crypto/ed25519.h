@@ -17,6 +17,8 @@ public:
 
     NodeId id() const override { return id_; }
     Signature sign(ByteView message) const override;
+    // With the same key, converted to X25519 (analysis: IACR ePrint 2021/509).
+    std::optional<Secret> unwrap_key(ByteView slot) const override;
 
 private:
     NodeId id_;

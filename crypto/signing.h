@@ -1,6 +1,9 @@
 #pragma once
 
+#include <optional>
+
 #include "crypto/ids.h"
+#include "crypto/secret.h"
 
 namespace hearsay::crypto {
 
@@ -11,6 +14,8 @@ public:
     virtual ~Signer() = default;
     virtual NodeId id() const = 0;
     virtual Signature sign(ByteView message) const = 0;
+    // The content key in a slot of a sealed text (sealed.h). nullopt: it was not wrapped for id().
+    virtual std::optional<Secret> unwrap_key(ByteView /*slot*/) const { return std::nullopt; }
 };
 
 // verify() must be callable from several threads at once.

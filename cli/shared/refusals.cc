@@ -47,6 +47,7 @@ std::string refusal_words(const std::string& counter) {
         {"refused_admission", "hosts that came with an invitation that has ended"},
         {"refused_values", "values that were over, beyond a bound or not signed by their host"},
         {"refused_kept", "kept messages that were over, beyond a bound or not properly signed"},
+        {"refused_sealed", "sealed messages for this host that could not be decrypted"},
         {"refused_bad_decision", "decisions that the keeper did not sign"},
         {"refused_bad_record", "records about others, too old or too large"},
         {"refused_stale_record", "outdated records"},

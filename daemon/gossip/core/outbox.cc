@@ -14,6 +14,7 @@ void Outbox::begin() {
     deliveries_.clear();
     if (lent_.size() > 1) lent_.resize(1);
     lent_count_ = 0;
+    letters_.clear();
     events_.erase(events_.begin(), events_.begin() + static_cast<std::ptrdiff_t>(events_taken_));
     events_taken_ = 0;
 }
@@ -48,6 +49,10 @@ Bytes& Outbox::lend() {
     if (lent_count_ == lent_.size()) lent_.emplace_back();
     lent_[lent_count_].clear();
     return lent_[lent_count_++];
+}
+
+const Letter& Outbox::hold(Letter letter) {
+    return *letters_.emplace_back(std::make_unique<const Letter>(std::move(letter)));
 }
 
 Outputs Outbox::take() {

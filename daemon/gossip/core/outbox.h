@@ -38,7 +38,9 @@ public:
     void verify(VerifyJob job) { verifications_.push_back(std::move(job)); }
     // Empty memory that stays until begin(), for what deliveries view.
     Bytes& lend();
-    // Precondition: topic and payload are in lent memory, or stay as long.
+    // A copy that stays as long.
+    const Letter& hold(Letter letter);
+    // Precondition: topic, payload and letter are lent or held, or stay as long.
     void deliver(const Delivery& delivery) { deliveries_.push_back(delivery); }
     void tell(Event event) { events_.push_back(std::move(event)); }
 
@@ -59,6 +61,7 @@ private:
     std::vector<Delivery> deliveries_;
     std::vector<Bytes> lent_;  // the first keeps its memory
     std::size_t lent_count_ = 0;
+    std::vector<std::unique_ptr<const Letter>> letters_;
     std::vector<Event> events_;
     std::size_t events_taken_ = 0;
 };

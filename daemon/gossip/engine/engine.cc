@@ -5,6 +5,7 @@
 #include "daemon/gossip/engine/parts.h"
 #include "daemon/gossip/engine/saved_progress.h"
 #include "daemon/gossip/overlay/ways.h"
+#include "daemon/gossip/told/sealed.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -27,6 +28,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagReadsLetters) != 0;
     result.keeps_messages =
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
+    result.opens_sealed = member.opens_sealed();
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.epoch = member.epoch;
     result.version = member.version;
@@ -47,6 +49,19 @@ std::optional<TurnedAway> turned_away(const std::optional<Core::Sighting>& sight
     if (!sighting) return std::nullopt;
     return TurnedAway{sighting->at, now - sighting->when, sighting->clock_offset_ms,
                       sighting->codecs};
+}
+
+// The list of recipients in the letter counts towards the size too.
+std::optional<Refusal> check_sealed(ByteView payload, const PublishOptions& options) {
+    if (!options.letter || !options.letter->is_sealed) return std::nullopt;
+    const std::size_t count = options.letter->recipients.size();
+    if (count == 0 || count > kSealedRecipientsMax || !crypto::SealedText::parse(payload, count))
+        return refusals::kNotSealed;
+    const std::size_t size = payload.size() + count * sizeof(std::uint64_t);
+    if (size > wire::kPayloadSizeMax) return refusals::kSealedTooLarge;
+    if (is_kept(options.lifetime) && size > KeptMessage::kPayloadSizeMax)
+        return refusals::kSealedKeptTooLarge;
+    return std::nullopt;
 }
 
 }  // namespace
@@ -166,7 +181,7 @@ Outputs Engine::handle_interfaces(std::span<const Interface> interfaces, Now now
     std::vector<Endpoint> addresses;
     for (const Interface& interface : interfaces) {
         const Endpoint at = interface.address.with_port(parts_->core.self.port);
-        if (at.is_dialable() && !at.is_link_local() && addresses.size() < kAddressesMax)
+        if (at.is_dialable() && !at.is_link_local() && addresses.size() < kOwnAddressesMax)
             addresses.push_back(at);
     }
     parts_->membership.own().set_addresses(std::move(addresses), now.monotonic);
@@ -178,6 +193,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
     Parts& parts = *parts_;
     const config::Flood& flood = parts.core.config.flood;
     const std::int64_t lifetime = signed_ms(options.lifetime.value_or(flood.lifetime));
+    if (const auto refused = check_sealed(payload, options)) return *refused;
     if (payload.size() > wire::kPayloadSizeMax) return refusals::kPayloadTooLarge;
     const bool needs_topic = !options.letter || options.letter->kind < Letter::Kind::answer;
     if (needs_topic && !wire::is_valid_topic(topic)) return refusals::kBadTopic;
@@ -312,6 +328,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.software = parts.membership.own().says().software;
     self.reads_letters = true;
     self.keeps_messages = true;
+    self.opens_sealed = true;
     self.is_leaf = parts.core.config.flood.leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
@@ -371,11 +388,11 @@ void Engine::check_invariants() const {
 
 // ---- who belongs --------------------------------------------------------------------------------
 
-std::optional<Refusal> Engine::decide(const Order& order, Now now) {
+std::optional<Refusal> Engine::decide(const Order& order, Now now, std::string_view user) {
     parts_->is_due_now = true;
     if (const auto* change = std::get_if<ChangeSecret>(&order))
-        return parts_->secrets.decide(*change, now);
-    return parts_->keeping.decide(order, now);
+        return parts_->secrets.decide(*change, now, user);
+    return parts_->keeping.decide(order, now, user);
 }
 
 void Engine::set_keeper(const crypto::Signer& keeper, Now now) {
@@ -450,6 +467,10 @@ std::vector<ListedKept> Engine::kept(Now now) const { return parts_->kept.list(n
 
 KeptReceipt Engine::receipt_of(const crypto::NodeId& host) const {
     return parts_->kept.receipt_of(host);
+}
+
+std::optional<Bytes> Engine::open_kept(const KeptMessage& message) const {
+    return parts_->kept.open(message);
 }
 
 std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {

@@ -91,7 +91,8 @@ public:
     // after Pings::kPatience. nullopt: no such member is linked, or too many pings are under way.
     std::optional<PublishTicket> ping(const crypto::NodeId& member, Now now);
     // What a person decides, in force on every host. Precondition: this host has the keeper key.
-    std::optional<Refusal> decide(const Order& order, Now now);
+    // `user` is signed with it, and every host's event names it.
+    std::optional<Refusal> decide(const Order& order, Now now, std::string_view user = {});
     // This host keeps the network from now on. The signer outlives the engine.
     void set_keeper(const crypto::Signer& keeper, Now now);
     // False: another key keeps this network.
@@ -120,6 +121,8 @@ public:
     // Both are good until the next input.
     std::vector<ListedKept> kept(Now now) const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
+    // The text of a sealed one, on a recipient.
+    std::optional<Bytes> open_kept(const KeptMessage& message) const;
     // It was put out or forgotten, or was only passing: nothing waits for it.
     bool is_unlisted(const crypto::NodeId& host) const;
     // Takes a member out of the lists, everywhere. False: it is alive, or not known.

@@ -4,6 +4,7 @@
 
 #include "base/insist.h"
 #include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -21,10 +22,10 @@ void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
     }
     if (letter_ && !is_for_us()) return deliveries_.note_skipped();
     Delivery delivery = delivery_of(batch);
+    if (letter_) delivery.letter = &core_.outbox.hold(*letter_);
     for (const ByteView payload : payloads_) {
         delivery.payload = payload;
-        core_.outbox.deliver(delivery);
-        core_.count(Counter::messages_delivered);
+        if (!put_out(delivery)) return deliveries_.note_skipped();
         ++delivery.id.index;
     }
     // Nobody reads later what was asked, or answers it.
@@ -39,18 +40,46 @@ std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
     }
     if (letter_->asker != core_.self_id) return letter_->question;
     Delivery delivery = delivery_of(batch);
+    delivery.letter = &core_.outbox.hold(*letter_);
     delivery.payload = payloads_.front();
-    core_.outbox.deliver(delivery);
-    core_.count(Counter::messages_delivered);
+    put_out(delivery);
     return std::nullopt;
 }
 
 void Deliverer::deliver_kept(Now now) {
     for (const KeptMessage* message : kept_.take_due(now)) {
-        core_.outbox.deliver(delivery_of(*message));
-        core_.count(Counter::messages_delivered);
-        deliveries_.add_kept(message->uid, now.monotonic);
+        if (put_out(delivery_of(*message))) deliveries_.add_kept(message->uid, now.monotonic);
     }
+}
+
+// False: it is sealed and does not open.
+bool Deliverer::put_out(Delivery delivery) {
+    if (delivery.letter != nullptr && delivery.letter->is_sealed) {
+        Letter opened;
+        if (!unseal(delivery, core_.outbox.lend(), opened)) {
+            core_.count(Counter::refused_sealed);
+            return false;
+        }
+        delivery.letter = &core_.outbox.hold(std::move(opened));
+    }
+    core_.outbox.deliver(delivery);
+    core_.count(Counter::messages_delivered);
+    return true;
+}
+
+// Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
+bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
+    auto opened =
+        open_sealed({core_.network.id, delivery.publisher, delivery.topic, *delivery.letter},
+                    delivery.payload, *core_.signer);
+    if (!opened) return false;
+    text = std::move(*opened);
+    letter = *delivery.letter;
+    letter.recipients = {first_bytes_of(core_.self_id)};
+    if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core_.self_id)};
+    delivery.payload = text;
+    delivery.letter = &letter;
+    return true;
 }
 
 ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) {
@@ -61,16 +90,25 @@ ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std:
     if (entry->is_kept) {
         replayed_.push_back(delivery_of(*kept_.find_delivered(entry->uid)));
         replayed_.back().may_repeat |= entry->is_displaced;
-        step.messages = replayed_;
-        return step;
+    } else {
+        const StoredBatch* const batch = deliveries_.batch_of(*entry);
+        INSIST(open_body(*batch, replayed_body_));  // or it would not have been delivered
+        Delivery delivery = delivery_of(*batch);
+        for (std::size_t i = place.index; i < payloads_.size(); ++i) {
+            delivery.id.index = static_cast<std::uint32_t>(i);
+            delivery.payload = payloads_[i];
+            replayed_.push_back(delivery);
+        }
     }
-    const StoredBatch* const batch = deliveries_.batch_of(*entry);
-    INSIST(open_body(*batch, replayed_body_));  // or it would not have been delivered
-    Delivery delivery = delivery_of(*batch);
-    for (std::size_t i = place.index; i < payloads_.size(); ++i) {
-        delivery.id.index = static_cast<std::uint32_t>(i);
-        delivery.payload = payloads_[i];
-        replayed_.push_back(delivery);
+    const Letter* const letter = replayed_.empty() ? nullptr : replayed_.front().letter;
+    if (letter != nullptr && letter->is_sealed &&
+        !unseal(replayed_.front(), replayed_text_, replayed_letter_)) {
+        // It was delivered under an identity that this host no longer has.
+        core_.count(Counter::refused_sealed);
+        replayed_.clear();
+        ++place.index;
+        step.gap = ReplayGap::dropped;
+        ++step.missed;
     }
     step.messages = replayed_;
     return step;
@@ -101,7 +139,8 @@ bool Deliverer::open_body(const StoredBatch& batch, Bytes& memory) {
     if (!wire::is_addressed(batch.header.kind)) return true;
     letter_ = decode_letter(payloads_.back());
     payloads_.pop_back();
-    return letter_ && !payloads_.empty();
+    // Each sealed payload costs a key exchange, so a batch has only one.
+    return letter_ && !payloads_.empty() && (!letter_->is_sealed || payloads_.size() == 1);
 }
 
 // Precondition: a letter is open.

@@ -8,7 +8,7 @@ namespace hearsay::gossip {
 
 // From a whole batch to its messages, if they are meant for this host: once to the programs that
 // listen, and again, from the store, to those that read later. What may have been delivered before
-// a crash is marked.
+// a crash is marked. A sealed message stays sealed in the store and is opened each time.
 class Deliverer {
 public:
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
@@ -49,6 +49,8 @@ private:
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
+    bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
+    bool put_out(Delivery delivery);
 
     Core& core_;
     Membership& membership_;
@@ -65,6 +67,8 @@ private:
     std::optional<Letter> letter_;  // of the body that was opened last
     std::vector<Delivery> replayed_;
     Bytes replayed_body_;
+    Bytes replayed_text_;  // of a sealed message
+    Letter replayed_letter_;
 };
 
 }  // namespace hearsay::gossip

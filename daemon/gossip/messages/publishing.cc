@@ -64,10 +64,12 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
 }
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
-                        PublishTicket ticket, Now now, Bytes letter, std::uint8_t program) {
+                        PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
+                        bool is_alone) {
     INSIST(has_room(payload.size()));
     Waiting& waiting = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now);
     waiting.programs |= std::uint64_t{1} << program;
+    if (is_alone) waiting.is_open = false;
     Batch& batch = waiting.batch;
     batch.bytes.insert(batch.bytes.end(), payload.begin(), payload.end());
     batch.sizes.push_back(payload.size());
@@ -305,7 +307,8 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
         (payload.size() > PublishQueue::kShortMax || topic == busy_topic_ || passes_ == kPassesMax))
         return false;
     queue_.push(topic, payload, lifetime_ms, ticket, now,
-                options.letter ? encode_letter(*options.letter) : Bytes(), options.program);
+                options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
+                options.letter && options.letter->is_sealed);
     return true;
 }
 

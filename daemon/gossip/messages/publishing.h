@@ -97,7 +97,8 @@ private:
 };
 
 // Messages that local applications have published and that wait to be signed: those of one topic,
-// lifetime and letter share a batch, and with it a signature.
+// lifetime and letter share a batch, and with it a signature. A sealed message is a batch of its
+// own.
 //
 // When a batch leaves (as Nagle did for TCP, RFC 896, but bounded in time): at once if the last
 // one left at least `delay` ago, so that a lone message never waits; else when `delay` has passed,
@@ -146,9 +147,11 @@ public:
     bool has_room(std::size_t payload_size) const {
         return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
     }
+    // `is_alone`: no later message joins its batch.
     // Precondition: has_room(), and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
-              PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0);
+              PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
+              bool is_alone = false);
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Batch> take(Duration delay, Instant now);
     // Out of turn: a short one, of another topic than this.

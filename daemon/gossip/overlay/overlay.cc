@@ -531,7 +531,7 @@ bool Overlay::is_dependent(const Link& link) const {
     const Member* const member = membership_.find(link.id());
     if (member == nullptr || link.at().is_link_local() || link.at().is_loopback()) return false;
     const std::vector<Endpoint>& own = member->presence().addresses;
-    return !own.empty() && own.size() < kAddressesMax &&
+    return !own.empty() && own.size() < kOwnAddressesMax &&
            std::ranges::find(own, link.at().address, &Endpoint::address) == own.end();
 }
 

@@ -69,6 +69,11 @@ std::size_t Deciding::count_in() const {
     return count;
 }
 
+std::string Deciding::name_to_sign(const SeenHost& host) const {
+    const std::string_view listed = decisions_.listed_name(host.id);
+    return listed.empty() ? host.name : std::string(listed);
+}
+
 bool Deciding::has_room(About about, const crypto::NodeId& host, std::size_t most) const {
     return decisions_.count(about) < most || decisions_.find(about, subject_of(host)) != nullptr;
 }
@@ -96,7 +101,7 @@ std::vector<Decision> Deciding::list_seen() const {
         if (decisions_.find(About::host, subject_of(host.id)) != nullptr || room == 0) continue;
         Decision decision = about(About::host, subject_of(host.id));
         decision.number = 0;
-        decision.name = host.name;
+        decision.name = name_to_sign(host);
         if (host.since_ms != 0) decision.decided_ms = host.since_ms;
         listed.push_back(std::move(decision));
         list_roles(host, listed);
@@ -111,7 +116,7 @@ void Deciding::list_roles(const SeenHost& host, std::vector<Decision>& decisions
     if (roles.empty()) return;
     Decision decision = about(About::roles, subject_of(host.id));
     decision.number = 0;
-    decision.name = host.name;
+    decision.name = name_to_sign(host);
     decision.roles = roles;
     decisions.push_back(std::move(decision));
 }
@@ -134,10 +139,11 @@ Deciding::Result Deciding::ban(const SeenHost& host) const {
 }
 
 Deciding::Result Deciding::accept(const SeenHost& host) const {
-    if (!decisions_.is_closed()) return std::vector<Decision>{};
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
-    if (known != nullptr && !known->says.is_out) return std::vector<Decision>{};
-    if (count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
+    const bool is_listed = known != nullptr && !known->says.is_out;
+    if (is_listed && (host.name.empty() || host.name == known->says.name))
+        return std::vector<Decision>{};
+    if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
     Decision in = about(About::host, subject_of(host.id));
     in.name = host.name;
@@ -184,7 +190,7 @@ Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& rol
         return refusals::kListFull;
     const HostRoles decided = decisions_.about_roles(subject_of(host.id));
     Decision list = about(About::roles, subject_of(host.id));
-    list.name = host.name;
+    list.name = name_to_sign(host);
     decided.fill_list(list, std::move(roles));
     const bool is_news = had_it != has_it;
     Decision change = decided.make_change(host.id, role, has_it, keeping_host,

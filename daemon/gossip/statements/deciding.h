@@ -28,7 +28,9 @@ public:
     // Ends the open invitations too: whoever is put out may have kept one. Never lacks room for
     // a host that is listed.
     Result ban(const SeenHost& host) const;
-    Result accept(const SeenHost& host) const;  // or takes a ban back
+    // Or takes a ban back, or signs the present name of a host that is in. Nothing else replaces a
+    // name that was signed: a host that renames itself would get what is sealed for that name.
+    Result accept(const SeenHost& host) const;
     // The ones before end.
     Result invite(const Invite& invitation) const;
     Result set_role(const SeenHost& host, const std::string& role, bool has_it,
@@ -52,6 +54,7 @@ private:
     void end_invitations(std::vector<Decision>& decisions) const;
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;
     std::size_t count_in() const;
+    std::string name_to_sign(const SeenHost& host) const;
 
     const Decisions& decisions_;
     std::vector<SeenHost> seen_;

@@ -4,6 +4,7 @@
 
 #include "base/byte_io.h"
 #include "crypto/keeping.h"
+#include "daemon/gossip/told/user_name.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -13,6 +14,7 @@ constexpr std::uint8_t kFlagOut = 1;
 constexpr std::uint8_t kFlagPassing = 2;
 constexpr std::uint8_t kFlagDetail = 4;
 constexpr std::uint8_t kFlagMerged = 8;
+constexpr std::uint8_t kFlagUser = 16;
 constexpr std::size_t kHostNameSizeMax = 63;  // as in a presence
 
 bool is_about_key(About about) {
@@ -79,7 +81,8 @@ Bytes encode_decision(const Decision& decision) {
     writer.u8(static_cast<std::uint8_t>(decision.about));
     writer.u8(static_cast<std::uint8_t>(
         (decision.is_out ? kFlagOut : 0) | (decision.is_passing ? kFlagPassing : 0) |
-        (decision.detail.empty() ? 0 : kFlagDetail) | (decision.is_merged ? kFlagMerged : 0)));
+        (decision.detail.empty() ? 0 : kFlagDetail) | (decision.is_merged ? kFlagMerged : 0) |
+        (decision.user.empty() ? 0 : kFlagUser)));
     writer.u64(decision.number);
     writer.u64(decision.decided_ms);
     writer.u64(decision.limit);
@@ -87,9 +90,11 @@ Bytes encode_decision(const Decision& decision) {
     write_text(writer, decision.name);
     writer.u8(static_cast<std::uint8_t>(decision.roles.size()));
     for (const std::string& role : decision.roles) write_text(writer, role);
-    if (decision.detail.empty()) return body;
-    writer.u16(static_cast<std::uint16_t>(decision.detail.size()));
-    writer.bytes(decision.detail);
+    if (!decision.detail.empty()) {
+        writer.u16(static_cast<std::uint16_t>(decision.detail.size()));
+        writer.bytes(decision.detail);
+    }
+    if (!decision.user.empty()) write_user_name(writer, decision.user);
     return body;
 }
 
@@ -113,6 +118,7 @@ std::optional<Decision> parse_decision(ByteView body) {
     const ByteView detail = reader.bytes((flags & kFlagDetail) != 0 ? reader.u16() : 0);
     decision.detail.assign(detail.begin(), detail.end());
     if (!reader.ok() || !makes_sense(decision)) return std::nullopt;
+    if ((flags & kFlagUser) != 0) decision.user = read_user_name(reader);
     return decision;
 }
 

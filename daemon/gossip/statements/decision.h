@@ -36,6 +36,7 @@ struct Decision {
     std::string name;              // what the host called itself then: for people
     std::vector<std::string> roles;  // ascending
     Bytes detail;                    // of secrets, and of a change of one role (roles.h)
+    std::string user;                // who has ordered it on the keeper's host (user_name.h)
 
     bool operator==(const Decision&) const = default;
 };
@@ -57,6 +58,7 @@ bool is_valid_role(std::string_view role);
 //     about u8 | flags u8 | number u64 | decided_ms u64 | limit u64
 //     | subject_size u8 | subject | name_size u8 | name | role_count u8 | (size u8 | role) x count
 //     | detail_size u16 | detail, if bit 2 of the flags is set (0: out, 1: passing, 3: merged)
+//     | user_size u8 | user, if bit 4 is set
 // and what later versions add behind it. Precondition: what parse_decision() asks for.
 Bytes encode_decision(const Decision& decision);
 // Nothing when it is cut, over a bound or no decision. Behind the last role anything may follow.

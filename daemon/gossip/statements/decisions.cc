@@ -151,6 +151,16 @@ const SignedDecision* Decisions::admission_of(const crypto::NodeId& host) const 
     return is_its ? &admission->second.decision : nullptr;
 }
 
+std::string_view Decisions::listed_name(const crypto::NodeId& host) const {
+    for (const About about : {About::host, About::roles, About::keeper}) {
+        const SignedDecision* decision = find(about, subject_of(host));
+        if (decision == nullptr) continue;
+        if (decision->says.is_out) return {};
+        if (!decision->says.name.empty()) return decision->says.name;
+    }
+    return {};
+}
+
 bool Decisions::is_open(const crypto::NodeId& invitation) const {
     const SignedDecision* decision = find(About::invitation, subject_of(invitation));
     return decision != nullptr && !decision->says.is_out;

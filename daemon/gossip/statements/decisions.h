@@ -47,6 +47,9 @@ public:
     Standing standing_of(const crypto::NodeId& host) const;
     // What lets it in; null: nothing was decided about it.
     const SignedDecision* admission_of(const crypto::NodeId& host) const;
+    // The name that the keeper key has signed for it; empty: none. Not that of an admission, which
+    // the host has signed itself.
+    std::string_view listed_name(const crypto::NodeId& host) const;
     // It has not been ended; its time may be over.
     bool is_open(const crypto::NodeId& invitation) const;
     // Those that were given to it, else those of its invitation.

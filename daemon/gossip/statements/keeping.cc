@@ -6,6 +6,8 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "crypto/keeping.h"
+#include "daemon/gossip/told/user_name.h"
+#include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -29,6 +31,11 @@ std::string roles_text(const std::vector<std::string>& roles) {
     std::string text;
     for (const std::string& role : roles) text += (text.empty() ? "" : ", ") + role;
     return text.empty() ? "none" : text;
+}
+
+std::string rotation_text(ChangeSecret::Step step) {
+    if (step == ChangeSecret::Step::offer) return "new secret offered";
+    return step == ChangeSecret::Step::use ? "new secret in use" : "old secrets retired";
 }
 
 bool obeys_keeper(const Member& member) {
@@ -345,6 +352,7 @@ void Keeping::tell_event(const Decision& says, Now now) const {
     Event event;
     event.kind = EventKind::decided;
     event.name = says.name;
+    if (says.about != About::admission) event.user = says.user;  // that one the host signs itself
     if (says.about == About::host || says.about == About::admission) {
         event.kind = says.is_out ? EventKind::banned : EventKind::admitted;
         event.member = key_of(says);
@@ -358,6 +366,13 @@ void Keeping::tell_event(const Decision& says, Now now) const {
         if (says.is_out) event.text += " everyone";
     } else if (says.about == About::invitation) {
         event.text = says.is_out ? "invitation ended" : "invitation opened";
+        if (!says.roles.empty()) event.text += ", roles: " + roles_text(says.roles);
+        event.other = key_of(says);
+    } else if (says.about == About::keeper) {
+        event.member = key_of(says);
+        event.text = "keeper key exported";
+    } else if (says.about == About::secrets) {
+        event.text = rotation_text(ChangeSecret::Step{ByteReader(says.detail).u8()});
     } else {
         return;
     }
@@ -441,7 +456,7 @@ std::vector<SeenHost> Keeping::belonging() const {
     return hosts;
 }
 
-std::optional<Refusal> Keeping::decide(const Order& order, Now now) {
+std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_view user) {
     INSIST(signer_ != nullptr);
     look_who_has_come(now);
     const Deciding deciding(decisions_, belonging(), now.wall.ms);
@@ -467,13 +482,17 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now) {
     if (!deciding.fits_little_room(*decided))
         for (const auto& [id, member] : membership_.all())
             if (has_little_room(member)) return refusals::kTooManyForOlder;
-    sign(*decided, now);
+    sign(*decided, now, user);
     return std::nullopt;
 }
 
-void Keeping::sign(const std::vector<Decision>& decided, Now now) {
-    for (const Decision& decision : decided)
+void Keeping::sign(const std::vector<Decision>& decided, Now now, std::string_view user) {
+    for (Decision decision : decided) {
+        if (decision.number > 0) decision.user = fit_user_name(user);
+        // A presence may hold a name that is no UTF-8. With it no host would accept the decision.
+        if (!wire::is_valid_topic(decision.name)) decision.name.clear();
         take(SignedDecision::make(decision, *signer_, core_.network.id), 0, now);
+    }
 }
 
 bool Keeping::has_little_room(const Member& member) const {
@@ -555,6 +574,7 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     KeepingSnapshot::Host host;
     host.id = id;
     host.name = known.name;
+    host.listed_name = decisions_.listed_name(id);
     host.standing = id == core_.self_id ? own_standing() : decisions_.standing_of(id);
     host.by = by_whom(decided);
     host.since_ms = decided != nullptr ? decided->says.decided_ms : known.since_ms;

@@ -49,8 +49,8 @@ public:
 
     // Whether this host can decide. Precondition of decide() and sign().
     bool is_keeper() const { return signer_ != nullptr; }
-    std::optional<Refusal> decide(const Order& order, Now now);
-    void sign(const std::vector<Decision>& decided, Now now);
+    std::optional<Refusal> decide(const Order& order, Now now, std::string_view user = {});
+    void sign(const std::vector<Decision>& decided, Now now, std::string_view user = {});
     void set_keeper(const crypto::Signer& keeper, Now now);
     // False: another key keeps this network.
     bool follow(const crypto::NodeId& keeper, Now now);

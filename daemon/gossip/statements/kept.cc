@@ -3,6 +3,7 @@
 #include "base/byte_io.h"
 #include "config/validate.h"
 #include "daemon/gossip/statements/clock.h"
+#include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {
 
@@ -265,6 +266,7 @@ void Kept::take(KeptStatement statement, LinkMask known_by, Now now) {
 
 void Kept::drop(const KeptStatement& statement, Instant now) {
     due_.erase(&statement);
+    unopened_.erase(statement.says.uid);
     shelf_.erase(statement.name().place);
     comparison_.note_change(now);
 }
@@ -363,7 +365,14 @@ std::optional<Instant> Kept::next_deadline() const {
 
 bool Kept::is_for_here(const KeptMessage& message) const {
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
-    return is_meant({core_.self_id, membership_.own().says().tags, roles}, message.letter.to);
+    return is_for({core_.self_id, membership_.own().says().tags, roles}, message.letter) &&
+           !unopened_.contains(message.uid);
+}
+
+std::optional<Bytes> Kept::open(const KeptMessage& message) const {
+    if (!message.letter.is_sealed) return std::nullopt;
+    return open_sealed({core_.network.id, message.publisher, message.topic, message.letter},
+                       message.payload, *core_.signer);
 }
 
 bool Kept::is_allowed(const KeptMessage& message) const {
@@ -394,9 +403,16 @@ std::vector<const KeptMessage*> Kept::take_due(Now now) {
     if (due_.empty() || deliver_at() > now.monotonic) return taken;
     deliver_by_ = catching_up_until_ = {};
     const std::uint64_t late_ms = clocks(now).late_ms;
-    while (!due_.empty() && taken.size() < kDueTogether) {
+    std::size_t refused = 0;
+    while (!due_.empty() && taken.size() + refused < kDueTogether) {
         const KeptMessage& message = due_.extract(due_.begin()).value()->says;
         if (message.ends_ms() <= late_ms || !is_allowed(message)) continue;
+        if (message.letter.is_sealed && !open(message)) {  // no mark, and so no receipt
+            unopened_.insert(message.uid);
+            core_.count(Counter::refused_sealed);
+            ++refused;
+            continue;
+        }
         shelf_.mark({message.uid, core_.epoch, ++delivered_, now.wall.ms, message.ends_ms()});
         taken.push_back(&message);
     }
@@ -426,9 +442,14 @@ std::vector<ListedKept> Kept::list(Now now) const {
 
 KeptReceipt Kept::receipt_of(const crypto::NodeId& host) const {
     const KeptStatement* const receipt = shelf_.find(KeptStatement::place_of_receipt(host));
-    return [receipt, host, is_here = host == core_.self_id](const KeptMessage& message) {
+    // A receipt names the last message, and an older release has skipped the sealed ones before it.
+    const Member* const member = membership_.find(host);
+    const bool skips_sealed = member != nullptr && !member->opens_sealed();
+    return [receipt, host, skips_sealed,
+            is_here = host == core_.self_id](const KeptMessage& message) {
         return is_here || host == message.publisher ||
-               (receipt != nullptr && receipt->covers(message));
+               (receipt != nullptr && receipt->covers(message) &&
+                !(skips_sealed && message.letter.is_sealed));
     };
 }
 

@@ -60,6 +60,8 @@ public:
     std::vector<ListedKept> list(Now now) const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     KeptUse use(Now now) const;
+    // The text of a sealed one; nullopt: it is not sealed, or not for this host.
+    std::optional<Bytes> open(const KeptMessage& message) const;
     const Shelf& shelf() const { return shelf_; }
     KeptRecords take_new_records() { return shelf_.take_new_records(); }
 
@@ -130,6 +132,7 @@ private:
     std::vector<std::pair<crypto::Uid, LinkMask>> unoffered_;  // and who has them
     std::vector<Event> news_;  // a command has no outputs, the next call has
     Shelf::Messages due_;
+    std::set<crypto::Uid> unopened_;  // of those on the shelf: sealed for this host in name only
     std::uint64_t published_ = 0;  // in this run
     std::uint64_t delivered_ = 0;
     std::uint64_t swept_ms_ = 0;  // what ends before is over

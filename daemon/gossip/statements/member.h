@@ -48,6 +48,10 @@ struct Member {
     bool has_flag(std::uint16_t flag) const {
         return spoken != nullptr && (spoken->header.flags & flag) != 0;
     }
+    // True while it is not known, as of a member that has only been seen to leave.
+    bool opens_sealed() const {
+        return spoken == nullptr || (presence().features & kFeatureOpensSealed) != 0;
+    }
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
     void become(MemberState next, Instant now) {

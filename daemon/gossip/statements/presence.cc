@@ -32,10 +32,14 @@ Bytes encode(const Presence& presence, std::size_t address_count, std::size_t ta
     ByteWriter writer(out);
     write_text(writer, presence.name, kNameSizeMax);
     write_text(writer, presence.software, kSoftwareSizeMax);
-    writer.u8(static_cast<std::uint8_t>(address_count));
+    writer.u8(static_cast<std::uint8_t>(address_count + (presence.features != 0 ? 1 : 0)));
     for (std::size_t i = 0; i < address_count; ++i) {
         writer.bytes(presence.addresses[i].address);
         writer.u16(presence.addresses[i].port);
+    }
+    if (presence.features != 0) {
+        writer.u64(presence.features);
+        writer.zeros(8 + 2);
     }
     writer.u8(static_cast<std::uint8_t>(tag_count));
     for (std::size_t i = 0; i < tag_count; ++i) {
@@ -48,7 +52,8 @@ Bytes encode(const Presence& presence, std::size_t address_count, std::size_t ta
 }  // namespace
 
 Bytes encode_presence(const Presence& presence) {
-    std::size_t addresses = std::min(presence.addresses.size(), kAddressesMax);
+    std::size_t addresses = std::min(presence.addresses.size(),
+                                     presence.features != 0 ? kOwnAddressesMax : kAddressesMax);
     std::size_t tags = std::min(presence.tags.size(), kTagsMax);
     Bytes out = encode(presence, addresses, tags);
     while (out.size() > kRecordSizeMax) {
@@ -73,6 +78,7 @@ std::optional<Presence> decode_presence(ByteView body) {
         const ByteView address = reader.bytes(at.address.size());
         std::copy(address.begin(), address.end(), at.address.begin());
         at.port = reader.u16();
+        if (at.port == 0) presence.features = ByteReader(address).u64();
         if (at.is_dialable() && !at.is_link_local()) presence.addresses.push_back(at);
     }
     const std::size_t tag_count = reader.u8();

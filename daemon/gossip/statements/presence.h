@@ -14,12 +14,17 @@
 //             | (key_size u8 | key | value_size u8 | value) x count
 //   suspect:  target[32] | epoch u64 | version u64
 //   leave:    nothing
+// The flags of the header are all taken, and released hosts refuse any other layout. But they skip
+// an address with port 0, so one of those carries more bits: features u64 | zero[8] | port 0.
 namespace hearsay::gossip {
 
 inline constexpr std::size_t kNameSizeMax = 63;
 inline constexpr std::size_t kSoftwareSizeMax = 63;
 inline constexpr std::size_t kAddressesMax = 8;
 inline constexpr std::size_t kTagsMax = 16;
+// A host tells one less: its features take the place of an address.
+inline constexpr std::size_t kOwnAddressesMax = kAddressesMax - 1;
+inline constexpr std::uint64_t kFeatureOpensSealed = 1;
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 
@@ -28,6 +33,7 @@ struct Presence {
     std::string software;
     std::vector<Endpoint> addresses;  // scope is not told: it means nothing elsewhere
     std::vector<config::Tag> tags;
+    std::uint64_t features = 0;
     bool operator==(const Presence&) const = default;
 };
 

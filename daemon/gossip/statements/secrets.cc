@@ -108,7 +108,7 @@ bool Secrets::is_under_way() const {
            plan_->standings == keeping_.decisions().standings();
 }
 
-std::optional<Refusal> Secrets::decide(const ChangeSecret& order, Now now) {
+std::optional<Refusal> Secrets::decide(const ChangeSecret& order, Now now, std::string_view user) {
     handle_timeout(now.monotonic);
     if (is_under_way() && order.step <= plan_->step) return std::nullopt;
     Plan next = plan_.value_or(Plan{});
@@ -121,7 +121,7 @@ std::optional<Refusal> Secrets::decide(const ChangeSecret& order, Now now) {
         if (order.step == ChangeSecret::Step::retire) next.wanted.resize(1);
     }
     next.step = order.step;
-    sign(std::move(next), now);
+    sign(std::move(next), now, user);
     return std::nullopt;
 }
 
@@ -163,7 +163,7 @@ Secrets::Prints Secrets::with_last_retired(Prints prints) const {
     return prints;
 }
 
-void Secrets::sign(Plan next, Now now) {
+void Secrets::sign(Plan next, Now now, std::string_view user) {
     for (const Print& print : prints_of(core_.network))
         if (!has_print(next.retired, print)) next.retired.insert(next.retired.begin(), print);
     std::erase_if(next.retired, [&](const Print& print) { return has_print(next.wanted, print); });
@@ -174,7 +174,7 @@ void Secrets::sign(Plan next, Now now) {
     ByteWriter(decision.detail).u8(static_cast<std::uint8_t>(next.step));
     write_prints(decision.detail, next.wanted);
     write_prints(decision.detail, next.retired);
-    keeping_.sign({decision}, now);
+    keeping_.sign({decision}, now, user);
     handle_timeout(now.monotonic);
 }
 

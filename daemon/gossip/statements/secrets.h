@@ -22,7 +22,7 @@ public:
     Secrets(Core& core, Links& links, Membership& membership, Keeping& keeping, Instant now);
 
     // Precondition: this host keeps the network, which is no open one.
-    std::optional<Refusal> decide(const ChangeSecret& order, Now now);
+    std::optional<Refusal> decide(const ChangeSecret& order, Now now, std::string_view user = {});
     // The network as it shall be: to be stored, and then set.
     std::optional<crypto::Network> take_network() { return std::exchange(to_store_, {}); }
     void handle_network_set(Instant now);
@@ -50,7 +50,7 @@ private:
     };
 
     std::optional<Plan> read_plan() const;
-    void sign(Plan next, Now now);
+    void sign(Plan next, Now now, std::string_view user);
     bool is_under_way() const;
     Prints make_offer();
     Prints with_last_retired(Prints prints) const;

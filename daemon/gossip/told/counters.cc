@@ -53,6 +53,7 @@ constexpr std::array<Named, kCounterCount> kNames{{
     {Counter::refused_bad_decision, "refused_bad_decision"},
     {Counter::refused_values, "refused_values"},
     {Counter::refused_kept, "refused_kept"},
+    {Counter::refused_sealed, "refused_sealed"},
     {Counter::refused_bad_record, "refused_bad_record"},
     {Counter::refused_stale_record, "refused_stale_record"},
     {Counter::refused_equivocation, "refused_equivocation"},

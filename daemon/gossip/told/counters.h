@@ -55,6 +55,7 @@ enum class Counter : std::uint8_t {
     refused_bad_decision,  // not signed by the keeper
     refused_values,        // not signed by their host, over, or beyond a bound
     refused_kept,          // the same of kept messages, their withdrawals and receipts
+    refused_sealed,        // sealed for this host, and does not open
     refused_bad_record,    // a record about somebody else, too old, too large
     refused_stale_record,
     refused_equivocation,  // a second batch at one seq

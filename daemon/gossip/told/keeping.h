@@ -97,7 +97,7 @@ struct BanHost {
     crypto::NodeId host;
     bool is_sure = false;  // needed for a host that keeps the network
 };
-struct AcceptHost {  // one that waits or is out
+struct AcceptHost {  // one that waits or is out; of any other it signs the name
     crypto::NodeId host;
 };
 struct SetRole {

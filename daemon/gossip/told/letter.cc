@@ -3,10 +3,44 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "daemon/gossip/told/user_name.h"
 
 namespace hearsay::gossip {
+namespace {
+
+constexpr std::uint8_t kLetterFlagSealed = 1;
+
+void write_letter_tail(ByteWriter& writer, const Letter& letter) {
+    if (!letter.is_sealed && letter.user.empty()) return;
+    writer.u8(letter.is_sealed ? kLetterFlagSealed : 0);
+    write_user_name(writer, letter.user);
+    if (!letter.is_sealed) return;
+    writer.u16(static_cast<std::uint16_t>(letter.recipients.size()));
+    for (const std::uint64_t recipient : letter.recipients) writer.u64(recipient);
+}
+
+// A damaged tail does not make a letter invalid, or this host would refuse kept messages that older
+// ones hold. If it is sealed it is then for nobody.
+void read_letter_tail(ByteReader reader, Letter& letter) {
+    const bool has_flag = (reader.u8() & kLetterFlagSealed) != 0;
+    letter.user = read_user_name(reader);
+    letter.is_sealed = has_flag && reader.ok() &&
+                       (letter.kind == Letter::Kind::answer || letter.to == sealed_words());
+    if (!letter.is_sealed) return;
+    const std::size_t count = reader.u16();
+    if (count > kSealedRecipientsMax || reader.rest().size() < count * sizeof(std::uint64_t))
+        return;
+    for (std::size_t i = 0; i < count; ++i) letter.recipients.push_back(reader.u64());
+}
+
+}  // namespace
 
 std::uint64_t first_bytes_of(const crypto::NodeId& host) { return ByteReader(host.view()).u64(); }
+
+const std::vector<std::string>& sealed_words() {
+    static const std::vector<std::string> kWords{"!sealed"};
+    return kWords;
+}
 
 Bytes encode_letter(const Letter& letter) {
     Bytes bytes;
@@ -18,6 +52,7 @@ Bytes encode_letter(const Letter& letter) {
         writer.u32(letter.question.index);
         writer.u8(static_cast<std::uint8_t>(letter.outcome));
         writer.u8(letter.is_again ? 1 : 0);
+        write_letter_tail(writer, letter);
         return bytes;
     }
     if (letter.kind == Letter::Kind::reminder) {
@@ -28,11 +63,13 @@ Bytes encode_letter(const Letter& letter) {
         return bytes;
     }
     writer.u32(letter.patience_ms);
-    writer.u8(static_cast<std::uint8_t>(letter.to.size()));
-    for (const std::string& word : letter.to) {
+    const std::vector<std::string>& words = letter.is_sealed ? sealed_words() : letter.to;
+    writer.u8(static_cast<std::uint8_t>(words.size()));
+    for (const std::string& word : words) {
         writer.u8(static_cast<std::uint8_t>(word.size()));
         writer.bytes(bytes_of(word));
     }
+    write_letter_tail(writer, letter);
     return bytes;
 }
 
@@ -47,6 +84,7 @@ std::optional<Letter> decode_letter(ByteView bytes) {
         letter.outcome = Letter::Outcome{reader.u8()};
         letter.is_again = reader.u8() != 0;
         if (!reader.ok() || letter.outcome > Letter::Outcome::nobody) return std::nullopt;
+        read_letter_tail(reader, letter);
         return letter;
     }
     if (letter.kind == Letter::Kind::reminder) {
@@ -66,6 +104,7 @@ std::optional<Letter> decode_letter(ByteView bytes) {
         letter.to.emplace_back(text_of(reader.bytes(size)));
     }
     if (!reader.ok()) return std::nullopt;
+    read_letter_tail(reader, letter);
     return letter;
 }
 
@@ -73,6 +112,7 @@ bool is_for(const Addressee& host, const Letter& letter) {
     if (letter.kind == Letter::Kind::answer) return letter.asker == host.id;
     if (letter.kind == Letter::Kind::reminder)
         return std::ranges::find(letter.silent, first_bytes_of(host.id)) != letter.silent.end();
+    if (letter.is_sealed) return std::ranges::count(letter.recipients, first_bytes_of(host.id)) > 0;
     return is_meant(host, letter.to);
 }
 

@@ -12,6 +12,9 @@
 
 namespace hearsay::gossip {
 
+// So many leave 3,887 bytes of text in a kept message.
+inline constexpr std::size_t kSealedRecipientsMax = 700;
+
 // What travels beside the payloads of a batch of wire::Kind::letter: for whom they are, and of
 // which question. Signed with them, so nobody on the way changes it; whoever gets it decides by it.
 //
@@ -19,7 +22,12 @@ namespace hearsay::gossip {
 //             | answer: asker[32] | uid[16] | index u32 | outcome u8 | is_again u8
 //             | reminder: uid[16] | index u32 | count u8 | count x (first 8 bytes of a key)
 //
-// What follows is of a later version and ignored.
+// Then, if it is sealed or names a user, what 25bfaef and fa1f5ea ignore:
+//
+//     flags u8 (bit 0: sealed) | user_size u8 | user | if sealed: count u16 | count x recipient u64
+//
+// The one word of a sealed message or question is "!sealed". It fits no host, so those releases
+// relay and keep it and never deliver it. What follows is of a later version and ignored.
 struct Letter {
     static constexpr std::size_t kWordsMax = 16;
     static constexpr std::size_t kWordSizeMax = 255;
@@ -46,12 +54,17 @@ struct Letter {
     std::string user;
     // The payload is encrypted for its recipients. In a Delivery it has been opened.
     bool is_sealed = false;
+    // Of a sealed one: first_bytes_of() each recipient, in the order of the payload's slots.
+    std::vector<std::uint64_t> recipients;
 
     bool operator==(const Letter&) const = default;
 };
 
-// By which a reminder names a host.
+// By which a reminder or a sealed letter names a host.
 std::uint64_t first_bytes_of(const crypto::NodeId& host);
+
+// The `to` of a sealed message or question, until it is opened.
+const std::vector<std::string>& sealed_words();
 
 // Precondition: within the bounds above.
 Bytes encode_letter(const Letter& letter);

@@ -76,7 +76,9 @@ enum class EventKind : std::uint8_t {
     value_changed,   // of `member`, the key is `name`: set, changed or unset; for the host alone
     value_restored,  // neighbours held a newer one of this host than its disk; the key is `text`
     withdrawn,       // the kept message `id` of `member` has ended early; the topic is `text`
-    decided,         // `text` says what else the keeper has: roles of `member`, a rule for topics
+    // `text` says what else the keeper has: roles of `member` or a copy of the key made there, a
+    // rule for topics, the invitation `other`, a step of a change of the secret.
+    decided,
     messages_missed,  // `missed`, published by `member`, have not arrived and nobody offers them
 };
 
@@ -102,6 +104,9 @@ struct Event {
     std::string text;
     std::optional<Duration> round_trip;  // pinged; nullopt: no answer
     MissedBatches missed;                // messages_missed
+    // decided, banned, admitted: the account on the keeper's host that has ordered it, as that host
+    // claims. Empty if it names none.
+    std::string user;
 };
 
 struct Outputs {

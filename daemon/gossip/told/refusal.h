@@ -66,6 +66,26 @@ inline constexpr Refusal kNotYours{"not_yours",
                                    "another host has published that: withdraw it there, or with "
                                    "sudo on a host that keeps the network"};
 
+// ---- sealed messages
+inline constexpr Refusal kSealedTooLarge{
+    "payload_too_large",
+    "a sealed message has at most 1048576 bytes (1 MiB), of which sealing takes 49, and 88 for "
+    "each recipient"};
+inline constexpr Refusal kSealedKeptTooLarge{
+    "payload_too_large",
+    "a sealed message that lives for more than an hour has at most 65536 bytes (64 KiB), of which "
+    "sealing takes 49, and 88 for each recipient: give it a shorter lifetime or fewer recipients"};
+inline constexpr Refusal kBadRecipientCount{"bad_recipient",
+                                            "a sealed message has 1 to 700 recipients"};
+inline constexpr Refusal kBadRecipientKey{
+    "bad_recipient",
+    "a recipient's key is no valid public key, so nothing was sent: see `hearsay members`"};
+inline constexpr Refusal kRecipientsAlike{
+    "bad_recipient",
+    "the keys of more than 8 recipients begin with the same 8 bytes: send to them separately"};
+inline constexpr Refusal kNotSealed{"bad_request",
+                                    "the message was to be sealed and is not, so it was not sent"};
+
 // ---- values
 inline constexpr Refusal kBadKey{"bad_topic",
                                  "a key has 1 to 255 bytes of UTF-8 without control characters"};

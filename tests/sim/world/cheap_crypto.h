@@ -14,6 +14,7 @@ std::uint64_t mix_hash(std::uint64_t seed, ByteView bytes);
 class CheapSigner final : public crypto::Signer {
 public:
     CheapSigner(std::uint64_t secret, std::uint64_t name);
+    CheapSigner(std::uint64_t secret, const crypto::NodeId& id) : secret_(secret), id_(id) {}
     crypto::NodeId id() const override { return id_; }
     crypto::Signature sign(ByteView message) const override;
 

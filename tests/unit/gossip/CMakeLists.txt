@@ -5,7 +5,7 @@ add_library(fuzz_ground STATIC ${GROUND} "${CMAKE_SOURCE_DIR}/tests/sim/world/ch
 hearsay_unite(fuzz_ground AS_ONE)
 target_link_libraries(fuzz_ground PUBLIC hearsay_gossip hearsay_options)
 
-hearsay_test(gossip_tests LABEL unit LINK fuzz_ground)
+hearsay_test(gossip_tests LABEL unit LINK fuzz_ground hearsay_host)  # the host seals
 hearsay_link_first(gossip_tests hearsay_gossip)
 get_target_property(SOURCES gossip_tests SOURCES)
 list(REMOVE_ITEM SOURCES ${GROUND})

@@ -60,6 +60,7 @@ void Put::add(const Outputs& outputs) {
     for (const Delivery& delivery : outputs.deliveries) {
         deliveries.push_back({delivery, std::string(delivery.topic),
                               std::string(text_of(delivery.payload))});
+        if (delivery.letter != nullptr) deliveries.back().letter = *delivery.letter;
         deliveries.back().facts.topic = {};
         deliveries.back().facts.payload = {};
     }

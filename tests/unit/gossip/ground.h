@@ -45,6 +45,7 @@ struct Put {
         Delivery facts;  // without its views
         std::string topic;
         std::string payload;
+        std::optional<Letter> letter{};
     };
     std::vector<Sent> sent;
     std::vector<VerifyJob> jobs;

@@ -185,6 +185,58 @@ TEST_CASE("beyond the bound a host that is in goes before one that is out", "[de
     decisions.check_invariants();
 }
 
+TEST_CASE("a decision carries its user behind what older releases read", "[decisions]") {
+    std::mt19937 random(Catch::rngSeed());
+    for (int i = 0; i < 100; ++i) {
+        const Decision nameless = any_decision(random);
+        Decision decision = nameless;
+        decision.user = "ann";
+        Bytes body = encode_decision(decision);
+        REQUIRE(parse_decision(body) == decision);
+        body.back() = '\n';
+        REQUIRE(parse_decision(body) == nameless);
+        body[1] &= 0x0fU;  // the flags that they know
+        REQUIRE(parse_decision(body) == nameless);
+    }
+}
+
+TEST_CASE("only accepting a host replaces the name that was signed for it", "[decisions]") {
+    Keeper keeper;
+    const auto name = [&] { return std::string(keeper.decisions.listed_name(host_of(1))); };
+    CHECK(name().empty());
+    keeper.sign(keeper.deciding().set_role(seen(1), "db", true));
+    CHECK(name() == "web1");
+    const SeenHost renamed{host_of(1), "db1"};
+    keeper.hosts = {renamed, seen(2)};
+    keeper.sign(keeper.deciding().set_role(renamed, "ops", true));
+    CHECK(name() == "web1");
+    const bool is_closed = GENERATE(false, true);
+    if (is_closed) keeper.sign(keeper.deciding().ban(seen(2)));
+    CHECK(name() == "web1");
+
+    CHECK(keeper.sign(keeper.deciding().accept(renamed)) == 1);
+    CHECK(name() == "db1");
+    CHECK(keeper.decisions.is_closed() == is_closed);
+    CHECK(keeper.standing(9) == (is_closed ? Standing::waiting : Standing::in));
+    CHECK(keeper.sign(keeper.deciding().accept(renamed)) == 0);
+    CHECK(keeper.sign(keeper.deciding().accept({host_of(1), ""})) == 0);
+    keeper.sign(keeper.deciding().ban(renamed));
+    CHECK(name().empty());
+    CHECK(keeper.decisions.is_closed());
+}
+
+TEST_CASE("the name in a host's own admission is not a listed name", "[decisions]") {
+    Keeper keeper;
+    const sim::CheapSigner invitation(7, 500);
+    keeper.sign(keeper.deciding().invite({invitation.id(), {}}));
+    const Bytes pass = make_pass(invitation, kNetwork, host_of(9), "web9", 5);
+    REQUIRE(keeper.decisions.add(*SignedDecision::parse(pass)));
+    CHECK(keeper.decisions.listed_name(host_of(9)).empty());
+    keeper.hosts = {seen(9)};
+    keeper.sign(keeper.deciding().list_seen());
+    CHECK(keeper.decisions.listed_name(host_of(9)) == "web9");
+}
+
 TEST_CASE("the first ban closes the network, and who was seen stays in", "[decisions]") {
     Keeper keeper;
     for (unsigned i = 1; i <= 3; ++i) keeper.hosts.push_back(seen(i));

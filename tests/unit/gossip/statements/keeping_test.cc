@@ -132,6 +132,40 @@ TEST_CASE("a ban is in force on every host within a second", "[keeping]") {
     CHECK(lan.run_until([&] { return lan.hears(5, "welcome back"); }, 2s));
 }
 
+TEST_CASE("every host's event names the user and the subject of a decision", "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(3);
+    const auto told = [&](const Order& order) {
+        lan.put(2).events.clear();
+        REQUIRE_FALSE(lan.engine(1).decide(order, lan.now(), "ann"));
+        lan.run_for(1s);
+        std::string all;
+        for (const Event& event : lan.put(2).events)
+            if (event.user == "ann")
+                all += std::string(name_of(event.kind)) + "|" + event.name + "|" + event.text;
+        return all;
+    };
+    CHECK(lan.host_at(2, 3)->listed_name.empty());
+    CHECK(told(AcceptHost{node_of(3)}) == "admitted|node3|");
+    CHECK(lan.host_at(2, 3)->listed_name == "node3");
+    CHECK(told(SetRole{node_of(3), "db"}) == "decided|node3|roles: db");
+    CHECK(lan.put(2).find(EventKind::decided)->member == node_of(3));
+    CHECK(told(LimitTopics{"db/*", {"db"}}) == "decided||topic db/*: db");
+    CHECK(told(NoteKeyPutAway{}) == "decided|node1|keeper key exported");
+    CHECK(told(BanHost{node_of(3)}) == "banned|node3|");
+    CHECK(told(Invite{kInvitation.id(), {"web"}}) == "decided||invitation opened, roles: web");
+    CHECK(told(ChangeSecret{ChangeSecret::Step::offer}) == "decided||new secret offered");
+}
+
+TEST_CASE("a host whose name is no UTF-8 can be banned", "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(3);
+    lan.engine(3).set_name("\xff");
+    lan.run_for(1s);
+    lan.decide(BanHost{node_of(3)});
+    CHECK(lan.run_until([&] { return lan.standing(2, 3) == Standing::out; }, 2s));
+}
+
 TEST_CASE("who knows the secret of a closed network waits to be let in", "[keeping]") {
     KeptLan lan;
     lan.make_kept(4);

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "crypto/labels.h"
+#include "crypto/secret.h"
+#include "crypto/signing.h"
+
+// Encrypts a text for several hosts, as age does: one random content key, wrapped for each of them.
+//
+//     key | check  BLAKE2b-512 of kSealedLabel, keyed with the content key
+//     head         version u8 | check[32] | crypto_box_seal(content key, recipient)[80] for each
+//     sealed text  head | ChaCha20-Poly1305(key, nonce 0, kSealedLabel | context | head, text)
+//
+// `check` commits to the content key. Poly1305 alone does not, so a sender could otherwise give two
+// recipients different keys and texts. Nothing here proves the sender: the caller signs the result,
+// and names the signer in `context`.
+namespace hearsay::crypto {
+
+inline constexpr Label kSealedLabel = label("hearsay/v1/sealed");
+inline constexpr std::uint8_t kSealedVersion = 1;
+inline constexpr std::size_t kSealedSlotSize = 80;  // ephemeral key, tag, content key
+
+constexpr std::size_t sealed_size(std::size_t text_size, std::size_t recipients) {
+    return 1 + 32 + recipients * kSealedSlotSize + text_size + 16;
+}
+
+// Uses the system's entropy; may be called on any thread. nullopt: a recipient is no valid key.
+std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView context, ByteView text);
+
+// Views into the bytes that it was parsed from.
+struct SealedText {
+    ByteView head;
+    ByteView ciphertext;
+
+    // nullopt: of another version, or too short for so many recipients.
+    static std::optional<SealedText> parse(ByteView bytes, std::size_t recipients);
+    // nullopt: that slot is not this host's, or something was changed.
+    // Precondition: slot < recipients.
+    std::optional<Bytes> open(const Signer& host, std::size_t slot, ByteView context) const;
+};
+
+}  // namespace hearsay::crypto
