@@ -20,6 +20,9 @@
 
     hearsay.answer("load", lambda question: str(os.getloadavg()[0]))  # for as long as this runs
 
+    with hearsay.Client() as client:  # only hosts with the role db can read it
+        client.publish("db/password", secret, to="@db", sealed=True)
+
 Every call may raise an Error: Refused when the daemon says no, NotRunning when there is none,
 Closed when it went away, NoAnswer when it took too long.
 
@@ -62,7 +65,7 @@ __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "C
            "Event", "Events", "Kept", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
            "SOCKET", "Subscription", "Value", "Values", "answer", "ask", "events", "events_async",
            "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch",
-           "Result", "Run", "run", "run_results"]
+           "Result", "Run", "run", "run_results", "TooOld"]
 
 SOCKET = "/run/hearsay/hearsay.sock"
 """Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it.
@@ -83,6 +86,10 @@ _FINISHED_AT_ONCE = 256   # messages; far fewer
 _CONFIRMS_MAX = 768       # without an answer; the daemon hurries from 512 on, and reads none beyond 1,024
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
 _KEEP_OWN = 60            # of a subscription that nobody can come back to
+
+_PUBLISH_OPS = ("publish", "publish.sealed")
+_SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
+_DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
 
 _log = logging.getLogger("hearsay")
 
@@ -111,6 +118,17 @@ class Refused(Error):
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)
         self.code = code
+
+
+class TooOld(Error):
+    """The sealed message with the id `message` was sent, but the `hosts` (labels) cannot open it."""
+
+    def __init__(self, message: str, hosts: list[str]) -> None:
+        super().__init__(message, hosts)
+        self.message, self.hosts = message, hosts
+
+    def __str__(self) -> str:
+        return f"hearsayd is too old to open a sealed message on {', '.join(self.hosts)}: upgrade it"
 
 
 class NotRunning(Error):
@@ -142,6 +160,8 @@ class Message:
     hops: int      # links it crossed; a hint
     repeat: bool   # this host may have delivered it before; only after a crash
     to: tuple[str, ...] = ()  # for whom it was, as its publisher wrote it; (): everybody
+    sealed: bool = False      # it came encrypted end to end
+    user: str = ""            # who sent it, if its host says so: for logs, not for permissions
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -190,6 +210,8 @@ class Question:
     label: str
     created: datetime.datetime
     timeout: float  # seconds that were left when it came
+    sealed: bool = False  # it came encrypted end to end, and so does the reply go
+    user: str = ""        # who asks, if its host says so: for logs, not for permissions
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -223,6 +245,8 @@ class Kept:
     until: datetime.datetime
     waiting: list[str]      # labels of the hosts that have not got it yet
     fields: dict[str, Any]  # all that docs/API.md lists
+    sealed: bool = False    # then `to` has the recipients' keys, and only they get the payload
+    user: str = ""          # as of a Message
 
 
 # ---- asking and publishing -------------------------------------------------------------------
@@ -238,6 +262,7 @@ class Client:
 
     With the default `timeout` a publish waits for as long as the daemon holds it back for a slow host
     or flood.rate. `slowed` then names the host whose bandwidth has slowed the last one; "": none has.
+    The daemon's warnings go to the log of `hearsay`.
     """
 
     def __init__(self, path: str | None = None, timeout: float = ANSWER_TIMEOUT,
@@ -275,10 +300,12 @@ class Client:
         data = _bytes_of(payload)
         if data and not request.keys() & {"size", "sizes"}:
             request["size"] = len(data)
-        return _checked(self._ask(request, data))
+        reply = _checked(self._ask(request, data))
+        _tell_warnings(reply)
+        return reply
 
     def publish(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
-                wait: bool = True, to: str | Iterable[str] | None = None) -> str:
+                wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
         `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
@@ -287,13 +314,24 @@ class Client:
 
         `to` sends it to some hosts only: up to 16 tags ("app=web"), names, keys or roles that the
         keeper gave. The log names those whose daemon is too old for that.
+
+        With `sealed` only the hosts of `to` can read it: up to 700 keys, roles ("@db") and names that
+        the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
+        too old to open it, the others get it, and TooOld is raised.
         """
         data = _bytes_of(payload)
         keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
                 "wait": None if wait else False}
-        reply = self._ask_newer("publish", data, to=None if to is None else _words(to), **keys)
+        reply = self._ask_newer("publish.sealed" if sealed else "publish", data, to=_to_words(to, sealed), **keys)
+        if sealed and reply["too_old"]:
+            raise TooOld(reply["message"], reply["too_old"])
         _tell_too_old(reply)
         return str(reply["message"])
+
+    def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
+        """The hosts that a sealed message to `to` would be for now (docs/API.md, Sealed messages)."""
+        recipients: list[dict[str, Any]] = self._ask_newer("recipients", to=_words(to))["recipients"]
+        return recipients
 
     def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
                      lifetime: float | None = None, wait: bool = True) -> list[str | None]:
@@ -382,7 +420,7 @@ class Client:
         try:
             return self.ask(op, payload, **keys)
         except Refused as error:
-            raise _explained(error) from None
+            raise _explained(error, op) from None
 
     def _ask(self, request: dict[str, Any], payload: bytes) -> dict[str, Any]:
         """Sends a request and returns its reply, whether ok or not."""
@@ -407,7 +445,7 @@ class Client:
                     isinstance(error, Closed) and self._reconnect is False):
                 self.close()
             raise
-        if request["op"] == "publish":
+        if request["op"] in _PUBLISH_OPS:
             self.slowed = reply.get("slowed", "")
         self._idle.append(connection)
         if not self._is_open:
@@ -417,7 +455,7 @@ class Client:
     def _is_held(self, request: dict[str, Any]) -> bool:
         """Whether to wait on for a publish. A daemon that holds it back is as silent as one that hangs,
         so it is asked on a second connection."""
-        if request["op"] != "publish" or request.get("wait") is False or self._timeout != ANSWER_TIMEOUT:
+        if request["op"] not in _PUBLISH_OPS or request.get("wait") is False or self._timeout != ANSWER_TIMEOUT:
             return False
         try:
             status = _ask_all(self._path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
@@ -696,6 +734,10 @@ class _Feed(Generic[_Item]):
             self.gaps += item.gaps
             if item.reason == "never_came":
                 _log.warning("messages may be missing here: some of unknown topic never reached this host")
+            if item.reason == "sealed":
+                _log.warning("a sealed message is left out here: only root, the user of hearsayd and those whom an "
+                             "[[api.topic]] table names in `read` may read it; to allow it, add such a table for "
+                             "its topic")
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
@@ -717,7 +759,8 @@ class _Feed(Generic[_Item]):
             try:
                 _checked(reply)
             except Refused as error:
-                raise _explained(error) from None
+                raise _explained(error, self._request["op"]) from None
+        _tell_warnings(reply)
         known, self.uncovered = self.uncovered, reply.get("uncovered", [])
         if self.uncovered and self.uncovered != known:
             _log.warning("this host is a leaf, and flood.topics does not cover %s", ", ".join(self.uncovered))
@@ -937,7 +980,8 @@ class Subscription(_Listener[Message]):
 
     `lagged` counts the messages that were lost because this program read too slowly, `gaps` the
     times when messages never reached this host (the log says so too), or the daemon no longer had
-    all that was asked for with `since` or `ordered`, or that came while it was restarted.
+    all that was asked for with `since` or `ordered`, or that came while it was restarted, or a sealed
+    message is left out because this user may not read it.
     On a leaf, `uncovered` lists the patterns that flood.topics does not cover.
     """
 
@@ -1057,7 +1101,7 @@ def subscribe_async(*topics: str, path: str | None = None, timeout: float = ANSW
     """The same as subscribe() for asyncio: `async with` connects, `async for` gives the messages.
 
     Goes on when the daemon is restarted; without `reconnect` it then raises Closed. To publish
-    from a task: `await asyncio.to_thread(client.publish, topic, payload)`.
+    from a task: `await asyncio.to_thread(client.publish, topic, payload)`, also with `to` and `sealed`.
     """
     return AsyncSubscription(topics, path, timeout, since, ordered, reconnect)
 
@@ -1089,6 +1133,8 @@ class Answers(_Listener[Answer]):
     def _note_reply(self, reply: dict[str, Any]) -> None:
         if reply.get("event") == "asked":
             self.missing = reply["missing"]
+            if self._request["op"] == "ask.sealed":
+                self.missing += [label for label in self.too_old if label not in self.missing]
             self.left = reply.get("left", [])
             self.close()
             return
@@ -1138,16 +1184,17 @@ class Questions(_Listener[Question]):
 
 
 def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-        timeout: float | None = None, path: str | None = None) -> Answers:
+        timeout: float | None = None, path: str | None = None, sealed: bool = False) -> Answers:
     """Puts a question to all hosts, or to those that `to` names as for Client.publish().
 
     Gives each host's Answer as it comes, and ends when all have answered, failed or were silent for
-    `timeout` seconds (10).
+    `timeout` seconds (10). With `sealed`, as for Client.publish(), the answers are sealed too, and
+    recipients that are too old count as `missing`.
     """
     data = _bytes_of(payload)
-    request: dict[str, Any] = {"op": "ask", "topic": _topic(topic), "size": len(data)}
-    if to is not None:
-        request["to"] = _words(to)
+    request: dict[str, Any] = {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data)}
+    if (words := _to_words(to, sealed)) is not None:
+        request["to"] = words
     if timeout is not None:
         request["timeout"] = timeout
     return Answers(request, data, path)
@@ -1278,12 +1325,15 @@ class Run(Iterator[Result]):
     """One Result of each host, as they come; run() and run_results() make it. It goes forward only
     while it is looped over. `id` is for run_results() and `hearsay run --results`."""
 
-    def __init__(self, run_id: str, to: str | Iterable[str] | None, path: str | None) -> None:
+    def __init__(self, run_id: str, to: str | Iterable[str] | None, path: str | None, sealed: bool = False) -> None:
         self.id = run_id
         self._path = path
         self._to = None if to is None else _words(to)
         if self._to == []:
             raise ValueError("`to` is empty; None is all hosts")
+        self._is_sealed = sealed
+        self._recipients: dict[str, Result] = {}  # of a sealed run, fixed at its start: "asked" or "too_old"
+        self._asked_sealed: set[str] = set()      # hosts
         self._words = b""  # none: it only looks
         self._timeout = 0
         self._at_once: int | None = None
@@ -1324,8 +1374,35 @@ class Run(Iterator[Result]):
             self._members = {member["id"]: member for member in client.members()}
         self._had_daemon = True
 
+    def _resolve_recipients(self) -> None:
+        """Replaces the words of `to` by keys, so that who gets a role meanwhile is sent nothing."""
+        for one in self._call("recipients", to=_to_words(self._to, sealed=True))["recipients"]:
+            self._recipients[one["id"]] = Result(one["id"], one["label"], "too_old" if one["too_old"] else "asked")
+        self._to = list(self._recipients)
+
+    def _find_kept_recipients(self) -> None:
+        """Those of a kept order. Who has left the lists is known only from what is kept."""
+        self._read_members()
+        self._recipients = {host: Result(host, member["label"], "asked") for host, member in self._members.items()
+                            if host.startswith(tuple(self._to or ()))}
+
+    def _open_recipients(self) -> Iterator[Result]:
+        with Client(self._path, reconnect=True) as client:
+            self._members = {member["id"]: member for member in client.members()}
+        self._began = time.monotonic()
+        for host, result in {**self._if_away, **self._recipients}.items():
+            if result.status == "too_old":
+                yield result
+                continue
+            self._open[host] = Result(host, result.label, "asked")
+            self._until[host] = time.monotonic() + _RUN_SERVICE_BACK
+            self._asked_sealed.add(host)
+            if host not in self._recipients or host not in self._members:
+                yield self._end(host, "off")
+        yield from self._ask_those("asked", "look")
+
     def _course(self) -> Iterator[Result]:
-        yield from self._ask_all()
+        yield from self._open_recipients() if self._is_sealed else self._ask_all()
         while self._open:
             next_round = time.monotonic() + _RUN_RETRY
             yield from self._let_start()
@@ -1392,21 +1469,44 @@ class Run(Iterator[Result]):
 
     def _ask_those(self, status: str, step: str) -> Iterator[Result]:
         unheard = set(self._with(status))
-        hosts = sorted(unheard & self._members.keys())
-        with contextlib.ExitStack() as stack, contextlib.suppress(Error):  # our daemon may be restarted
-            asked = [stack.enter_context(ask(_RUN_TOPIC, self._order(step), to=hosts[at:at + 16],
-                                             timeout=_RUN_SILENT, path=self._path))
-                     for at in range(0, len(hosts), 16)]
-            for one in itertools.chain(*asked):
-                unheard.remove(one.host)
-                yield from self._hear(one.host, one.status, one.payload)
+        known = unheard & self._members.keys()
+        too_old: list[str] = []
+        try:
+            with contextlib.ExitStack() as stack:
+                asked = [stack.enter_context(answers)
+                         for sealed, hosts in ((False, known - self._asked_sealed), (True, known & self._asked_sealed))
+                         for answers in self._questions_to(sorted(hosts), step, sealed)]
+                too_old = [label for answers in asked for label in answers.too_old]
+                for one in itertools.chain(*asked):
+                    unheard.remove(one.host)
+                    yield from self._hear(one.host, one.status, one.payload)
+        except Error as error:  # our daemon may be restarted
+            if isinstance(error, Refused) and error.code in (*_DENIALS, "unknown_op"):
+                raise
         for host in unheard:
-            yield from self._miss(host, "gone")
+            if status == "asked" and self._open[host].label in too_old:
+                yield self._end(host, "too_old")
+            else:
+                yield from self._miss(host, "gone")
+
+    def _questions_to(self, hosts: list[str], step: str, sealed: bool, at_once: int = 16) -> Iterator[Answers]:
+        for at in range(0, len(hosts), at_once):
+            some = hosts[at:at + at_once]
+            try:
+                yield ask(_RUN_TOPIC, self._order(step), to=some, timeout=_RUN_SILENT, path=self._path, sealed=sealed)
+            except Refused as error:
+                if error.code != "bad_recipient":
+                    raise
+                if len(some) > 1:  # one that can no longer be a recipient must not cost the others
+                    yield from self._questions_to(some, step, sealed, 1)
 
     def _hear(self, host: str, how: str, said: bytes) -> Iterator[Result]:
         result = _result_in(host, self._open[host].label, said) if how == "ok" else None
         if result is None:
-            yield from self._miss(host, how)
+            yield from self._miss(host, how, said.decode("utf-8", "replace") if how == "error" else "")
+        elif (result.status == "refused" and not self._words and host not in self._asked_sealed
+              and self._members.get(host, {}).get("opens_sealed")):
+            self._asked_sealed.add(host)  # it tells of a sealed run only when it is asked sealed
         elif result.status == "running" and (self._words or self._is_stopped):
             self._go_on(host, "running")
         elif result.status != "new":
@@ -1421,7 +1521,7 @@ class Run(Iterator[Result]):
         else:
             yield self._end(host, "skipped")
 
-    def _miss(self, host: str, how: str) -> Iterator[Result]:
+    def _miss(self, host: str, how: str, why: str = "") -> Iterator[Result]:
         """It has said nothing of the run."""
         member = self._members.get(host, {"state": "unknown"})
         is_old = member.get("keeps_messages") is False
@@ -1437,29 +1537,30 @@ class Run(Iterator[Result]):
                     or _has_passed(self._began + _RUN_LOST)):
                 yield self._end(host, "too_old" if is_old and self._is_kept else "off")
         elif is_old or _has_passed(self._until[host]):
-            yield self._end(host, "too_old" if is_old else "refused")
+            yield self._end(host, "too_old" if is_old else "refused", why)
 
     def _go_on(self, host: str, status: str) -> None:
         self._open[host] = Result(host, self._open[host].label, status)
         self._until[host] = time.monotonic() + _RUN_LOST
 
-    def _end(self, host: str, status: str) -> Result:
+    def _end(self, host: str, status: str, why: str = "") -> Result:
         """What is kept here may know better."""
         label, known = self._open.pop(host).label, self._if_away.get(host)
         if known and known.status != "later":
             return known
         if self._is_kept and status in ("off", "silent") and (self._words or known):
             status = "skipped" if self._is_stopped else "later"
-        return Result(host, label, status)
+        return Result(host, label, status, why=why)
 
 
 def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None, timeout: float | None = None,
-        later: float | None = None, at_once: int | None = None, path: str | None = None) -> Run:
+        later: float | None = None, at_once: int | None = None, path: str | None = None, sealed: bool = False) -> Run:
     """Runs a program with its words, without a shell, once on each host that allows it: on all, or on
     those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it.
 
     It is ended after `timeout` seconds. Hosts that are off run it if they are back within `later`
     seconds, an hour to 30 days. With `at_once` so many run it at a time, until one fails.
+    With `sealed`, as for Client.publish(), the command and its output are encrypted end to end.
     """
     if isinstance(command, (str, bytes)):
         raise TypeError(f'run() takes a list of words; with a shell: ["sh", "-c", {command!r}]')
@@ -1470,25 +1571,37 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
         raise ValueError("`timeout` and `at_once` are more than 0")
     if later is not None and (later < 3600 or at_once):
         raise ValueError("a run for later waits 1 hour to 30 days, and is not rolling")
-    begun = Run("" if later else os.urandom(8).hex(), to, path)
+    begun = Run("" if later else os.urandom(8).hex(), to, path, sealed)
     begun._words, begun._timeout, begun._at_once = b"\0".join(words) + b"\0", math.ceil(timeout or 0), at_once
     if len(begun._order("start")) > 65536:
         raise ValueError("a command has at most 64 KiB")
+    if sealed:
+        begun._resolve_recipients()
     if later:
-        reply = begun._call("publish", begun._order("start"), topic=_RUN_TOPIC, to=begun._to, lifetime=max(later, 3601))
+        reply = begun._call("publish.sealed" if sealed else "publish", begun._order("start"), topic=_RUN_TOPIC,
+                            to=begun._to, lifetime=max(later, 3601))
         begun._note_kept(reply["message"], reply["away_ids"], reply["away"])
     return begun
 
 
-def run_results(run_id: str, *, to: str | Iterable[str] | None = None, path: str | None = None) -> Run:
-    """How an earlier run stands now. One that was not for later needs its `to` again."""
+def run_results(run_id: str, *, to: str | Iterable[str] | None = None, path: str | None = None,
+                sealed: bool = False) -> Run:
+    """How an earlier run stands now. One that was not for later needs its `to` again.
+
+    A sealed run is found without `sealed` too, but its id may then be sent in plain text.
+    """
     if not re.fullmatch("[0-9a-f/]{6,40}", run_id):
         raise ValueError(f"{run_id!r} is not the id of a run")
-    found = Run(run_id, to, path)
+    found = Run(run_id, to, path, sealed)
     for order in found._call("kept", message=run_id)["kept"]:
         if order["topic"] == _RUN_TOPIC:
             found._note_kept(order["id"], [] if to else order["waiting_ids"], order["waiting"])
             found._to = found._to or order["to"] or None
+            found._is_sealed |= order.get("sealed", False)
+    if found._is_sealed and found._is_kept and not to:
+        found._find_kept_recipients()
+    elif found._is_sealed:
+        found._resolve_recipients()
     for report in [] if to else found._call("kept", topics=[f"hearsay/ran/{found.id}"], payloads=True)["kept"]:
         host, label, said = report["publisher"], report["label"], base64.b64decode(report["payload_base64"] or "")
         found._if_away[host] = _result_in(host, label, said) or Result(host, label, "off")
@@ -1785,13 +1898,28 @@ def _words(words: str | Iterable[str]) -> list[str]:
     return [words] if isinstance(words, str) else [_topic(word) for word in words]
 
 
+def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
+    words = None if to is None else _words(to)
+    if sealed and not words:
+        raise ValueError("`sealed` needs its recipients in `to`")
+    return words
+
+
+def _tell_warnings(reply: dict[str, Any]) -> None:
+    for warning in reply.get("warnings", ()):
+        _log.warning("%s", warning)
+
+
 def _tell_too_old(reply: dict[str, Any]) -> None:
     if reply.get("too_old"):
         _log.warning("too old for this, and left out: %s", ", ".join(reply["too_old"]))
 
 
-def _explained(error: Refused) -> Refused:
+def _explained(error: Refused, op: str) -> Refused:
     """For people, what a daemon says that does not know an operation or a key yet."""
+    if error.code == "unknown_op" and op in _SEALING_OPS:
+        return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
+                                   "upgrade and restart it")
     if error.code == "unknown_op" or any(
             f'"{key}" is not a key' in str(error) for key in ("keep", "to")):
         return Refused(error.code, "hearsayd is older than this program: restart it")
@@ -1878,7 +2006,7 @@ def _questions_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if line.get("event") == "question":
         return [Question(line["question"], line["topic"], payloads[0] if payloads else b"",
                          line["publisher"], line["name"], line["label"], _time_of(line["created"]),
-                         line["timeout"])]
+                         line["timeout"], line.get("sealed", False), line.get("user", ""))]
     return [line] if "ok" in line else []
 
 
@@ -1892,7 +2020,7 @@ def _kept_of(line: dict[str, Any]) -> Kept:
     payload = line.get("payload_base64")
     return Kept(line["id"], line["topic"], None if payload is None else base64.b64decode(payload),
                 line["publisher"], line["label"], line["to"], _time_of(line["created"]),
-                _time_of(line["until"]), line["waiting"], line)
+                _time_of(line["until"]), line["waiting"], line, line.get("sealed", False), line.get("user", ""))
 
 
 def _value_of(line: dict[str, Any]) -> Value:
@@ -1903,7 +2031,8 @@ def _value_of(line: dict[str, Any]) -> Value:
 def _message_of(line: dict[str, Any], payload: bytes) -> Message:
     return Message(line["id"], line["topic"], payload, line["publisher"], line["name"],
                    line["label"], _time_of(line["created"]), line["lifetime"], line["epoch"],
-                   line["seq"], line["hops"], line["repeat"], tuple(line.get("to", ())))
+                   line["seq"], line["hops"], line["repeat"], tuple(line.get("to", ())),
+                   line.get("sealed", False), line.get("user", ""))
 
 
 def _event_of(line: dict[str, Any]) -> Event:
