@@ -18,6 +18,7 @@ struct AskOptions {
     std::string question;
     std::vector<std::string> to;
     std::string timeout = "10s";
+    bool is_sealed = false;
     bool is_json = false;
 };
 
@@ -136,10 +137,14 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
 
 void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
+    check_recipients(options.is_sealed, options.to);
     const std::string question = typed_payload(options.question);
     const std::string topic = typed_text(options.topic);
     Visit visit(globals);
-    visit.use([&](Client& client) { return client.ask(topic, question, options.to, timeout_ms); });
+    visit.use([&](Client& client) {
+        return options.is_sealed ? client.ask_sealed(topic, question, options.to, timeout_ms)
+                                 : client.ask(topic, question, options.to, timeout_ms);
+    });
     const Reach reach = reach_of(visit.client());
     Others others;
     const std::size_t answered = collect(visit, globals, options, reach, others);
@@ -160,7 +165,8 @@ void ask(const Globals& globals, const AskOptions& options) {
                                      " --exec COMMAND"};
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
-    if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
+    const bool has_left_out = options.is_sealed && !reach.too_old.empty();
+    if (!is_complete || others.has_failed_away || has_left_out) throw Stop{kExitRefused, ""};
 }
 
 }  // namespace
@@ -173,6 +179,7 @@ void add_ask(CLI::App& app, Globals& globals) {
     verb.add_option("TEXT", options->question,
                     "The payload, at most 1 MiB; -: read it from standard input");
     add_to_option(verb, options->to);
+    add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });

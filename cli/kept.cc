@@ -41,7 +41,8 @@ void list_kept(const Globals& globals, const KeptOptions& options) {
     table.right_align(2);
     for (const Json& kept : all)
         table.row({kept["id"].get<std::string>().substr(0, kKeptIdShown),
-                   printable(kept["topic"].get<std::string>()),
+                   printable(kept["topic"].get<std::string>()) +
+                       (kept.value("sealed", false) ? " (sealed)" : ""),
                    bytes_text(kept["bytes"].get<double>()), label_of(kept),
                    clock_text(kept["until"].get<std::string>(), "%Y-%m-%d %H:%M"),
                    waiting_words(kept, all.size() == 1 ? SIZE_MAX : kWaitingShown)});

@@ -18,6 +18,7 @@
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
+#include "client/requests.h"
 
 namespace hearsay::client {
 namespace {
@@ -34,6 +35,7 @@ struct PublishOptions {
     std::optional<std::string> payload;
     std::vector<std::string> to;
     std::string lifetime;
+    bool is_sealed = false;
     bool is_lines = false;
     bool is_no_wait = false;
     bool is_json = false;
@@ -93,6 +95,28 @@ void tell_reach(const Client& client, const PublishOptions& options, Json& sent)
                      all_of(options.to).c_str());
 }
 
+// Returns the id of the message.
+std::string publish_to_some(Client& client, const PublishOptions& options, const std::string& topic,
+                            std::string_view payload) {
+    return options.is_sealed
+               ? client.publish_sealed(options.to, topic, payload, publish_options(options))
+               : client.publish_to(options.to, topic, payload, publish_options(options));
+}
+
+// A recipient that cannot open a sealed message is a failure; tell_reach() has named it.
+void check_all_can_open(const Client& client, const PublishOptions& options) {
+    if (options.is_sealed && !reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
+}
+
+// The keys of those whom the words mean now.
+std::vector<std::string> recipient_keys(Visit& visit, const std::vector<std::string>& to) {
+    const Json reply = visit.ask("recipients", {{"to", to}});
+    std::vector<std::string> keys;
+    for (const Json& recipient : reply.at("recipients"))
+        keys.push_back(recipient.at("id").get<std::string>());
+    return keys;
+}
+
 // A slow host delays messages and must not cost any, so these are offered again.
 bool is_worth_retry(const Client& client, const PublishOptions& options) {
     return !options.is_no_wait && client.last_code() == "busy" && !client.slowed().empty();
@@ -110,7 +134,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
             try {
                 if (options.to.empty())
                     return client.publish(topic, payload, publish_options(options));
-                return client.publish_to(options.to, topic, payload, publish_options(options));
+                return publish_to_some(client, options, topic, payload);
             } catch (const Error&) {
                 if (!is_worth_retry(client, options)) throw;
             }
@@ -119,6 +143,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     tell_slowed(visit.client().slowed());
     tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
+    check_all_can_open(visit.client(), options);
 }
 
 // What is wrong with a stream is told while it runs: it may have no end.
@@ -148,7 +173,7 @@ std::size_t publish_together(Client& client, const PublishOptions& options,
     if (options.to.empty())
         return client.publish_many(options.topic, lines, publish_options(options));
     try {
-        client.publish_to(options.to, options.topic, lines.front(), publish_options(options));
+        publish_to_some(client, options, options.topic, lines.front());
         return 1;
     } catch (const Error& error) {
         if (error.code() != HEARSAY_REFUSED) throw;
@@ -191,9 +216,18 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
     }
 }
 
+// Whether nothing will be accepted after this error until somebody does something.
+bool ends_lines(const std::string& code) {
+    return code == "no_network" || code == "no_such_member" || code == "kept_share_full" ||
+           code == "kept_full" || code == "bad_recipient" || code == "unknown_op" ||
+           is_denial(code);
+}
+
 // Lines go out as they come, those that came together in one request.
-void publish_lines(const Globals& globals, const PublishOptions& options) {
+void publish_lines(const Globals& globals, PublishOptions options) {
     Visit visit(globals);
+    // A host that gets the role while the stream runs is no recipient.
+    if (options.is_sealed) options.to = recipient_keys(visit, options.to);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;
@@ -215,10 +249,7 @@ void publish_lines(const Globals& globals, const PublishOptions& options) {
             refused += some.size() - accepted;
             rest = rest.subspan(some.size());
             if (accepted == some.size()) continue;
-            // Nothing will be accepted until somebody does something.
-            const std::string code = visit.client().last_code();
-            is_end |= code == "no_network" || code == "no_such_member" ||
-                      code == "kept_share_full" || code == "kept_full";
+            is_end |= ends_lines(visit.client().last_code());
             if (is_first && !is_end)
                 std::fprintf(stderr, "hearsay: a line was refused: %s\n", reason.c_str());
         }
@@ -232,6 +263,7 @@ void publish_lines(const Globals& globals, const PublishOptions& options) {
         throw Stop{kExitRefused, std::to_string(refused) + " of " +
                                      std::to_string(published + refused) +
                                      " messages were refused: " + reason};
+    check_all_can_open(visit.client(), options);
 }
 
 }  // namespace
@@ -247,12 +279,14 @@ void add_publish(CLI::App& app, Globals& globals) {
             "One message for each line of standard input; a daemon that is restarted is waited for")
         ->excludes(payload);
     add_to_option(verb, options->to);
+    add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--lifetime", options->lifetime,
                  "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
     verb.add_flag("--no-wait", options->is_no_wait, "Fail at once when the queue is full");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         publish_options(chosen);  // says what is wrong with them before the daemon is needed
+        check_recipients(chosen.is_sealed, chosen.to);
         chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
     });
 }

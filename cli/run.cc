@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <tuple>
 
@@ -30,6 +31,7 @@ struct RunOptions {
     std::uint32_t at_once = 0;
     std::string results;
     std::string stop;
+    bool is_sealed = false;
     bool is_json = false;
 };
 
@@ -98,6 +100,18 @@ public:
             const std::string plain = "ended with " + std::to_string(report.exit_code);
             if (report.exit_code >= 0 && report.why.size() > plain.size())
                 advise("hearsay: " + some_of(labels) + ": " + printable(report.why) + "\n");
+        }
+    }
+
+    // Why hosts have refused, where they say so.
+    void tell_refusals() const {
+        std::map<std::string, std::vector<std::string>> labels_by_reason;
+        for (const auto& [id, host] : hosts_)
+            if (host.second.status == "refused" && !host.second.why.empty())
+                labels_by_reason[host.second.why].push_back(host.first);
+        for (auto& [why, labels] : labels_by_reason) {
+            std::ranges::sort(labels, is_before);
+            advise("hearsay: " + some_of(labels) + ": " + printable(why) + "\n");
         }
     }
 
@@ -214,8 +228,10 @@ void check_run_command(const std::vector<std::string>& words) {
 void tell_next_steps(const RunOptions& options, std::string id, const RunTally& tally) {
     if (id.find('/') == std::string::npos)  // one that is kept knows for whom it is
         for (const std::string& word : options.to) id += " --to " + shell_word(word);
+    if (options.is_sealed) id += " --sealed";
     std::fflush(stdout);
     tally.tell_notes();
+    tally.tell_refusals();
     if (!tally.with({"refused"}).empty())
         std::fputs(
             "hearsay: a host allows it in /etc/hearsay/handlers.d/run.toml: man hearsay-handlers\n",
@@ -227,28 +243,50 @@ void tell_next_steps(const RunOptions& options, std::string id, const RunTally& 
                      id.c_str(), id.c_str());
 }
 
+// Starts the run, or looks up the one with this id. Returns its id.
+std::string open_run(Client& client, const RunOptions& options, const std::string& id,
+                     const hearsay_run_options& chosen) {
+    if (id.empty())
+        return options.is_sealed ? client.run_sealed(options.command, options.to, chosen)
+                                 : client.run(options.command, options.to, chosen);
+    if (options.is_sealed)
+        client.run_results_sealed(id, options.to);
+    else
+        client.run_results(id, options.to);
+    return id;
+}
+
 void run_on_hosts(const Globals& globals, const RunOptions& options) {
     std::string id = options.results + options.stop;
     if (id.empty()) check_run_command(options.command);
+    if (id.empty()) check_recipients(options.is_sealed, options.to);
     const hearsay_run_options chosen{
         nullptr, 0, run_time_ms("--timeout", options.timeout, "1s", "1d"),
         run_time_ms("--later", options.later, "1h", "30d"), options.at_once};
     RunTally tally;
     bool is_known = id.empty();
     Visit visit(globals);
+    note_run_signals();
+    is_known = is_known || !visit.ask("kept", {{"message", id}}).at("kept").empty();
+    if (!is_known && options.is_sealed && options.to.empty())
+        throw Stop{kExitUsage,
+                   "this run is not kept here, so --sealed needs its --to again; without "
+                   "either, all hosts are asked for it"};
+    id = visit.use([&](Client& client) { return open_run(client, options, id, chosen); });
+    std::optional<Stop> denial;
     visit.use([&](Client& client) {
-        note_run_signals();
-        if (id.empty())
-            id = client.run(options.command, options.to, chosen);
-        else
-            client.run_results(id, options.to);
-        is_known = is_known || !visit.ask("kept", {{"message", id}}).at("kept").empty();
-        if (!options.stop.empty()) client.run_stop();
-        follow_run(client, id, options.is_json, tally);
-        if (options.command.empty() || !wants_run_stopped()) return;
-        run_signal = 0;
-        client.run_stop();
-        follow_run(client, id, options.is_json, tally);
+        try {
+            if (!options.stop.empty()) client.run_stop();
+            follow_run(client, id, options.is_json, tally);
+            if (options.command.empty() || !wants_run_stopped()) return;
+            run_signal = 0;
+            client.run_stop();
+            follow_run(client, id, options.is_json, tally);
+        } catch (const Error& error) {
+            // What has begun goes on, so the user needs what is known of it, and its id.
+            if (error.code() != HEARSAY_REFUSED || tally.size() == 0) throw;
+            denial = visit.stop_for(error);
+        }
     });
     const std::size_t well = tally.with({"ok"}).size();
     if (options.is_json)
@@ -261,6 +299,7 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
     else
         std::fputs(tally.text(globals.paint).c_str(), stdout);
     tell_next_steps(options, id, tally);
+    if (denial) throw Stop{denial->exit_code, denial->text};
     if (run_signal != 0) throw Stop{128 + run_signal, ""};
     if (tally.size() == 0) throw Stop{kExitRefused, "no host is meant by " + all_of(options.to)};
     if (!is_known && tally.with({"ok", "failed", "running", "lost"}).empty())
@@ -280,6 +319,7 @@ void add_run(CLI::App& app, Globals& globals) {
         add_command(verb, "COMMAND", options->command,
                     "The program and its arguments, without a shell; must come last");
     add_to_option(verb, options->to);
+    add_sealed_flag(verb, options->is_sealed);
     CLI::Option* const later =
         add_duration(verb, "--later", options->later,
                      "Offline hosts run it if they return within this time: 1h to 30d")

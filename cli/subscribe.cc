@@ -12,6 +12,7 @@
 #include "cli/verbs.h"
 #include "client/json_scan.h"
 #include "os/process/program.h"
+#include "platform/fields.h"
 #include "platform/missing.h"
 
 namespace hearsay::client {
@@ -65,7 +66,9 @@ void print_message(const hearsay_item& item, const SubscribeOptions& options,
     }
     const std::string name =
         *item.label == '\0' ? std::string(item.publisher).substr(0, 16) : printable(item.label);
-    std::printf("%s %s %s %s%s\n", paint(Color::dim, clock_text(item.created)).c_str(),
+    // Before the payload, which could imitate it.
+    const char* const mark = platform::flag_at(item.line, "sealed") ? "(sealed) " : "";
+    std::printf("%s %s%s %s %s%s\n", paint(Color::dim, clock_text(item.created)).c_str(), mark,
                 paint(Color::bold, name).c_str(),
                 paint(Color::green, printable(item.topic)).c_str(), printable(payload).c_str(),
                 item.repeat != 0 ? " (may be a repeat)" : "");

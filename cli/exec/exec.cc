@@ -28,6 +28,7 @@ os::Job job_for_event(const hearsay_item& item) {
                        {"HEARSAY_MEMBER", text("member")}, {"HEARSAY_NAME", item.label},
                        {"HEARSAY_BY", text("by")},         {"HEARSAY_ADDRESS", text("address")},
                        {"HEARSAY_TEXT", text("text")},     {"HEARSAY_KIND", "event"}};
+    job.environment.emplace_back("HEARSAY_USER", printable(text("user")));
     job.about = std::string("the event ") + printable(item.event);
     return job;
 }

@@ -85,6 +85,19 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
         ->check(mistake_in);
 }
 
+void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
+    // Without a value, so that "--sealed=" or "--sealed=0" cannot send a secret in plain text.
+    verb.add_flag("--sealed", is_sealed, "Encrypt end to end: only the hosts of --to can read it")
+        ->disable_flag_override();
+}
+
+void check_recipients(bool is_sealed, const std::vector<std::string>& to) {
+    if (is_sealed && to.empty())
+        throw Stop{kExitUsage,
+                   "--sealed needs recipients: --to KEY, --to @ROLE, or --to NAME for a name that "
+                   "the keeper has signed"};
+}
+
 Reach reach_of(const Client& client) {
     Reach reach;
     std::string labels;

@@ -25,6 +25,9 @@ void add_payload(Json& object, std::string_view payload);
 
 // --to, once for each.
 void add_to_option(CLI::App& verb, std::vector<std::string>& to);
+void add_sealed_flag(CLI::App& verb, bool& is_sealed);
+// Stops with what to type if --sealed is given without --to.
+void check_recipients(bool is_sealed, const std::vector<std::string>& to);
 
 // Whom the last message or question was for.
 struct Reach {
