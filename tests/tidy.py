@@ -54,9 +54,10 @@ MAY_INCLUDE = {
     "daemon/net": rooms("net/udp loop gossip/told"),
     "daemon/node": rooms("net net/udp state loop gossip/engine gossip/told"),
     "daemon/api/lines": rooms("gossip/told"),
-    "daemon/api/answers": rooms("api/lines node gossip/told"),
-    "daemon/api/questions": rooms("api/answers api/lines node gossip/told"),
-    "daemon/api": rooms("api/answers api/lines api/questions node loop state gossip/told"),
+    "daemon/api/access": rooms("api/lines loop gossip/told"),
+    "daemon/api/answers": rooms("api/access api/lines node gossip/told"),
+    "daemon/api/questions": rooms("api/access api/answers api/lines node gossip/told"),
+    "daemon/api": rooms("api/access api/answers api/lines api/questions node loop state gossip/told"),
     "daemon": rooms("api node loop"),
     "client": {"base", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},

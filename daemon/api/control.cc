@@ -15,7 +15,7 @@
 #include "daemon/api/conversation.h"
 #include "daemon/api/places.h"
 #include "daemon/api/readers/readers_file.h"
-#include "daemon/api/user_names.h"
+#include "daemon/api/access/user_names.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 

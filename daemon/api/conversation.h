@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/access.h"
+#include "daemon/api/access/access.h"
 #include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/kept.h"
 #include "daemon/api/hub.h"

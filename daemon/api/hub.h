@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "daemon/api/access.h"
+#include "daemon/api/access/access.h"
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/message.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "config/settings/config.h"
-#include "daemon/api/account.h"
+#include "daemon/api/access/account.h"
 
 namespace hearsay::host {
 

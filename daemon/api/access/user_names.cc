@@ -1,4 +1,4 @@
-#include "daemon/api/user_names.h"
+#include "daemon/api/access/user_names.h"
 
 #include <pwd.h>
 

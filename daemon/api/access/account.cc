@@ -1,4 +1,4 @@
-#include "daemon/api/account.h"
+#include "daemon/api/access/account.h"
 
 #include <grp.h>
 #include <pwd.h>

@@ -1,4 +1,4 @@
-#include "daemon/api/access.h"
+#include "daemon/api/access/access.h"
 
 #include <algorithm>
 
