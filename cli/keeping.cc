@@ -7,6 +7,7 @@
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/run_protocol.h"
 #include "config/text/hint.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
@@ -87,11 +88,24 @@ void accept(const Globals& globals, const KeepingOptions& options) {
     Visit(globals).ask("network.accept", {{"member", options.host}});
 }
 
+// Offline hosts judge them when they return, so a new role lets them run. One of release fa1f5ea
+// may still run them after the role is revoked.
+void list_standing_orders(Visit& visit, const std::string& host, const std::string& key) {
+    const Json orders = visit.ask("kept", {{"topics", {kRunTopic}}});
+    for (const Json& order : orders["kept"])
+        if (order["publisher"] == key && order["waiting_count"] != 0)
+            advise(printable(host) + " has a command that waits for " + listed(order["waiting"]) +
+                   "; to cancel it: " + config::hint::sudo() + "hearsay withdraw " +
+                   printed(order["id"]) + "\n");
+}
+
 void set_role(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
-    for (const std::string& host : options.hosts)
-        visit.ask("network.role",
-                  {{"name", options.role}, {"member", host}, {"on", !options.is_removed}});
+    for (const std::string& host : options.hosts) {
+        const Json request{{"name", options.role}, {"member", host}, {"on", !options.is_removed}};
+        const Json reply = visit.ask("network.role", request);
+        if (reply.contains("member")) list_standing_orders(visit, host, reply["member"]);
+    }
 }
 
 void allow(const Globals& globals, const KeepingOptions& options) {
@@ -215,7 +229,8 @@ void add_keeping(CLI::App& network, Globals& globals) {
     const KeepingVerb back =
         add_verb(network, globals, "unban", "Admit a banned host again", accept);
     back.app.add_option("HOST", back.options.host, host)->required();
-    const KeepingVerb in = add_verb(network, globals, "accept", "Admit a host that waits", accept);
+    const KeepingVerb in =
+        add_verb(network, globals, "accept", "Admit a host that waits, or confirm its name", accept);
     in.app.add_option("HOST", in.options.host, host)->required();
 
     const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);

@@ -73,9 +73,9 @@ void run(const config::Config& config, const std::string& config_file) {
         throw StartupError(kExitOsError, "the system gives no random numbers");
     Loop loop;
     Node node(loop, config, config_file);
-    Control control(loop, node, config, [&node](std::string_view text) {
-        node.log().warning("api", std::string(text));
-    });
+    Control control(
+        loop, node, config, [&node](std::string_view text) { node.log().warning("api", text); },
+        [&node](std::string_view text) { node.log().audit(text); });
     Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
         node.log().warning(

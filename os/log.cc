@@ -73,9 +73,16 @@ void Log::write(LogLevel level, std::string_view cause, std::string_view text) {
     std::string line(with_priority_ || has_level_names_ ? prefix_of(level, with_priority_) : "");
     line += config::harmless(text);
     line += *note;
-    line += '\n';
+    put(line);
+}
+
+void Log::audit(std::string_view text) {
+    put((with_priority_ ? "<5>audit: " : "audit: ") + config::harmless(text));
+}
+
+void Log::put(const std::string& line) {
     tell_lost();
-    if (lost_ > 0 || !write_(line)) ++lost_;
+    if (lost_ > 0 || !write_(line + '\n')) ++lost_;
 }
 
 void Log::tell_lost() {

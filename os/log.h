@@ -34,6 +34,8 @@ public:
     void warning(std::string_view cause, std::string_view text);
     void info(std::string_view cause, std::string_view text);
     void debug(std::string_view cause, std::string_view text);
+    // A privileged act. Neither the level nor a limit leaves it out.
+    void audit(std::string_view text);
     // `text` is asked for only if the line is written. `cause` must not be empty.
     void info_lazily(std::string_view cause, const std::function<std::string()>& text);
     // Tells of lines that were lost, if there were any. The next line does so too.
@@ -45,6 +47,7 @@ private:
         std::uint64_t suppressed = 0;
     };
     void write(config::LogLevel level, std::string_view cause, std::string_view text);
+    void put(const std::string& line);
     // What to add to the line; nullopt: the line is to be left out.
     std::optional<std::string> admit(config::LogLevel level, std::string_view cause);
 

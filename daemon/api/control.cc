@@ -120,7 +120,8 @@ void Connection::write_some() {
 }  // namespace
 
 struct Control::Parts {
-    Parts(Loop& the_loop, NodeCommands& the_node, const config::Config& config, Warn the_warn);
+    Parts(Loop& the_loop, NodeCommands& the_node, const config::Config& config, Warn the_warn,
+          Warn audit);
 
     void listen();
     void keep_file();
@@ -143,6 +144,7 @@ struct Control::Parts {
     NodeCommands& node;
     Warn warn;
     UserNames user_names;
+    Background sealer;
     ApiHub hub;
     ApiPlaces places;
     std::unique_ptr<ControlSocket> socket;
@@ -166,12 +168,15 @@ struct Control::Parts {
 };
 
 Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Config& config,
-                      Warn the_warn)
+                      Warn the_warn, Warn audit)
     : loop(the_loop),
       node(the_node),
       warn(std::move(the_warn)),
       user_names(loop),
-      hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); }}),
+      sealer(loop),
+      hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
+                 std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
+                 [this](auto work) { return sealer.run(std::move(work)); }}),
       places(config.api.clients, geteuid()),
       readers_file(loop, config.node.state_dir + "/readers"),
       file_timer(loop, [this] { keep_file(); }),
@@ -179,6 +184,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       rates_timer(loop,
                   [this] {
                       hub.sample_rates();
+                      hub.access().audit().end_interval();
                       rates_timer.start_in(kRatesInterval);
                   }),
       letters_timer(loop, [this] { hub.serve_letters(); }),
@@ -188,7 +194,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                       resume_all();
                   }),
       turn_end(loop, [this] { end_turn(); }) {
-    for (const std::string& problem : hub.access_problems()) warn(problem);
+    for (const std::string& problem : hub.access().rights().problems()) warn(problem);
     load_readers();
     listen();
     file_timer.start_in(kFileInterval);
@@ -286,7 +292,7 @@ void Control::Parts::admit(os::FileDescriptor accepted, Peer peer) {
     }
     connections.back()->conversation.on_leave = [this] { is_leave_wanted = true; };
     places.enter(user);
-    user_names.name_of(user);  // so that it is known when it is needed
+    user_names.ask_for(user);  // so that it is known when it is needed
     if (!places.is_full()) warned.clear();
 }
 
@@ -326,7 +332,7 @@ void Control::Parts::end_turn() {
         const Conversation& conversation = connection->conversation;
         if (connection->is_broken ||
             (conversation.is_finished() && connection->conversation.backlog().empty())) {
-            places.leave(conversation.peer().uid);
+            places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
             continue;
         }
@@ -380,8 +386,9 @@ void Control::Parts::handle_room() {
         resume_soon();
 }
 
-Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn)
-    : parts_(std::make_unique<Parts>(loop, node, config, std::move(warn))) {
+Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn,
+                 Warn audit)
+    : parts_(std::make_unique<Parts>(loop, node, config, std::move(warn), std::move(audit))) {
     node.on_delivery = [this](const gossip::Delivery& delivery) {
         if (parts_) parts_->hub.handle_delivery(delivery);
     };
@@ -411,6 +418,7 @@ void Control::take_no_more() {
 
 void Control::stop() {
     if (!parts_) return;
+    parts_->hub.access().audit().end_interval();
     if (parts_->hub.readers().size() > 0) {
         ReadersFile& file = parts_->readers_file;
         const std::string problem = file.write_now(parts_->hub.readers().encode(Loop::wall()));

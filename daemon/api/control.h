@@ -22,8 +22,9 @@ public:
     using Warn = std::function<void(std::string_view sentence)>;
 
     // Takes the node's callbacks. Throws StartupError when the socket cannot be made. `warn` gets
-    // what an operator should know though the daemon runs.
-    Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn);
+    // what an operator should know though the daemon runs, `audit` the lines of the audit trail.
+    Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn,
+            Warn audit = nullptr);
     ~Control();
     Control(const Control&) = delete;
     Control& operator=(const Control&) = delete;

@@ -80,7 +80,7 @@ ControlSocket::ControlSocket(const config::Api& api, const AccountNames& names,
     bind_and_listen();
     if (!api.group.empty()) {
         group_ = names.group(api.group);
-        group_->wait_until(std::chrono::steady_clock::now() + AccessList::kPatience);
+        group_->wait_until(std::chrono::steady_clock::now() + LocalRights::kPatience);
         if (!group_->is_answered())
             warn("the user directory has not said yet who the group " + api.group +
                  " is: until then only root can use the API at " + path_);
@@ -132,6 +132,7 @@ bool read_peer(int fd, Peer& peer) {
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) != 0) return false;
     peer.uid = credentials.uid;
     peer.gid = credentials.gid;
+    peer.pid = credentials.pid;
     peer.groups.resize(64);
     size = static_cast<socklen_t>(peer.groups.size() * sizeof(gid_t));
     if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, peer.groups.data(), &size) != 0) {

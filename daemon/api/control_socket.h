@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "config/settings/config.h"
-#include "daemon/api/access/access.h"
+#include "daemon/api/access/rights.h"
 #include "os/file_descriptor.h"
 
 namespace hearsay::host {

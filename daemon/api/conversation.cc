@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/api/access/internal_names.h"
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/delivery_findings.h"
@@ -36,6 +37,35 @@ constexpr Duration kTimeoutDefault = 10s;
 constexpr Duration kTimeoutMin = 100ms;
 constexpr Duration kTimeoutMax = 1h;
 
+// What a request needs its right for; "" if that is not given by topic or key.
+std::vector<std::string> subjects_of(const ApiRequest& request) {
+    using enum ApiRight;
+    const ApiRight right = request.op->right;
+    if (right == read || right == answer) return *request.topics;
+    if (right == get) return request.keys.value_or(std::vector<std::string>());
+    return {right == set ? *request.key : ""};
+}
+
+ApiRight right_for(const ApiRequest& request) {
+    const bool only_shows =
+        request.op->name == "network.keeper" && request.step.value_or("show") == "show";
+    return only_shows ? ApiRight::inspect : request.op->right;
+}
+
+bool is_audited(const ApiRequest& request) {
+    const ApiRight right = right_for(request);
+    return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust ||
+           request.op->name == "withdraw";
+}
+
+bool may_change_network(const ApiRequest& request) {
+    constexpr std::array<std::string_view, 4> kNames{"network.create", "network.open",
+                                                     "network.join", "network.leave"};
+    if (request.op->name == "network.keeper")
+        return right_for(request) == ApiRight::keep && request.step != "export";
+    return std::ranges::count(kNames, request.op->name) > 0;
+}
+
 }  // namespace
 
 ApiOperations Conversation::operations() {
@@ -43,59 +73,66 @@ ApiOperations Conversation::operations() {
     using enum ApiOperation::Payloads;
     static constexpr ApiOperation kOperations[] = {
         {"publish", publish, {"topic"}, &Conversation::publish_messages, many},
+        {"publish.sealed", publish, {"topic", "to"}, &Conversation::publish_messages, many, true},
         {"ask", publish, {"topic"}, &Conversation::ask, one},
-        {"reply", publish, {"question"}, &Conversation::reply_to_question, one},
-        {"answer", publish, {"topics"}, &Conversation::answer_questions},
+        {"ask.sealed", publish, {"topic", "to"}, &Conversation::ask, one, true},
+        {"recipients", inspect, {"to"}, answer_recipients},
+        // Only who was handed the question can reply.
+        {"reply", inspect, {"question"}, &Conversation::reply_to_question, one},
+        {"answer", answer, {"topics"}, &Conversation::answer_questions},
         {"subscribe", read, {"topics"}, &Conversation::subscribe},
-        {"unsubscribe", read, {}, &Conversation::unsubscribe},
-        {"confirm", read, {"message"}, &Conversation::confirm},
-        {"events", read, {}, &Conversation::switch_events},
-        {"set", publish, {"value", "key"}, &Conversation::set_value},
-        {"unset", publish, {"key"}, &Conversation::unset_value},
-        {"get", read, {}, &Conversation::get_values},
-        {"kept", read, {}, answer_kept},
-        {"withdraw", publish, {"message"}, &Conversation::withdraw},
+        {"unsubscribe", inspect, {}, &Conversation::unsubscribe},
+        {"confirm", inspect, {"message"}, &Conversation::confirm},
+        {"events", inspect, {}, &Conversation::switch_events},
+        {"set", set, {"value", "key"}, &Conversation::set_value},
+        {"unset", set, {"key"}, &Conversation::unset_value},
+        {"get", get, {}, &Conversation::get_values},
+        // These two ask for the right to the topic of each message.
+        {"kept", inspect, {}, answer_kept},
+        {"withdraw", inspect, {"message"}, answer_withdraw},
 
-        {"ping", read, {}, answer_ping},
-        {"version", read, {}, answer_version},
-        {"status", read, {}, answer_status},
-        {"members", read, {}, answer_members},
-        {"links", read, {}, answer_links},
-        {"key", read, {}, answer_key},
-        {"topics", read, {}, answer_topics},
-        {"config.show", read, {}, answer_config},
-        {"doctor", read, {}, answer_doctor},
-        {"tags", read, {}, answer_tags},
+        {"ping", inspect, {}, answer_ping},
+        {"version", inspect, {}, answer_version},
+        {"status", inspect, {}, answer_status},
+        {"members", inspect, {}, answer_members},
+        {"links", inspect, {}, answer_links},
+        {"key", inspect, {}, answer_key},
+        {"topics", inspect, {}, answer_topics},
+        {"config.show", inspect, {}, answer_config},
+        {"doctor", inspect, {}, answer_doctor},
+        {"tags", inspect, {}, answer_tags},
         {"tags.set", administer, {"tags"}, answer_set_tags},
         {"tags.remove", administer, {"tags"}, answer_remove_tags},
-        {"member.ping", read, {"member"}, &Conversation::ping_member},
+        {"member.ping", inspect, {"member"}, &Conversation::ping_member},
         {"member.forget", administer, {"member"}, answer_forget},
         {"connect", administer, {"address"}, answer_connect},
         {"disconnect", administer, {"member"}, answer_disconnect},
         {"reload", administer, {}, answer_reload},
         {"leave", administer, {}, &Conversation::leave},
 
-        {"network.show", read, {}, answer_network},
-        {"network.rules", read, {}, answer_rules},
-        {"network.create", administer, {"name"}, answer_create},
-        {"network.open", administer, {"name"}, answer_open},
-        {"network.join", administer, {"token"}, answer_join},
-        {"network.token", administer, {}, answer_token},
-        {"network.leave", administer, {}, answer_leave},
-        {"network.rotate", administer, {"step"}, answer_rotate},
-        {"network.secret", administer, {"step"}, answer_secret},
-        {"network.ban", administer, {"member"}, answer_ban},
-        {"network.accept", administer, {"member"}, answer_accept},
-        {"network.role", administer, {"member", "name"}, answer_role},
-        {"network.allow", administer, {"topic", "roles"}, answer_allow},
-        {"network.invite", administer, {}, answer_invite},
-        {"network.keeper", administer, {}, answer_keeper},
+        {"network.show", inspect, {}, answer_network},
+        {"network.rules", inspect, {}, answer_rules},
+        {"network.pin", pin, {}, answer_pin},
+        {"network.trust", trust, {}, answer_trust},
+        {"network.create", keep, {"name"}, answer_create},
+        {"network.open", keep, {"name"}, answer_open},
+        {"network.join", keep, {"token"}, answer_join},
+        {"network.token", keep, {}, answer_token},
+        {"network.leave", keep, {}, answer_leave},
+        {"network.rotate", keep, {"step"}, answer_rotate},
+        {"network.secret", keep, {"step"}, answer_secret},
+        {"network.ban", keep, {"member"}, answer_ban},
+        {"network.accept", keep, {"member"}, answer_accept},
+        {"network.role", keep, {"member", "name"}, answer_role},
+        {"network.allow", keep, {"topic", "roles"}, answer_allow},
+        {"network.invite", keep, {}, answer_invite},
+        {"network.keeper", keep, {}, answer_keeper},
     };
     return kOperations;
 }
 
 Conversation::Conversation(ApiHub& hub, Peer peer)
-    : hub_(hub), peer_(std::move(peer)), backlog_(hub.config().subscriber_queue) {
+    : hub_(hub), caller_(hub.access(), std::move(peer)), backlog_(hub.config().subscriber_queue) {
     program_ = hub_.free_program();
     hub_.add(*this);
 }
@@ -134,13 +171,15 @@ void Conversation::receive_end() {
 
 void Conversation::resume() {
     if (room_deadline_ && publish_payload()) room_deadline_.reset();
+    if (std::exchange(has_payload_due_, false)) take_payload();
     turns_left_ = kRequestsPerTurn;
     is_out_of_turn_ = false;
     advance();
 }
 
 bool Conversation::is_blocked() const {
-    return room_deadline_ || is_out_of_turn_ || unaccepted_ >= kUnacceptedMax ||
+    return room_deadline_ || is_sealing_ || is_out_of_turn_ ||
+           unaccepted_ >= kUnacceptedMax ||
            backlog_.size() >= kUnreadMax;
 }
 
@@ -152,7 +191,7 @@ bool Conversation::is_finished() const {
 void Conversation::advance() {
     has_stopped_ = false;
     while (!is_closing_) {
-        if (is_blocked()) {
+        if (is_blocked() || has_payload_due_) {
             has_stopped_ = true;
             return;
         }
@@ -167,7 +206,7 @@ void Conversation::advance() {
                 handle_problem();
                 break;
             case ApiReader::Step::payload:
-                if (!publish_payload()) room_deadline_ = hub_.now().monotonic + kRoomWaitMax;
+                take_payload();
                 break;
         }
     }
@@ -181,35 +220,65 @@ void Conversation::handle_problem() {
     put(scratch_);
 }
 
-void Conversation::forbid(const ApiRequest& request, ApiRight right) {
-    const bool is_publish = right == ApiRight::publish;
-    scratch_.clear();
-    append_error(scratch_, request.id,
-                 {"forbidden", std::string("you may not ") + std::string(request.op->name) + ": `" +
-                                   (is_publish ? "publishers" : "administrators") +
-                                   "` in [api] of the configuration says who may, beside root"});
-    put(scratch_);
-}
-
 void Conversation::handle_request() {
     const ApiRequest& request = reader_.request();
-    const ApiOperation& op = *request.op;
     // One with payloads is refused for each of them, as they come: begin_publish().
-    if (op.payloads == ApiOperation::Payloads::none) {
-        is_out_of_turn_ = --turns_left_ <= 0;
-        if (!hub_.allows(peer_, op.right)) return forbid(request, op.right);
-    }
-    if (const auto* serve = std::get_if<ApiOperation::ByConnection>(&op.serve))
-        return (this->**serve)(request);
+    if (request.op->payloads != ApiOperation::Payloads::none)
+        return (this->*std::get<ApiOperation::ByConnection>(request.op->serve))(request);
+    is_out_of_turn_ = --turns_left_ <= 0;
+    for (const std::string& subject : subjects_of(request))
+        if (const auto why = caller_.refuse(request, right_for(request), subject))
+            return put_error(request, {"forbidden", *why});
+    AuditEntry audit = is_audited(request) ? AuditEntry::of(request) : AuditEntry("");
+    may_change_network(request) ? serve_minding_trust(request, audit) : serve(request, audit);
+    if (is_audited(request)) caller_.record(audit);
+}
+
+void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
+    if (const auto* method = std::get_if<ApiOperation::ByConnection>(&request.op->serve))
+        return (this->**method)(request);
     scratch_.clear();
-    std::get<ApiOperation::ByNode>(op.serve)({hub_.context(), request, scratch_});
+    std::get<ApiOperation::ByNode>(request.op->serve)(
+        {hub_.context(), request, scratch_, caller_, audit});
     put(scratch_);
 }
 
-void Conversation::put_result(const ApiRequest& request, std::optional<Refusal> refusal) {
+// Grants are suspended on disk before the change, so that no crash can leave them in force for a
+// network that this caller has chosen.
+void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& audit) {
+    NodeCommands& target = hub_.target();
+    const NetworkTrust before = target.trust();
+    if (!before.is_pinned) return serve(request, audit);
+    const auto authority = [&] {
+        return std::pair(target.status().whole_network_id, target.keeping().keeper);
+    };
+    const bool is_trusted = caller_.may(ApiRight::trust);
+    if (const auto refusal = is_trusted ? std::nullopt : target.set_trust({true, caller_.user()})) {
+        audit.set_result(refusal->code);
+        return put_result(request, refusal);
+    }
+    const auto former = authority();
+    serve(request, audit);
+    NetworkTrust after = before;
+    if (authority() != former) after.changed_by = is_trusted ? "" : caller_.user();
+    // If this fails they stay suspended, which `status` says.
+    if (after != target.trust()) target.set_trust(after);
+    if (!target.trust().changed_by.empty()) audit.add("grants", "suspended");
+}
+
+void Conversation::put_error(const ApiRequest& request, const ApiError& error) {
     scratch_.clear();
-    refusal ? append_error(scratch_, request.id, error_of(*refusal))
-            : append_ok(scratch_, request.id);
+    append_error(scratch_, request.id, error);
+    put(scratch_);
+}
+
+void Conversation::put_result(const ApiRequest& request, std::optional<Refusal> refusal,
+                              const std::vector<std::string>& warnings) {
+    if (refusal) return put_error(request, error_of(*refusal));
+    scratch_.clear();
+    ApiReply reply(scratch_, request.id, true);
+    write_warnings(reply.json(), warnings);
+    reply.end();
     put(scratch_);
 }
 
@@ -242,6 +311,7 @@ void Conversation::subscribe(const ApiRequest& request) {
     ApiReply reply(scratch_, request.id, true);
     const auto outside = uncovered_patterns(hub_.target().config().flood, *request.topics);
     if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
+    write_warnings(reply.json(), caller_.warn_of_hidden(ApiRight::read, *request.topics));
     reply.end();
     put(scratch_);
 }
@@ -299,8 +369,20 @@ void Conversation::answer_later(const std::string& line) {
 
 // ---- what goes out
 
+bool Conversation::admits(const gossip::Delivery& delivery) {
+    if (!caller_.may(ApiRight::read, delivery.topic)) return false;
+    if (delivery.letter == nullptr || !delivery.letter->is_sealed ||
+        caller_.may(ApiRight::read_sealed, delivery.topic))
+        return true;
+    flush_batch();
+    backlog_.add_event(R"({"event":"gap","reason":"sealed","messages":1})"
+                       "\n");
+    if (on_output) on_output();
+    return false;
+}
+
 void Conversation::deliver(const gossip::Delivery& delivery) {
-    if (place_ || !topics_.match(delivery.topic)) return;
+    if (place_ || !topics_.match(delivery.topic) || !admits(delivery)) return;
     if (wants_batches_) {
         add_to_batch(delivery);
     } else {
@@ -360,16 +442,45 @@ void Conversation::begin_publish(const ApiRequest& request, Kind kind) {
     publish_->kind = kind;
     publish_->ids.resize(request.sizes.size());
     publish_->unread = request.sizes.size();
-    const bool is_reading =
-        publish_->kind == Kind::question && request.topic == ApiHub::kLinksTopic;
-    if (is_reading || hub_.allows(peer_, request.op->right)) {
-        if (auto error = begin_letter(request)) publish_->refusal = std::move(*error);
-        return;
+    const bool is_reading = request.op->name == "ask" && request.topic == ApiHub::kLinksTopic;
+    const ApiRight right = is_reading ? ApiRight::inspect : request.op->right;
+    if (auto why = caller_.refuse(request, right, publish_->topic)) {
+        publish_->may_wait = false;
+        publish_->refusal = {"forbidden", std::move(*why)};
+    } else if (auto error = begin_letter(request)) {
+        publish_->refusal = std::move(*error);
     }
-    publish_->may_wait = false;
-    publish_->refusal = {"forbidden",
-                         "you may not publish: `publishers` in [api] of the "
-                         "configuration says who may, beside root"};
+}
+
+void Conversation::take_payload() {
+    ApiPublish& publish = *publish_;
+    if (const auto refusal = std::exchange(publish.seal_refusal, std::nullopt))
+        return refuse_message(error_of(*refusal));
+    const bool needs_sealing = !publish.recipients.empty() && !publish.sealed && !publish.refusal &&
+                               !reader_.is_payload_too_large();
+    if (needs_sealing) return seal_payload();
+    if (!publish_payload()) room_deadline_ = hub_.now().monotonic + kRoomWaitMax;
+}
+
+// The connection is read no further meanwhile, so the payload stays in hand.
+void Conversation::seal_payload() {
+    const NodeStatus status = hub_.target().status();
+    const Sealing sealing{status.whole_network_id, status.id, publish_->topic, *publish_->letter,
+                          publish_->recipients};
+    const Bytes text(reader_.payload().begin(), reader_.payload().end());
+    is_sealing_ = true;
+    hub_.run_aside([this, alive = std::weak_ptr(is_alive_), sealing, text]() -> Background::Finish {
+        return [this, alive, result = seal_letter(sealing, text)]() mutable {
+            if (alive.expired()) return;
+            if (result)
+                publish_->sealed = std::move(*result);
+            else
+                publish_->seal_refusal = result.error();
+            is_sealing_ = false;
+            has_payload_due_ = true;
+            if (on_output) on_output();  // to be taken up again
+        };
+    });
 }
 
 bool Conversation::publish_payload() {
@@ -380,11 +491,15 @@ bool Conversation::publish_payload() {
 
     gossip::PublishTicket ticket = 0;
     if (publish.kind == Kind::answer && answer_here(publish)) return true;
-    const gossip::PublishOptions options{publish.lifetime, publish.letter, program_};
-    const auto refusal = hub_.target().publish(publish.topic, reader_.payload(), options, ticket);
+    const gossip::PublishOptions options{
+        publish.lifetime, publish.sealed ? publish.sealed->letter : publish.letter, program_};
+    const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
+    const auto refusal = hub_.target().publish(publish.topic, payload, options, ticket);
     if (!refusal) {
         if (publish.kind == Kind::answer)
-            hub_.answering().note_said(*publish.letter, reader_.payload(), publish.until);
+            hub_.answering().note_said(*options.letter, payload, publish.until);
+        if (internal::is_service_topic(publish.topic)) record_order(publish);
+        publish.sealed.reset();
         --publish.unread;
         ++publish.unaccepted;
         ++unaccepted_;
@@ -406,7 +521,18 @@ bool Conversation::publish_payload() {
     return true;
 }
 
+void Conversation::record_order(const ApiPublish& publish) {
+    const bool is_question = publish.kind == Kind::question;
+    auto entry = AuditEntry::of_order(publish.topic, reader_.payload(), is_question,
+                                      publish.sealed.has_value());
+    if (!entry) return;
+    std::vector<std::string> to = publish.letter ? publish.letter->to : std::vector<std::string>();
+    for (const crypto::NodeId& id : publish.recipients) to.push_back(crypto::to_text(id));
+    caller_.record_order(std::move(*entry), reader_.payload(), std::move(to), is_question);
+}
+
 void Conversation::refuse_message(ApiError error) {
+    publish_->sealed.reset();
     // Whoever asked hears why there is no answer.
     if (publish_->kind == Kind::answer && publish_->letter)
         hub_.answering().refuse(*publish_->letter, error.message, hub_.now().monotonic);
@@ -438,7 +564,12 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
         publish.kept->write(reply.json());
     else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
         write_meant(reply.json(), publish.meant);
-    if (!publish.warnings.empty()) write_texts(reply.json(), "warnings", publish.warnings);
+    if (publish.kind != Kind::answer && !publish.recipients.empty()) {
+        reply.json().key("recipients").begin_array();
+        for (const crypto::NodeId& id : publish.recipients) reply.json().text(crypto::to_text(id));
+        reply.json().end_array();
+    }
+    write_warnings(reply.json(), publish.warnings);
     const bool was_held =
         publish.refused == 0 && hub_.now().monotonic - publish.began >= kHeldAfter;
     const std::string& slowed = was_held ? hub_.why_slowed(false) : publish.slowed;
@@ -450,12 +581,6 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
     const Instant now = hub_.now().monotonic;
     hub_.asked().begin(*publish.ids[0], publish.topic, *this, publish.meant, now,
                        now + *publish.timeout);
-}
-
-void Conversation::withdraw(const ApiRequest& request) {
-    scratch_.clear();
-    answer_withdraw({hub_.context(), request, scratch_}, hub_.allows(peer_, ApiRight::administer));
-    put(scratch_);
 }
 
 // ---- following ----------------------------------------------------------------------------------
@@ -475,7 +600,7 @@ bool Conversation::begin_following(const ApiRequest& request) {
         problem.message =
             "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
     if (problem.message.empty() && request.name)
-        named_ = hub_.readers().enter(peer_.uid, *request.name, hub_.now().wall, problem);
+        named_ = hub_.readers().enter(caller_.peer().uid, *request.name, hub_.now().wall, problem);
     if (!problem.message.empty()) {
         append_error(scratch_, request.id, problem);
         put(scratch_);
@@ -524,7 +649,7 @@ void Conversation::confirm(const ApiRequest& request) {
     scratch_.clear();
     const auto message = message_id_from(*request.message);
     NamedReader* const reader =
-        request.name ? hub_.readers().find(peer_.uid, *request.name) : named_;
+        request.name ? hub_.readers().find(caller_.peer().uid, *request.name) : named_;
     if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
         ++unaccepted_;
         if (reader != named_) hub_.urge_saving();
@@ -556,7 +681,8 @@ void Conversation::follow() {
     const std::size_t enough = queued() + kBytesPerTurn / hub_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / hub_.follower_count();
     const auto wants = [this](const gossip::ReplayBatch& batch) {
-        const bool is_topic_wanted = topics_.match(batch.header.topic);
+        const std::string_view topic = batch.header.topic;
+        const bool is_topic_wanted = topics_.match(topic) && caller_.may(ApiRight::read, topic);
         return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
     };
     while (has_room_to_follow() && queued() < enough) {
@@ -567,10 +693,9 @@ void Conversation::follow() {
         }
         if (step.messages.empty()) return;
         for (const gossip::Delivery& delivery : step.messages) {
-            if (named_ == nullptr) {
-                put_followed(delivery);
-            } else if (!named_->has_finished(delivery)) {
-                named_->note_sent(delivery, *place_, &delivery == &step.messages.back());
+            if ((named_ == nullptr || !named_->has_finished(delivery)) && admits(delivery)) {
+                if (named_ != nullptr)
+                    named_->note_sent(delivery, *place_, &delivery == &step.messages.back());
                 put_followed(delivery);
             }
             ++place_->index;
@@ -613,18 +738,15 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
         publish_->until = answer->until;
         if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
         publish_->lifetime = letter_lifetime(answer->until - hub_.now().monotonic);
+        if (answer->letter.is_sealed && answer->letter.asker != hub_.target().status().id)
+            publish_->recipients = {answer->letter.asker};
         return std::nullopt;
     }
-    if (publish_->kind == Kind::message && gossip::is_kept(request.lifetime)) {
-        publish_->letter.emplace().to = request.to.value_or(std::vector<std::string>());
-        return address_kept(hub_.target(), publish_->letter->to, publish_->kept.emplace(),
-                            publish_->warnings);
-    }
-    if (publish_->kind == Kind::message && !request.to) return std::nullopt;
-    gossip::Letter letter;
-    letter.to = request.to.value_or(std::vector<std::string>());
-    if (auto error = resolve_words(hub_.target(), letter.to, publish_->warnings)) return error;
-    publish_->meant = find_meant(hub_.target(), letter.to);
+    if (publish_->kind == Kind::message && !request.to && !gossip::is_kept(request.lifetime))
+        return std::nullopt;
+    gossip::Letter& letter = publish_->letter.emplace();
+    if (internal::is_service_topic(publish_->topic)) letter.user = caller_.user();
+    if (auto error = address(request)) return error;
     if (publish_->kind == Kind::question) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);
         if (timeout < kTimeoutMin || timeout > kTimeoutMax)
@@ -636,7 +758,30 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
         publish_->timeout = timeout;
         publish_->lifetime = letter_lifetime(timeout);
     }
-    publish_->letter = std::move(letter);
+    return std::nullopt;
+}
+
+std::optional<ApiError> Conversation::address(const ApiRequest& request) {
+    ApiPublish& publish = *publish_;
+    const NodeCommands& target = hub_.target();
+    if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
+    if (request.op->is_sealed) {
+        if (!target.status().network) return error_of(refusals::kNoNetwork);
+        if (auto error = find_recipients(KnownHosts(target), *request.to, publish.meant))
+            return error;
+        for (const MeantHost& host : publish.meant) {
+            publish.recipients.push_back(host.id);
+            if (publish.kept) publish.kept->add(host);
+        }
+        return std::nullopt;
+    }
+    std::vector<std::string>& to = publish.letter->to;
+    to = request.to.value_or(std::vector<std::string>());
+    if (publish.kept) return address_kept(target, to, *publish.kept, publish.warnings);
+    const KnownHosts known(target);
+    if (auto error = resolve_words(known, KnownHosts::Use::live, to, publish.warnings))
+        return error;
+    publish.meant = find_meant(known, to);
     return std::nullopt;
 }
 
@@ -649,15 +794,18 @@ bool Conversation::answer_here(ApiPublish& publish) {
 }
 
 void Conversation::answer_questions(const ApiRequest& request) {
-    scratch_.clear();
     TopicPatterns topics;
-    if (const auto error = add_patterns(topics, *request.topics)) {
-        append_error(scratch_, request.id, *error);
-    } else {
-        hub_.answering().listen(*this, std::move(topics));
-        append_ok(scratch_, request.id);
-    }
-    put(scratch_);
+    if (const auto error = add_patterns(topics, *request.topics)) return put_error(request, *error);
+    auto warnings = caller_.warn_of_hidden(ApiRight::answer, *request.topics);
+    const bool aims_inside = std::ranges::any_of(*request.topics, [](const std::string& pattern) {
+        return pattern.starts_with("hearsay");
+    });
+    for (const std::string_view topic : {internal::kRunTopic, internal::kFiles})
+        if (aims_inside && topics.match(topic) && !topics.names(topic))
+            warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
+                               "services, and no wildcard matches it");
+    hub_.answering().listen(*this, std::move(topics));
+    put_result(request, std::nullopt, warnings);
 }
 
 bool Conversation::hand(std::string_view line, ByteView payload) {
@@ -672,7 +820,23 @@ bool Conversation::hand(std::string_view line, ByteView payload) {
 
 // ---- values
 
+// Another run of the same program takes over by holding the key, as does any contender for a duty.
+std::optional<ApiError> Conversation::refuse_key(const ApiRequest& request) const {
+    const std::string& key = *request.key;
+    const Conversation* const other = hub_.maintainer_of(key);
+    if (other == nullptr || other == this) return std::nullopt;
+    const Peer& holder = other->caller_.peer();
+    const bool may_take_over = key.starts_with(internal::kDutyPrefix) ||
+                               holder.uid == caller_.peer().uid || caller_.is_service(key);
+    if (request.while_connected && may_take_over && !key.starts_with(internal::kServicePrefix))
+        return std::nullopt;
+    return ApiError{"reserved", key + " is maintained by a program of hearsay on this host (pid " +
+                                    std::to_string(holder.pid) +
+                                    "), which would overwrite it; choose another key"};
+}
+
 void Conversation::set_value(const ApiRequest& request) {
+    if (const auto error = refuse_key(request)) return put_error(request, *error);
     gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
     if (request.lifetime) {
         if (*request.lifetime < 1s) return put_result(request, refusals::kBadValueLifetime);
@@ -680,10 +844,15 @@ void Conversation::set_value(const ApiRequest& request) {
     }
     const auto refusal = hub_.target().set_value(order);
     if (!refusal) hub_.note_holder(*request.key, request.while_connected ? this : nullptr);
-    put_result(request, refusal);
+    std::vector<std::string> warnings;
+    if (internal::is_service_key(*request.key) && !request.while_connected)
+        warnings.push_back(*request.key + " is a key of hearsay's own services, and is " +
+                           "overwritten when one starts here; choose another key");
+    put_result(request, refusal, warnings);
 }
 
 void Conversation::unset_value(const ApiRequest& request) {
+    if (const auto error = refuse_key(request)) return put_error(request, *error);
     const auto refusal = hub_.target().unset_value(*request.key);
     if (!refusal) hub_.note_holder(*request.key, nullptr);
     put_result(request, refusal);
@@ -697,13 +866,15 @@ void Conversation::get_values(const ApiRequest& request) {
         append_error(scratch_, request.id, *error);
         return put(scratch_);
     }
-    const auto values = find_values(hub_.target(), wanted);
+    const auto values = find_values(hub_.target(), wanted, caller_);
     const bool is_clock_skewed = hub_.target().status().is_clock_skewed;
     if (is_clock_skewed && values.empty() && !request.watch)
         return put_result(request, refusals::kClockSkewedForReading);
     ApiReply reply(scratch_, request.id, true);
     JsonWriter& json = reply.json();
     if (is_clock_skewed) json.key("clock_skewed").flag(true);
+    write_warnings(json, caller_.warn_of_hidden(ApiRight::get, request.keys.value_or(
+                                                                   std::vector<std::string>{"*"})));
     json.key("values").begin_array();
     for (const gossip::Value* value : values) {
         const auto names = hub_.naming(value->host);

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/access/access.h"
+#include "daemon/api/access/caller.h"
 #include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/kept.h"
 #include "daemon/api/hub.h"
@@ -15,6 +15,7 @@
 #include "daemon/api/lines/reader.h"
 #include "daemon/api/questions/recipient.h"
 #include "daemon/api/questions/watched_values.h"
+#include "daemon/node/sealing.h"
 
 namespace hearsay::host {
 
@@ -31,6 +32,9 @@ struct ApiPublish {
     Instant until{};                       // of an answer
     std::vector<MeantHost> meant;          // of a message to some hosts and of a question
     std::optional<KeptReach> kept;         // in its place, of a kept message
+    std::vector<crypto::NodeId> recipients;  // of a sealed one; else empty
+    std::optional<SealedLetter> sealed;      // the payload in hand, once it is sealed
+    std::optional<Refusal> seal_refusal;     // or why it cannot be
     std::vector<std::string> warnings;     // about the words of "to"
     std::optional<ApiError> refusal;       // of the whole request
     std::vector<std::optional<gossip::MessageId>> ids;
@@ -75,7 +79,9 @@ public:
     void resume();
 
     // Whether to read on from the socket.
-    bool wants_input() const { return !is_ended_ && !is_closing_ && !is_blocked(); }
+    bool wants_input() const {
+        return !is_ended_ && !is_closing_ && !is_blocked() && !has_payload_due_;
+    }
     // For resume() to be called in the next turn.
     bool wants_turn() const {
         return is_out_of_turn_ || (has_stopped_ && !is_blocked()) || can_follow();
@@ -85,7 +91,7 @@ public:
     bool is_finished() const;
 
     ApiBacklog& backlog() { return backlog_; }
-    const Peer& peer() const { return peer_; }
+    const Caller& caller() const override { return caller_; }
     std::uint8_t program() const { return program_; }
     bool is_subscribed() const { return !topics_.empty() || has_events_; }
     // Its patterns that this leaf's filter does not cover.
@@ -132,6 +138,9 @@ private:
     bool is_blocked() const;
     void advance();
     void handle_request();
+    void serve(const ApiRequest& request, AuditEntry& audit);
+    // Of a request that may change the network or its keeper.
+    void serve_minding_trust(const ApiRequest& request, AuditEntry& audit);
     void handle_problem();
     void publish_messages(const ApiRequest& request) { begin_publish(request, Kind::message); }
     void ask(const ApiRequest& request) { begin_publish(request, Kind::question); }
@@ -139,6 +148,7 @@ private:
     void begin_publish(const ApiRequest& request, Kind kind);
     // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const ApiRequest& request);
+    std::optional<ApiError> address(const ApiRequest& request);
     // Whether this host has asked itself: then nobody else need hear the answer.
     bool answer_here(ApiPublish& publish);
     void answer_questions(const ApiRequest& request);
@@ -146,21 +156,28 @@ private:
     void leave(const ApiRequest& request);
     void set_value(const ApiRequest& request);
     void unset_value(const ApiRequest& request);
-    void withdraw(const ApiRequest& request);
+    // Why it would only be overwritten, or take a service's place.
+    std::optional<ApiError> refuse_key(const ApiRequest& request) const;
     void get_values(const ApiRequest& request);
+    void take_payload();
+    void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
+    void record_order(const ApiPublish& publish);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
     void subscribe(const ApiRequest& request);
     void unsubscribe(const ApiRequest& request);
     void ping_member(const ApiRequest& request);
-    void forbid(const ApiRequest& request, ApiRight right);
-    void put_result(const ApiRequest& request, std::optional<Refusal> refusal = {});
+    // Whether the payload may be shown. A sealed one that may not leaves a gap.
+    bool admits(const gossip::Delivery& delivery);
+    void put_error(const ApiRequest& request, const ApiError& error);
+    void put_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
+                    const std::vector<std::string>& warnings = {});
     void put(const std::string& reply);
 
     ApiHub& hub_;
-    Peer peer_;
+    Caller caller_;
     std::uint8_t program_ = 0;
     ApiReader reader_{operations()};
     ApiBacklog backlog_;
@@ -176,6 +193,10 @@ private:
     std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read
     std::size_t unaccepted_ = 0;  // publishes and pings that wait for their event
     std::optional<Instant> room_deadline_;
+    // Sealing may finish after this has gone.
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
+    bool is_sealing_ = false;
+    bool has_payload_due_ = false;  // sealing is over, and the payload in hand is yet to be taken
     int turns_left_ = kRequestsPerTurn;
     bool has_events_ = false;
     bool wants_batches_ = false;

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "config/text/endpoint.h"
+#include "daemon/api/access/internal_names.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/conversation.h"
+#include "daemon/api/lines/peek.h"
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/labels.h"
 
@@ -48,8 +50,8 @@ constexpr Duration kReaderPause = std::chrono::milliseconds(100);
 ApiHub::ApiHub(NodeCommands& target, Environment environment)
     : target_(target),
       environment_(std::move(environment)),
-      access_(target.config().api, environment_.own_user, environment_.names),
-      access_of_(target.config().api) {}
+      access_(target.config().api, environment_.own_user, environment_.names,
+              {environment_.audit, environment_.user_name}) {}
 
 void ApiHub::remove(Conversation& conversation) {
     asked_.remove(conversation);
@@ -113,25 +115,8 @@ void ApiHub::answer_confirmations(bool is_saved) {
     }
 }
 
-bool ApiHub::allows(const Peer& peer, ApiRight right) {
-    if (right == ApiRight::read) return true;
-    if (access_of_ != config()) {
-        access_of_ = config();
-        access_ = ApiAccess(access_of_, environment_.own_user, environment_.names);
-    }
-    const bool is_publish = right == ApiRight::publish;
-    return (is_publish ? access_.publishers : access_.administrators).allows(peer);
-}
-
-std::vector<std::string> ApiHub::access_problems() const {
-    std::vector<std::string> problems;
-    const auto add = [&](std::string_view key, const AccessList& list) {
-        for (const std::string& problem : list.problems())
-            problems.push_back("api." + std::string(key) + ": " + problem);
-    };
-    add("publishers", access_.publishers);
-    add("administrators", access_.administrators);
-    return problems;
+void ApiHub::run_aside(const std::function<Background::Finish()>& work) {
+    if (!environment_.run_aside || !environment_.run_aside(work)) work()();
 }
 
 void ApiHub::sample_rates() { rates_.sample(target_.snapshot().counters, now().monotonic); }
@@ -271,6 +256,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
         json.key("batches").number(event.missed.batches);
         json.key("offline").flag(event.missed.was_offline);
     }
+    if (!event.user.empty()) json.key("user").text(event.user);
     json.key("text").text(is_loss ? loss_text(event.missed) : event.text).end_object();
     line_ += '\n';
     for (Conversation* const conversation : conversations_) {
@@ -290,6 +276,8 @@ void ApiHub::handle_question(const gossip::Delivery& delivery) {
     question.payload.assign(delivery.payload.begin(), delivery.payload.end());
     question.created = delivery.created;
     question.until = now().monotonic + std::chrono::milliseconds(delivery.letter->patience_ms);
+    question.user = delivery.letter->user;
+    question.is_sealed = delivery.letter->is_sealed;
     questions_.push_back(std::move(question));
 }
 
@@ -306,6 +294,24 @@ void ApiHub::note_holder(const std::string& key, Conversation* holder) {
         holders_[key] = holder;
     else
         holders_.erase(key);
+}
+
+// hearsay-services holds one key for all its services, and marks their values with its "run".
+const Conversation* ApiHub::maintainer_of(const std::string& key) const {
+    std::string held = key;
+    if (key.starts_with(internal::kServicePrefix)) {
+        const crypto::NodeId self = target_.status().id;
+        if (std::ranges::none_of(target_.values(), [&](const gossip::Value* value) {
+                return value->key == key && value->host == self &&
+                       !peek_json(value->text, "run").empty();
+            }))
+            return nullptr;
+        held = internal::kCheckerKey;
+    } else if (!internal::is_service_key(key) && !key.starts_with(internal::kDutyPrefix)) {
+        return nullptr;
+    }
+    const auto found = holders_.find(held);
+    return found == holders_.end() ? nullptr : found->second;
 }
 
 WatchedValues::Names ApiHub::naming(const crypto::NodeId& host) {

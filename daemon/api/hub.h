@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "daemon/api/access/access.h"
+#include "daemon/api/access/caller.h"
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/message.h"
@@ -15,6 +15,7 @@
 #include "daemon/api/questions/asked.h"
 #include "daemon/api/questions/watched_values.h"
 #include "daemon/api/readers/readers.h"
+#include "daemon/loop/background.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {
@@ -35,6 +36,10 @@ public:
         AccountNames names;
         // Who takes all connections, if somebody does.
         std::function<std::optional<Finding>()> crowd = nullptr;
+        AuditTrail::Write audit = nullptr;
+        AuditTrail::NameOf user_name = nullptr;
+        // Does the work on another thread, and what it returns in a later turn. False: it cannot.
+        std::function<bool(std::function<Background::Finish()>)> run_aside = nullptr;
     };
 
     ApiHub(NodeCommands& target, Environment environment);
@@ -47,8 +52,7 @@ public:
 
     // To be called every 10 seconds.
     void sample_rates();
-    // One sentence for each entry of [api] that names nobody.
-    std::vector<std::string> access_problems() const;
+    LocalAccess& access() { return access_; }
 
     // ---- for conversations
     void add(Conversation& conversation) { conversations_.push_back(&conversation); }
@@ -88,6 +92,8 @@ public:
     void answer_here(const gossip::Letter& answer, ByteView payload);
     // Who holds a key's value by being connected; null: nobody any more.
     void note_holder(const std::string& key, Conversation* holder);
+    // The connection of the program of hearsay that maintains this key; null: none does.
+    const Conversation* maintainer_of(const std::string& key) const;
     WatchedValues::Names naming(const crypto::NodeId& host);
 
     // Questions and answers that have come, and values that have changed: a turn of their own
@@ -97,8 +103,8 @@ public:
     std::optional<Instant> next_deadline() const;
     // At the end of a turn: those for whom there is more get to it.
     void wake_followers();
-    // By the configuration as it is now: a reload counts at once.
-    bool allows(const Peer& peer, ApiRight right);
+    // For what takes too long for the loop's thread, on which it runs only if there is no other.
+    void run_aside(const std::function<Background::Finish()>& work);
     const config::Api& config() const { return target_.config().api; }
     NodeCommands& target() { return target_; }
     ApiContext context();
@@ -129,8 +135,7 @@ private:
 
     NodeCommands& target_;
     Environment environment_;
-    ApiAccess access_;
-    config::Api access_of_;  // what it was made from
+    LocalAccess access_;
     std::vector<Conversation*> conversations_;
     std::unordered_map<gossip::PublishTicket, Waiting> waiting_;
     // A request that is answered later.

@@ -15,6 +15,7 @@
 #include "daemon/gossip/told/replay.h"
 #include "daemon/gossip/told/value.h"
 #include "daemon/node/facts.h"
+#include "daemon/node/roll.h"
 
 namespace hearsay::host {
 
@@ -72,12 +73,13 @@ public:
 
     // Who keeps the network, who belongs to it and who may say what; empty without a network.
     virtual gossip::KeepingSnapshot keeping() const = 0;
-    // In force on every host. Only where the network is kept.
-    virtual std::optional<Refusal> decide(const gossip::Order& order) = 0;
+    // In force on every host, whose logs name `user`. Only where the network is kept.
+    virtual std::optional<Refusal> decide(const gossip::Order& order, std::string_view user) = 0;
     struct Invitation {
         std::vector<std::string> roles;
         std::optional<Duration> ends_after;
         bool is_passing = false;
+        std::string user = {};
     };
     // A token; those handed out so far let nobody in any more.
     virtual Result<std::string, Refusal> invite(const Invitation& invitation) = 0;
@@ -93,6 +95,10 @@ public:
     // Takes a member that has left or failed out of the lists, on every host.
     virtual std::optional<Refusal> forget(const crypto::NodeId& member) = 0;
 
+    virtual const NetworkTrust& trust() const = 0;
+    // Stored before it is in force. Precondition: it is pinned.
+    virtual std::optional<Refusal> set_trust(NetworkTrust trust) = 0;
+
     // What this host says about a key, until it is unset, and what all say: see Engine.
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
     virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
@@ -104,6 +110,10 @@ public:
     virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
     // By name: the living members, and as failed those that were seen lately enough to come back.
     virtual gossip::Snapshot expected_hosts() const = 0;
+    // All that were seen lately, members or not.
+    virtual std::vector<RememberedHost> remembered_hosts() const = 0;
+    // The text of a sealed one; nullopt: it is not for this host.
+    virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
 
     // Of this host. What set_tags() gives lasts until the daemon ends, or reloads a configuration
     // whose own tags have changed. Precondition: they keep the rules of [node] tags.

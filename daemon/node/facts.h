@@ -10,6 +10,7 @@
 #include "daemon/gossip/told/snapshot.h"
 #include "daemon/net/seeds.h"
 #include "daemon/net/udp/socket.h"
+#include "daemon/state/network_trust.h"
 
 namespace hearsay::host {
 
@@ -20,6 +21,7 @@ struct NodeStatus {
     std::vector<Endpoint> bound;
     std::optional<std::string> network;  // its name; nullopt: none yet
     std::string network_id;              // as strangers are told it: crypto::network_tag
+    crypto::NetworkId whole_network_id;
     bool network_is_open = false;
     std::uint32_t network_secrets = 0;
     bool is_leaving = false;  // a network: saying goodbye, and not ready for another
@@ -55,6 +57,7 @@ struct NodeFacts {
     std::string beacon_problem;
     std::vector<std::string> missing_interfaces;  // that beacons are to use
     std::string disk_problem;
+    NetworkTrust trust;
     std::string exposed_network_file;  // whose secrets other users can read; empty: none
 };
 

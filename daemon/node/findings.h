@@ -39,6 +39,9 @@ std::string sentence_of(const Finding& finding);
 Finding duplicate_finding(const std::optional<Endpoint>& at, Duration ago,
                           const std::string& state_dir);
 
+// That grants by role or name are suspended. Precondition: somebody has changed the network.
+Finding untrusted_finding(const NetworkTrust& trust);
+
 // As people say it: "250ms", "2.5s", "90s", "60min".
 std::string rounded(Duration duration);
 

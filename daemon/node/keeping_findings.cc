@@ -65,9 +65,19 @@ void judge_this_host(const KeepingSnapshot& keeping, const crypto::NodeId& self,
 
 }  // namespace
 
+Finding untrusted_finding(const NetworkTrust& trust) {
+    return {"untrusted_network",
+            Severity::warning,
+            "the user " + trust.changed_by +
+                " has changed the network or its keeper, so roles and names in `from` and "
+                "`files.senders` grant nothing on this host",
+            {config::hint::sudo() + "hearsay network trust   # if that change was meant"}};
+}
+
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings) {
     const KeepingSnapshot& keeping = facts.keeping;
     judge_this_host(keeping, facts.status.id, findings);
+    if (!facts.trust.changed_by.empty()) findings.push_back(untrusted_finding(facts.trust));
     const auto waiting = names_of(keeping, [&](const auto& host) {
         return host.standing == gossip::Standing::waiting && host.is_here &&
                host.id != facts.status.id;

@@ -37,6 +37,7 @@ gossip::MemberSnapshot self_snapshot(const config::Config& config,
     self.name = node_name(config);
     self.tags = tags;
     self.software = software_name();
+    self.opens_sealed = true;
     return self;
 }
 
@@ -136,6 +137,19 @@ std::optional<Refusal> Node::withdraw(const crypto::Uid& kept) {
 
 gossip::Snapshot Node::expected_hosts() const {
     return parts_->engine ? parts_->call_roll() : snapshot();
+}
+
+std::vector<RememberedHost> Node::remembered_hosts() const {
+    if (!parts_->engine) return {};
+    std::vector<RememberedHost> hosts = parts_->roll.all();
+    std::erase_if(hosts, [&](const auto& host) {
+        return parts_->engine->is_unlisted(host.member.id);
+    });
+    return hosts;
+}
+
+std::optional<Bytes> Node::open_kept(const gossip::KeptMessage& message) const {
+    return parts_->engine ? parts_->engine->open_kept(message) : std::nullopt;
 }
 
 // Without a network a reader waits for one.
@@ -274,7 +288,7 @@ gossip::KeepingSnapshot Node::keeping() const {
                                              : gossip::KeepingSnapshot{};
 }
 
-std::optional<Refusal> Node::decide(const gossip::Order& order) {
+std::optional<Refusal> Node::decide(const gossip::Order& order, std::string_view user) {
     Parts& p = *parts_;
     if (std::holds_alternative<gossip::ChangeSecret>(order) && p.network) {
         if (p.network->is_open) return refusals::kNetworkIsOpen;
@@ -283,7 +297,7 @@ std::optional<Refusal> Node::decide(const gossip::Order& order) {
     if (const auto refused = p.refuse_deciding()) return refused;
     const auto* ban = std::get_if<gossip::BanHost>(&order);
     if (ban != nullptr && ban->host == p.signer.id() && !ban->is_sure) return refusals::kOwnBan;
-    if (const auto error = p.engine->decide(order, Loop::both())) return *error;
+    if (const auto error = p.engine->decide(order, Loop::both(), user)) return *error;
     p.touch();
     if (!p.follow_secrets()) return refusals::kCannotWriteState;
     return std::nullopt;
@@ -301,7 +315,7 @@ Result<std::string, Refusal> Node::invite(const Invitation& invitation) {
     if (invitation.ends_after)
         invite.until_ms = now.wall.ms + static_cast<std::uint64_t>(*invitation.ends_after /
                                                                    std::chrono::milliseconds(1));
-    if (const auto error = p.engine->decide(invite, now)) return *error;
+    if (const auto error = p.engine->decide(invite, now, invitation.user)) return *error;
     p.touch();
     return crypto::encode_invitation(*p.network, {std::move(seed), p.keeper->signer.id()});
 }
@@ -360,7 +374,7 @@ std::optional<Refusal> Node::recover_keeper(std::string_view key) {
     if (crypto::kept_network_id(id) != p.network->id && p.engine->keeping().keeper != id)
         return refusals::kOtherKeeper;
     if (const auto refused = import_keeper(key)) return refused;
-    return decide(gossip::NoteKeyPutAway{});
+    return decide(gossip::NoteKeyPutAway{}, {});
 }
 
 std::optional<Refusal> Node::forget(const crypto::NodeId& member) {
@@ -369,6 +383,16 @@ std::optional<Refusal> Node::forget(const crypto::NodeId& member) {
     if (!p.engine->forget(member, Loop::both())) return refusals::kStillThere;
     p.touch();
     return std::nullopt;
+}
+
+const NetworkTrust& Node::trust() const { return parts_->trust; }
+
+std::optional<Refusal> Node::set_trust(NetworkTrust trust) {
+    Parts& p = *parts_;
+    const bool is_saved = p.state.save_trust(trust);
+    // A first pin is better in memory alone than not at all.
+    if (is_saved || !p.trust.is_pinned) p.trust = std::move(trust);
+    return is_saved ? std::nullopt : std::optional(refusals::kCannotWriteState);
 }
 
 // ---- interfaces, seeds, connect -----------------------------------------------------------------
@@ -447,6 +471,7 @@ NodeStatus Node::status() const {
         const std::uint64_t tag = crypto::network_tag(p.network->id);
         status.network_id =
             crypto::to_hex({reinterpret_cast<const std::uint8_t*>(&tag), sizeof tag});
+        status.whole_network_id = p.network->id;
         status.network_is_open = p.network->is_open;
         status.network_secrets = static_cast<std::uint32_t>(p.network->secrets.size());
     }
@@ -481,6 +506,7 @@ NodeFacts Node::facts() const {
     facts.status = status();
     facts.snapshot = snapshot();
     facts.keeping = keeping();
+    facts.trust = p.trust;
     facts.interfaces = p.interfaces;
     facts.seeds = p.seeds.facts();
     if (p.engine) {

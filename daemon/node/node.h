@@ -41,7 +41,7 @@ public:
     Result<std::string, Refusal> network_token() const override;
 
     gossip::KeepingSnapshot keeping() const override;
-    std::optional<Refusal> decide(const gossip::Order& order) override;
+    std::optional<Refusal> decide(const gossip::Order& order, std::string_view user) override;
     Result<std::string, Refusal> invite(const Invitation& invitation) override;
     std::optional<Refusal> create_keeper() override;
     std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) override;
@@ -49,6 +49,8 @@ public:
     std::optional<Refusal> import_keeper(std::string_view key) override;
     std::optional<Refusal> recover_keeper(std::string_view key) override;
     std::optional<Refusal> forget(const crypto::NodeId& member) override;
+    const NetworkTrust& trust() const override;
+    std::optional<Refusal> set_trust(NetworkTrust trust) override;
 
     std::optional<Refusal> set_value(const gossip::ValueOrder& order) override;
     std::optional<Refusal> unset_value(const std::string& key) override;
@@ -58,6 +60,8 @@ public:
     gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const override;
     std::optional<Refusal> withdraw(const crypto::Uid& kept) override;
     gossip::Snapshot expected_hosts() const override;
+    std::vector<RememberedHost> remembered_hosts() const override;
+    std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const override;
 
     const std::vector<config::Tag>& tags() const override;
     std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override;

@@ -278,8 +278,15 @@ void Node::Parts::write_kept() {
 
 gossip::Snapshot Node::Parts::call_roll() {
     gossip::Snapshot members = engine->snapshot(Loop::both());
+    // Neither a host that is not admitted nor one that has renamed itself is a reinstalled one.
+    std::set<crypto::NodeId> doubted;
+    for (const gossip::KeepingSnapshot::Host& host : engine->keeping().hosts)
+        if (host.standing != gossip::Standing::in ||
+            (!host.listed_name.empty() && host.listed_name != host.name))
+            doubted.insert(host.id);
     roll.note(
-        members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall());
+        members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall(),
+        doubted);
     return roll.with_absent(std::move(members));
 }
 
@@ -502,6 +509,10 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         const std::string key = crypto::short_text(event.member);
         return event.name.empty() ? key : event.name + " (" + key + ")";
     };
+    // Only the keeper key and invitations cause decisions, so each one is logged.
+    const auto log_decision = [&](const std::string& text) {
+        log.audit(text + (event.user.empty() ? "" : " (by the keeper's user " + event.user + ")"));
+    };
     if (changes_names(event.kind)) note_names();
     switch (event.kind) {
         case EventKind::accepted:
@@ -543,9 +554,9 @@ void Node::Parts::handle_event(const gossip::Event& event) {
         case EventKind::duplicate_name:
             return log.warning(cause, event.text + ", among them " + member());
         case EventKind::banned:
-            return log.info(cause, member() + " was put out of the network");
+            return log_decision(member() + " was put out of the network");
         case EventKind::admitted:
-            return log.info(cause, member() + " was let into the network");
+            return log_decision(member() + " was let into the network");
         case EventKind::value_restored:
             return log.warning(cause,
                                "the state folder is older than what this host has set (a backup?): "
@@ -555,7 +566,8 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info(cause, "the kept message " + crypto::to_hex(event.id.uid.view()) +
                                        " of " + member() + " has ended early");
         case EventKind::decided:
-            return log.info(cause, "the keeper has decided" + why());
+            return log_decision("the keeper has decided" +
+                                (event.member.is_zero() ? "" : " for " + member()) + why());
         case EventKind::overruled:  // each one: only a keeper can cause it
             return log.warning("", "keepers have decided apart about " + member() + why());
         case EventKind::messages_missed: {

@@ -108,6 +108,7 @@ struct Node::Parts {
     std::set<std::string> names_told;  // to be shared by several members
 
     std::optional<crypto::Network> network;
+    NetworkTrust trust = state.trust();
     struct Keeper {
         explicit Keeper(crypto::Secret secret) : seed(std::move(secret)), signer(seed) {}
         crypto::Secret seed;

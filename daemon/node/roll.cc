@@ -6,8 +6,16 @@
 #include "daemon/loop/unset_clock.h"
 
 // As bytes, each text with its size u8 in front:
-//   (id[32] | day u64 | keeps_messages u8 | name | tag_count u8 | (key | value)...)...
+//   (id[32] | day u64 | flags u8 | name | tag_count u8 | (key | value)...)...
 namespace hearsay::host {
+namespace {
+
+// The flags. Release fa1f5ea knows only the first, and takes any other for it.
+constexpr unsigned kRollKeepsMessages = 1;
+constexpr unsigned kRollOpensSealed = 2;
+constexpr unsigned kRollIsReplaced = 4;
+
+}  // namespace
 
 Roll::Roll(ByteView saved) {
     ByteReader reader(saved);
@@ -16,7 +24,10 @@ Roll::Roll(ByteView saved) {
         const auto id = reader.fixed<crypto::NodeId>();
         Host host;
         host.day = reader.u64();
-        host.keeps_messages = reader.u8() != 0;
+        const unsigned flags = reader.u8();
+        host.keeps_messages = (flags & kRollKeepsMessages) != 0;
+        host.opens_sealed = (flags & kRollOpensSealed) != 0;
+        host.is_replaced = (flags & kRollIsReplaced) != 0;
         host.name = text();
         for (int left = reader.u8(); left > 0; --left) host.tags.push_back({text(), text()});
         if (reader.ok()) hosts_[id] = std::move(host);
@@ -33,7 +44,9 @@ Bytes Roll::encode() const {
     for (const auto& [id, host] : hosts_) {
         writer.bytes(id.view());
         writer.u64(host.day);
-        writer.u8(host.keeps_messages ? 1 : 0);
+        writer.u8(static_cast<std::uint8_t>((host.keeps_messages ? kRollKeepsMessages : 0) |
+                                            (host.opens_sealed ? kRollOpensSealed : 0) |
+                                            (host.is_replaced ? kRollIsReplaced : 0)));
         write(host.name);
         writer.u8(static_cast<std::uint8_t>(host.tags.size()));
         for (const config::Tag& tag : host.tags) {
@@ -44,7 +57,8 @@ Bytes Roll::encode() const {
     return bytes;
 }
 
-void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now) {
+void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
+                const std::set<crypto::NodeId>& doubted) {
     constexpr std::uint64_t kDayMs = 86'400'000;
     const std::uint64_t today = now.ms / kDayMs;
     std::set<crypto::NodeId> living;
@@ -52,34 +66,44 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
     for (const gossip::MemberSnapshot& member : snapshot.members) {
         if (!member.is_gone()) {
             living.insert(member.id);
-            taken_names.insert(member.name);
+            if (!doubted.contains(member.id)) taken_names.insert(member.name);
         }
         if (member.is_self || member.name.empty()) continue;
         if (hosts_.contains(member.id) ? !member.is_gone() : hosts_.size() < kCountMax)
-            hosts_[member.id] = {member.name, member.tags, member.keeps_messages, today};
+            hosts_[member.id] = {member.name, member.tags, member.keeps_messages, today,
+                                 member.opens_sealed};
     }
-    for (auto& [id, host] : hosts_)
+    for (auto& [id, host] : hosts_) {
         if (is_of_unset_clock({host.day * kDayMs}, now)) host.day = today;
+        host.is_replaced |= !living.contains(id) && taken_names.contains(host.name);
+    }
     std::erase_if(hosts_, [&](const auto& entry) {
-        const auto& [id, host] = entry;
-        const bool is_installed_anew = !living.contains(id) && taken_names.contains(host.name);
-        return host.day + kDays < today || is_installed_anew || is_unlisted(id);
+        return entry.second.day + kDays < today || is_unlisted(entry.first);
     });
+}
+
+std::vector<RememberedHost> Roll::all() const {
+    std::vector<RememberedHost> all;
+    for (const auto& [id, host] : hosts_) {
+        auto& [member, is_replaced] = all.emplace_back();
+        member.id = id;
+        member.state = gossip::MemberState::failed;
+        member.name = host.name;
+        member.tags = host.tags;
+        member.keeps_messages = host.keeps_messages;
+        member.opens_sealed = host.opens_sealed;
+        is_replaced = host.is_replaced;
+    }
+    return all;
 }
 
 gossip::Snapshot Roll::with_absent(gossip::Snapshot snapshot) const {
     std::erase_if(snapshot.members, [](const auto& member) { return member.is_gone(); });
     std::set<crypto::NodeId> living;
     for (const gossip::MemberSnapshot& member : snapshot.members) living.insert(member.id);
-    for (const auto& [id, host] : hosts_) {
-        if (living.contains(id)) continue;
-        gossip::MemberSnapshot& absent = snapshot.members.emplace_back();
-        absent.id = id;
-        absent.state = gossip::MemberState::failed;
-        absent.name = host.name;
-        absent.tags = host.tags;
-        absent.keeps_messages = host.keeps_messages;
-    }
+    for (RememberedHost& host : all())
+        if (!host.is_replaced && !living.contains(host.member.id))
+            snapshot.members.push_back(std::move(host.member));
     std::ranges::stable_sort(snapshot.members, {}, &gossip::MemberSnapshot::name);
     return snapshot;
 }

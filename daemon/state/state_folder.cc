@@ -78,6 +78,7 @@ constexpr Loss kLosses[] = {
     {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
     {"hosts", "`hearsay kept` does not name the hosts that are off now"},
     {"pass", "if this host is not let in, ask for a new token"},
+    {"trust", "roles and names grant nothing here until `hearsay network trust`"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };
 
@@ -301,6 +302,19 @@ Bytes StateFolder::pass() { return read("pass", kSmallFileMax).value_or(Bytes{})
 
 bool StateFolder::save_pass(ByteView pass) {
     return note(path("pass"), write_state(path("pass"), "pass", pass, os::Durability::synced));
+}
+
+NetworkTrust StateFolder::trust() {
+    const auto content = read_state(path("trust"), "trust", kSmallFileMax);
+    if (content) return {true, std::string(text_of(*content))};
+    if (content.error() == StateFileError::not_there) return {};
+    tell_loss("trust", explain(content.error()));
+    return {true, "(unknown)"};
+}
+
+bool StateFolder::save_trust(const NetworkTrust& trust) {
+    return note(path("trust"), write_state(path("trust"), "trust", bytes_of(trust.changed_by),
+                                           os::Durability::synced));
 }
 
 std::vector<config::HostPort> StateFolder::seeds() {

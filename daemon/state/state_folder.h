@@ -6,6 +6,7 @@
 
 #include "config/settings/config.h"
 #include "crypto/network.h"
+#include "daemon/state/network_trust.h"
 #include "daemon/state/state_file.h"
 #include "os/file_descriptor.h"
 #include "os/log.h"
@@ -28,6 +29,7 @@ namespace hearsay::host {
 //     kept       messages that live for more than an hour: KeptFile has it
 //     hosts      those that they may wait for
 //     pass       what lets this host in by its invitation
+//     trust      NetworkTrust::changed_by, once it is pinned; it outlasts every network
 //     keeper-ID  the key of a network that this host keeps, by the start of the network's id; who
 //                leaves the network keeps it, and keeps the network again once it has joined
 // Writing may fail at any time (full disk): that is logged and told by problem(), and the daemon
@@ -81,6 +83,11 @@ public:
     // Of the invitation this host joined with; empty: none.
     Bytes pass();
     bool save_pass(ByteView pass);
+
+    // A file that cannot be read trusts nothing.
+    NetworkTrust trust();
+    // Precondition: it is pinned.
+    bool save_trust(const NetworkTrust& trust);
 
     std::vector<config::HostPort> seeds();
     bool save_seeds(const std::vector<config::HostPort>& seeds);

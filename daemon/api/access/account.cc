@@ -29,8 +29,8 @@ std::optional<Entry> read_entry(const std::string& name, const Read& read) {
 }
 
 // What a file of this host says of the name; `next` is fgetpwent or fgetgrent.
-template <typename Entry, typename Next, typename Name>
-const Entry* find_local(const char* path, const std::string& name, const Next& next,
+template <typename Entry, typename Wanted, typename Next, typename Name>
+const Entry* find_local(const char* path, const Wanted& name, const Next& next,
                         Name Entry::*member) {
     const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path, "re"), std::fclose);
     if (!file) return nullptr;
@@ -78,6 +78,11 @@ Account Account::of_group(const std::string& name) {
         const auto entry = read_entry<group>(name, getgrnam_r);
         return entry ? std::optional(entry->gr_gid) : std::nullopt;
     });
+}
+
+std::optional<std::string> local_user_name(uid_t user) {
+    const passwd* const own = find_local("/etc/passwd", user, fgetpwent, &passwd::pw_uid);
+    return own == nullptr ? std::nullopt : std::optional<std::string>(own->pw_name);
 }
 
 }  // namespace hearsay::host

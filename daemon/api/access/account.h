@@ -34,4 +34,7 @@ private:
     std::shared_future<std::optional<id_t>> answer_;
 };
 
+// By /etc/passwd alone, so it never waits.
+std::optional<std::string> local_user_name(uid_t user);
+
 }  // namespace hearsay::host

@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "daemon/api/access/account.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -19,13 +21,17 @@ std::string look_up(uid_t user) {
 }  // namespace
 
 std::string UserNames::name_of(uid_t user) {
+    if (auto name = local_user_name(user)) return std::move(*name);
+    ask_for(user);
+    return names_[user];
+}
+
+void UserNames::ask_for(uid_t user) {
     if (names_.size() >= kNamesMax) names_.clear();
-    const auto [known, is_new] = names_.try_emplace(user, std::to_string(user));
-    if (is_new)
+    if (names_.try_emplace(user, std::to_string(user)).second)
         background_.run([this, user]() -> Background::Finish {
             return [this, user, name = look_up(user)] { names_[user] = name; };
         });
-    return known->second;
 }
 
 }  // namespace hearsay::host

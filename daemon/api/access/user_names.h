@@ -15,8 +15,10 @@ class UserNames {
 public:
     explicit UserNames(Loop& loop) : background_(loop) {}
 
-    // "ann", or "1000". Asks when it does not know.
+    // "ann", or "1000". This host's own file answers at once, and as it is now.
     std::string name_of(uid_t user);
+    // Asks unless it has done so before.
+    void ask_for(uid_t user);
 
 private:
     static constexpr std::size_t kNamesMax = 4096;

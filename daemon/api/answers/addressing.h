@@ -4,7 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/answers/known_hosts.h"
+#include "daemon/api/answers/operations.h"
 #include "daemon/gossip/told/letter.h"
 
 namespace hearsay::host {
@@ -23,11 +24,18 @@ struct MeantHost {
 };
 
 // What a person typed becomes what Letter::to holds: a tag, "@ROLE" or a whole key.
-std::optional<ApiError> resolve_words(const NodeCommands& target, std::vector<std::string>& words,
+std::optional<ApiError> resolve_words(const KnownHosts& known, KnownHosts::Use use,
+                                      std::vector<std::string>& words,
                                       std::vector<std::string>& warnings);
 
-// By name. None of the words: everybody.
-std::vector<MeantHost> find_meant(const NodeCommands& target, const std::vector<std::string>& to);
+// Admitted members, by name. None of the words: all of them.
+std::vector<MeantHost> find_meant(const KnownHosts& known, const std::vector<std::string>& to);
+
+// Those for whom a message is sealed; never none. `reads_letters` says whether one can open it.
+std::optional<ApiError> find_recipients(const KnownHosts& known,
+                                        const std::vector<std::string>& words,
+                                        std::vector<MeantHost>& recipients);
+void answer_recipients(const ApiCall& to);
 
 // "hosts" and "too_old" of those who live, into an object that is open.
 void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts);

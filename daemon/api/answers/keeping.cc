@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "config/text/hint.h"
+#include "daemon/api/answers/known_hosts.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
+#include "daemon/node/findings.h"
 
 namespace hearsay::host {
 namespace {
@@ -69,7 +71,7 @@ void write_host(JsonWriter& json, const KeepingSnapshot::Host& host) {
     json.key("standing").text(name_of(host.standing)).key("by").text(name_of(host.by));
     write_time(json, "since", host.since_ms);
     write_texts(json, "roles", host.roles);
-    json.key("secret").text(name_of(host.secret));
+    json.key("secret").text(name_of(host.secret)).key("listed_name").text(host.listed_name);
     json.key("keeps")
         .flag(host.is_keeper)
         .key("here")
@@ -99,6 +101,7 @@ void write_keeper(JsonWriter& json, const KeepingSnapshot& keeping) {
 void write_rules(JsonWriter& json, const KeepingSnapshot& keeping) {
     write_keeper(json, keeping);
     json.key("closed").flag(keeping.is_closed).key("own").text(name_of(keeping.own));
+    json.key("compared").flag(true);
     json.key("hosts").begin_array();
     for (const auto& host : keeping.hosts) write_host(json, host);
     json.end_array().key("topics").begin_array();
@@ -124,25 +127,24 @@ public:
     explicit Answer(const ApiCall& call)
         : ApiCall(call), target_(call.context.target), request_(call.request) {}
 
-    void rules() {
-        ok([&](JsonWriter& json) { write_rules(json, target_.keeping()); });
-    }
+    void rules();
     void ban() {
-        if (const auto host = host_named(gossip::Standing::out))
-            done(target_.decide(gossip::BanHost{*host, request_.sure}));
+        if (const auto host = host_named(KnownHosts::Use::ban))
+            decide(gossip::BanHost{*host, request_.sure});
     }
     void accept() {
-        if (const auto host = host_named(gossip::Standing::in))
-            done(target_.decide(gossip::AcceptHost{*host}));
+        if (const auto host = host_named(KnownHosts::Use::accept))
+            decide(gossip::AcceptHost{*host});
     }
     void role() {
-        if (const auto host = host_named())
-            done(target_.decide(gossip::SetRole{*host, *request_.name, request_.on}));
+        if (const auto host =
+                host_named(request_.on ? KnownHosts::Use::grant : KnownHosts::Use::revoke))
+            decide(gossip::SetRole{*host, *request_.name, request_.on});
     }
-    void allow() { done(target_.decide(gossip::LimitTopics{*request_.topic, *request_.roles})); }
+    void allow() { decide(gossip::LimitTopics{*request_.topic, *request_.roles}); }
     void invite() {
         token(target_.invite({request_.roles.value_or(std::vector<std::string>()),
-                              request_.lifetime, request_.passing}));
+                              request_.lifetime, request_.passing, caller.user()}));
     }
     void keeper();
     void secret();
@@ -150,26 +152,47 @@ public:
         const gossip::Snapshot known = target_.snapshot();
         crypto::NodeId id;
         if (const auto error = find_member(known, *request_.member, id)) return refuse(*error);
+        audit.add("key", crypto::to_text(id));
         done(target_.forget(id));
     }
 
 private:
     using ApiCall::refuse;
     void done(std::optional<Refusal> error) {
-        error ? refuse(*error) : append_ok(out, request_.id);
+        if (error) return refuse(*error);
+        ok([&](JsonWriter& json) {
+            if (subject_) json.key("member").text(crypto::to_text(*subject_));
+            write_warnings(json, warnings_);
+        });
     }
+    void decide(const gossip::Order& order) { done(target_.decide(order, caller.user())); }
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
         ok([&](JsonWriter& json) { json.key("token").text(*token); });
     }
-    // `settled`: of several hosts of one name those are meant that do not stand so already.
-    std::optional<crypto::NodeId> host_named(std::optional<gossip::Standing> settled = {});
+    std::optional<crypto::NodeId> host_named(KnownHosts::Use use);
     std::optional<crypto::NodeId> keeper_named() const;
 
     NodeCommands& target_;
     const ApiRequest& request_;
+    std::optional<crypto::NodeId> subject_;
+    std::vector<std::string> warnings_;
 };
+
+void Answer::rules() {
+    KeepingSnapshot keeping = target_.keeping();
+    if (request_.member) {
+        const auto id = crypto::node_id_from_text(*request_.member);
+        if (!id) return refuse({"bad_request", "\"member\" is the whole key of a host here"});
+        std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
+    }
+    ok([&](JsonWriter& json) {
+        write_rules(json, keeping);
+        if (!target_.trust().changed_by.empty())
+            json.key("untrusted").text(sentence_of(untrusted_finding(target_.trust())));
+    });
+}
 
 // With the names of the hosts that it speaks of.
 void Answer::refuse(Refusal error) {
@@ -191,40 +214,19 @@ void Answer::refuse(Refusal error) {
     refuse(refusal);
 }
 
-// Hosts that have been gone for long are known from the decisions alone.
-std::optional<crypto::NodeId> Answer::host_named(std::optional<gossip::Standing> settled) {
+std::optional<crypto::NodeId> Answer::host_named(KnownHosts::Use use) {
     if (!target_.status().network) {
         refuse(refusals::kNoNetwork);
         return std::nullopt;
     }
-    const std::string& text = *request_.member;
-    const KeepingSnapshot keeping = target_.keeping();
-    gossip::Snapshot known = target_.snapshot();
-    for (const auto& host : keeping.hosts) {
-        const auto member = std::ranges::find(known.members, host.id, &gossip::MemberSnapshot::id);
-        if (member != known.members.end()) {
-            if (member->name.empty()) member->name = host.name;  // only its goodbye is known
-            continue;
-        }
-        gossip::MemberSnapshot& gone = known.members.emplace_back();
-        gone.id = host.id;
-        gone.name = host.name;
-        gone.state = gossip::MemberState::left;
+    const KnownHosts known(target_);
+    const auto [host, error] = known.find(*request_.member, use, warnings_);
+    if (host == nullptr) {
+        refuse(error.value_or(no_such_member()));
+        return std::nullopt;
     }
-    crypto::NodeId id;
-    const auto error = find_member(known, text, id);
-    std::vector<crypto::NodeId> open;
-    bool is_settled = error && error->code == "ambiguous_member";
-    for (const auto& host : keeping.hosts) {
-        if (host.standing == settled)
-            is_settled |= host.id == id;
-        else if (host.name == text)
-            open.push_back(host.id);
-    }
-    if (settled && is_settled && open.size() == 1) return open.front();
-    if (!error) return id;
-    refuse(*error);
-    return std::nullopt;
+    audit.add("host", host->member.name).add("key", crypto::to_text(host->member.id));
+    return subject_ = host->member.id;
 }
 
 // A whole key, or the beginning of one that neighbours claim.
@@ -242,7 +244,7 @@ void Answer::secret() {
     const std::pair<std::string_view, Step> steps[] = {
         {"offer", Step::offer}, {"use", Step::use}, {"retire", Step::retire}};
     for (const auto& [name, step] : steps)
-        if (name == *request_.step) return done(target_.decide(gossip::ChangeSecret{step}));
+        if (name == *request_.step) return decide(gossip::ChangeSecret{step});
     refuse({"bad_request", "\"step\" is \"offer\", \"use\" or \"retire\""});
 }
 
@@ -252,7 +254,7 @@ void Answer::keeper() {
     if (needs_key && !request_.keeper)
         return refuse({"bad_request", "\"step\": \"" + step + "\" needs \"keeper\""});
     if (step == "export") {
-        const auto refused = target_.decide(gossip::NoteKeyPutAway{});
+        const auto refused = target_.decide(gossip::NoteKeyPutAway{}, caller.user());
         return refused ? refuse(*refused) : token(target_.export_keeper());
     }
     std::optional<Refusal> error;

@@ -1,6 +1,7 @@
 #include "daemon/api/answers/kept.h"
 
 #include <map>
+#include <set>
 
 #include "config/text/typed.h"
 #include "daemon/api/answers/addressing.h"
@@ -25,15 +26,21 @@ public:
         std::string label;
         std::vector<std::string> roles;
         gossip::KeptReceipt has_got;
+        bool is_admitted = true;
     };
 
     explicit Expected(const NodeCommands& target)
         : snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
         std::map<crypto::NodeId, std::vector<std::string>> roles;
-        for (auto& host : target.keeping().hosts) roles[host.id] = std::move(host.roles);
+        std::set<crypto::NodeId> outsiders;
+        for (auto& host : target.keeping().hosts) {
+            roles[host.id] = std::move(host.roles);
+            if (host.standing != gossip::Standing::in) outsiders.insert(host.id);
+        }
         for (const gossip::MemberSnapshot& member : snapshot_.members)
             hosts_.push_back({&member, crypto::to_text(member.id), label_of(member.id, ""),
-                              roles[member.id], target.receipt_of(member.id)});
+                              roles[member.id], target.receipt_of(member.id),
+                              !outsiders.contains(member.id)});
     }
 
     const gossip::Snapshot& snapshot() const { return snapshot_; }
@@ -44,12 +51,14 @@ public:
         return name.empty() ? crypto::short_text(id) : std::string(name);
     }
 
-    // Thousands of messages are for the same few words.
-    const std::vector<const Host*>& meant_by(const std::vector<std::string>& words) {
-        const auto [found, is_new] = meant_.try_emplace(words);
+    // Thousands of messages are for the same few words. A host that is not admitted is waited for
+    // only if it is named by its key.
+    const std::vector<const Host*>& meant_by(const gossip::Letter& letter) {
+        const auto [found, is_new] = meant_.try_emplace(gossip::encode_letter(letter));
         if (!is_new) return found->second;
         for (const Host& host : hosts_)
-            if (gossip::is_meant({host.member->id, host.member->tags, host.roles}, words))
+            if (gossip::is_for({host.member->id, host.member->tags, host.roles}, letter) &&
+                (host.is_admitted || std::ranges::count(letter.to, host.key) > 0))
                 found->second.push_back(&host);
         return found->second;
     }
@@ -58,7 +67,7 @@ private:
     gossip::Snapshot snapshot_;
     std::map<crypto::NodeId, std::string> labels_;
     std::vector<Host> hosts_;
-    std::map<std::vector<std::string>, std::vector<const Host*>> meant_;
+    std::map<Bytes, std::vector<const Host*>> meant_;
 };
 
 // "UID/0", or how that begins.
@@ -76,9 +85,10 @@ void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expecte
     std::vector<std::string> keys;
     std::vector<std::string> too_old;
     std::size_t count = 0;
-    for (const Expected::Host* host : expected.meant_by(message.letter.to)) {
+    for (const Expected::Host* host : expected.meant_by(message.letter)) {
         if (host->has_got(message)) continue;
-        if (!host->member->keeps_messages) {
+        if (!(message.letter.is_sealed ? host->member->opens_sealed
+                                       : host->member->keeps_messages)) {
             if (too_old.size() < listed_max) too_old.push_back(host->label);
         } else if (++count <= listed_max) {
             labels.push_back(host->label);
@@ -91,26 +101,49 @@ void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expecte
     write_texts(json, "too_old", too_old);
 }
 
-void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected) {
+// Of a sealed message, which holds only the beginnings of their keys.
+std::vector<std::string> recipients_of(const gossip::Letter& letter, const KnownHosts& known) {
+    std::vector<std::string> keys;
+    for (const KnownHosts::Host& host : known.all())
+        if (gossip::is_for({host.member.id, {}, {}}, letter))
+            keys.push_back(crypto::to_text(host.member.id));
+    return keys;
+}
+
+void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected,
+                const std::optional<KnownHosts>& known) {
     const gossip::KeptMessage& message = *kept.message;
     json.key("id").text(message_id_text({message.uid, 0})).key("topic").text(message.topic);
     json.key("publisher").text(crypto::to_text(message.publisher)).key("name").text(message.name);
     json.key("label").text(expected.label_of(message.publisher, message.name));
-    write_texts(json, "to", message.letter.to);
+    const gossip::Letter& letter = message.letter;
+    write_texts(json, "to", letter.is_sealed ? recipients_of(letter, *known) : letter.to);
+    if (letter.is_sealed) json.key("sealed").flag(true);
+    if (!letter.user.empty()) json.key("user").text(letter.user);
     json.key("created").time({message.created_ms}).key("until").time({message.ends_ms()});
     json.key("bytes").number(message.payload.size());
     json.key("for_here").flag(kept.is_for_here).key("held_back").flag(kept.is_held_back);
 }
 
 // Programs here read what they could have subscribed to, or have published.
-void write_kept_payload(JsonWriter& json, const gossip::ListedKept& kept,
+std::optional<Bytes> payload_for(const ApiCall& to, const gossip::ListedKept& kept,
+                                 const crypto::NodeId& self) {
+    const gossip::KeptMessage& message = *kept.message;
+    const bool is_sealed = message.letter.is_sealed;
+    if (kept.is_held_back || !(kept.is_for_here || message.publisher == self) ||
+        !to.caller.may(is_sealed ? ApiRight::read_sealed : ApiRight::read, message.topic))
+        return std::nullopt;
+    if (is_sealed) return to.context.target.open_kept(message);
+    return Bytes(message.payload.begin(), message.payload.end());
+}
+
+void write_kept_payload(const ApiCall& to, JsonWriter& json, const gossip::ListedKept& kept,
                         const crypto::NodeId& self, std::size_t& room) {
-    const ByteView payload = kept.message->payload;
-    const bool is_ours = kept.is_for_here || kept.message->publisher == self;
-    const bool is_given = is_ours && !kept.is_held_back && payload.size() <= room;
+    const auto payload =
+        kept.message->payload.size() <= room ? payload_for(to, kept, self) : std::nullopt;
     json.key("payload_base64");
-    is_given ? json.text(crypto::base64(payload)) : json.null();
-    if (is_given) room -= payload.size();
+    payload ? json.text(crypto::base64(*payload)) : json.null();
+    if (payload) room -= payload->size();
 }
 
 }  // namespace
@@ -122,27 +155,28 @@ void KeptReach::write(JsonWriter& json) const {
     write_texts(json, "away_ids", away_ids);
 }
 
+void KeptReach::add(const MeantHost& host) {
+    if (!host.reads_letters) {
+        too_old.push_back(host.label);
+    } else if (host.is_away()) {
+        away.push_back(host.label);
+        away_ids.push_back(crypto::to_text(host.id));
+    } else {
+        ++living;
+    }
+}
+
 std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
                                      KeptReach& reach, std::vector<std::string>& warnings) {
-    if (words.size() > gossip::Letter::kWordsMax) return resolve_words(target, words, warnings);
+    if (auto error = resolve_words(KnownHosts(target), KnownHosts::Use::kept, words, warnings))
+        return error;
     Expected expected(target);
-    for (std::string& word : words) {
-        std::vector<std::string> one{word};
-        const auto error = resolve_words(target, one, warnings);
-        auto id = crypto::node_id_from_text(word);
-        if (error && !id && (word.empty() || find_member(expected.snapshot(), word, id.emplace())))
-            return error;
-        word = id ? crypto::to_text(*id) : one.front();
-    }
-    for (const Expected::Host* host : expected.meant_by(words)) {
-        if (!host->member->keeps_messages) {
-            reach.too_old.push_back(host->label);
-        } else if (host->member->is_gone()) {
-            reach.away.push_back(host->label);
-            reach.away_ids.push_back(host->key);
-        } else {
-            ++reach.living;
-        }
+    gossip::Letter letter;
+    letter.to = words;
+    for (const Expected::Host* host : expected.meant_by(letter)) {
+        const gossip::MemberSnapshot& member = *host->member;
+        reach.add({member.id, member.name, host->label, member.keeps_messages,
+                   host->is_admitted ? member.state : gossip::MemberState::failed});
     }
     return std::nullopt;
 }
@@ -160,29 +194,38 @@ void answer_kept(const ApiCall& to) {
     });
     const std::size_t listed = request.brief ? std::min(all.size(), kBriefListMax) : all.size();
     Expected expected(to.context.target);
+    std::optional<KnownHosts> known;
+    if (std::ranges::any_of(all, [](const auto& kept) { return kept.message->letter.is_sealed; }))
+        known.emplace(to.context.target);
+    const crypto::NodeId& self = expected.snapshot().self;
     std::size_t room = kKeptPayloadsMax;
     to.ok([&](JsonWriter& json) {
         json.key("count").number(all.size()).key("kept").begin_array();
         for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
-            write_kept(json.begin_object(), kept, expected);
+            write_kept(json.begin_object(), kept, expected, known);
             write_waiting(json, *kept.message, expected,
                           listed == 1 ? SIZE_MAX : kWaitingListedMax);
-            if (request.payloads) write_kept_payload(json, kept, expected.snapshot().self, room);
+            if (request.payloads) write_kept_payload(to, json, kept, self, room);
             json.end_object();
         }
         json.end_array();
     });
 }
 
-void answer_withdraw(const ApiCall& to, bool may_administer) {
+void answer_withdraw(const ApiCall& to) {
     NodeCommands& target = to.context.target;
     std::vector<gossip::ListedKept> found = target.kept();
     keep_called(found, *to.request.message);
     if (found.size() != 1)
         return to.done(found.empty() ? refusals::kNoSuchKept : refusals::kSeveralKept);
-    if (!may_administer && found.front().message->publisher != target.status().id)
+    const gossip::KeptMessage& message = *found.front().message;
+    if (const auto why = to.caller.refuse(to.request, ApiRight::publish, message.topic))
+        return to.refuse({"forbidden", *why});
+    to.audit.add("topic", message.topic).add("publisher", crypto::to_text(message.publisher));
+    // That of another host is withdrawn with the keeper key.
+    if (message.publisher != target.status().id && !to.caller.may(ApiRight::keep))
         return to.done(refusals::kNotYours);
-    const crypto::Uid uid = found.front().message->uid;
+    const crypto::Uid uid = message.uid;
     if (const auto refusal = target.withdraw(uid)) return to.done(refusal);
     to.ok([&](JsonWriter& json) { json.key("message").text(message_id_text({uid, 0})); });
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/operations.h"
 
 // Kept messages as the local API tells of them.
@@ -12,6 +13,7 @@ struct KeptReach {
     std::vector<std::string> away;
     std::vector<std::string> away_ids;
 
+    void add(const MeantHost& host);
     // Into an object that is open.
     void write(JsonWriter& json) const;
 };
@@ -20,7 +22,6 @@ std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std
                                      KeptReach& reach, std::vector<std::string>& warnings);
 
 void answer_kept(const ApiCall& to);
-// Only who may administer withdraws in the keeper's name.
-void answer_withdraw(const ApiCall& to, bool may_administer);
+void answer_withdraw(const ApiCall& to);
 
 }  // namespace hearsay::host

@@ -31,23 +31,41 @@ bool is_called(const gossip::MemberSnapshot& member, const std::string& text) {
 
 }  // namespace
 
+std::vector<const gossip::MemberSnapshot*> members_called(
+    const std::vector<const gossip::MemberSnapshot*>& members, const std::string& text) {
+    std::vector<const gossip::MemberSnapshot*> by_key;
+    std::vector<const gossip::MemberSnapshot*> found;
+    for (const auto* member : members) {
+        const std::string key = crypto::to_text(member->id);
+        if (text.size() >= kKeyPrefixSure && key.starts_with(text)) by_key.push_back(member);
+        if (config::selects(config::selectors::kMember, text, {key, member->name, {}, {}}))
+            found.push_back(member);
+    }
+    if (!by_key.empty()) return by_key;
+    if (found.empty())
+        for (const auto* member : members)
+            if (is_called(*member, text)) found.push_back(member);
+    return found;
+}
+
+ApiError no_such_member() {
+    return {"no_such_member",
+            "no member has that name or address, or an id that begins so "
+            "(4 characters or more); see `hearsay members`"};
+}
+
+ApiError ambiguous_member(std::size_t count) {
+    return {"ambiguous_member", std::to_string(count) +
+                                    " members answer to that; give more of the id, "
+                                    "or NAME#KEY as `hearsay members` shows it"};
+}
+
 std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std::string& text,
                                     crypto::NodeId& id) {
     std::vector<const gossip::MemberSnapshot*> found;
-    for (const auto& member : snapshot.members) {
-        const std::string member_text = crypto::to_text(member.id);
-        id = member.id;
-        if (member_text == text) return std::nullopt;
-        if (config::selects(config::selectors::kMember, text, {member_text, member.name, {}, {}}))
-            found.push_back(&member);
-    }
-    if (found.empty())
-        for (const auto& member : snapshot.members)
-            if (is_called(member, text)) found.push_back(&member);
-    if (found.empty())
-        return ApiError{"no_such_member",
-                        "no member has that name or address, or an id that begins so "
-                        "(4 characters or more); see `hearsay members`"};
+    for (const auto& member : snapshot.members) found.push_back(&member);
+    found = members_called(found, text);
+    if (found.empty()) return no_such_member();
     // A host that was installed anew is meant, not the member that it was.
     const auto has_gone = [](const auto* member) {
         return member->state == gossip::MemberState::failed ||
@@ -55,10 +73,7 @@ std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std:
     };
     if (!std::all_of(found.begin(), found.end(), has_gone)) std::erase_if(found, has_gone);
     id = found.front()->id;
-    if (found.size() > 1)
-        return ApiError{"ambiguous_member", std::to_string(found.size()) +
-                                                " members answer to that; give more of the id, "
-                                                "or NAME#KEY as `hearsay members` shows it"};
+    if (found.size() > 1) return ambiguous_member(found.size());
     return std::nullopt;
 }
 

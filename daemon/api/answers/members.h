@@ -8,9 +8,21 @@
 
 namespace hearsay::host {
 
-// Into `id` the one member that `text` means: by whole id, start of an id (four characters or
-// more), name, or NAME#KEY as it is shown where two share the name; if there is none, by its name
-// in other letters, with or without its domain, or by an address of it. nullopt: found.
+// 80 bits of a key, as `hearsay members` shows them. A shorter beginning anybody can give a key of
+// their own by trying, so it counts no more than a name.
+inline constexpr std::size_t kKeyPrefixSure = 16;
+
+// Those whom `text` fits: by kKeyPrefixSure characters of an id or more; if there is none, by the
+// start of an id (four characters or more), name, or NAME#KEY as it is shown where two share the
+// name; if there is none, by its name in other letters, with or without its domain, or by an
+// address of it.
+std::vector<const gossip::MemberSnapshot*> members_called(
+    const std::vector<const gossip::MemberSnapshot*>& members, const std::string& text);
+ApiError no_such_member();
+ApiError ambiguous_member(std::size_t count);
+
+// Into `id` the one of those that `text` means, admitted or not: for diagnosis. Recipients and the
+// subjects of decisions are found by KnownHosts. nullopt: found.
 std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std::string& text,
                                     crypto::NodeId& id);
 

@@ -198,11 +198,24 @@ void answer_reload(const ApiCall& to) {
         for (const std::string& problem : result.problems)
             message += (result.problems.size() > 1 ? "\n  " : " ") + problem;
         reply.error("bad_config", message);
+        to.audit.set_result("bad_config");
         write_texts(reply.json(), "problems", result.problems);
     }
+    to.audit.add("changed", result.changed);
     write_texts(reply.json(), "changed", result.changed);
     write_texts(reply.json(), "needs_restart", result.needs_restart);
     reply.end();
+}
+
+void answer_pin(const ApiCall& to) {
+    NodeCommands& target = to.context.target;
+    to.done(target.trust().is_pinned ? std::nullopt : target.set_trust({true, {}}));
+}
+
+void answer_trust(const ApiCall& to) {
+    NodeCommands& target = to.context.target;
+    if (const auto network = target.status().network) to.audit.add("network", *network);
+    to.done(target.trust().changed_by.empty() ? std::nullopt : target.set_trust({true, {}}));
 }
 
 }  // namespace hearsay::host

@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 
+#include "daemon/api/access/caller.h"
 #include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/request.h"
@@ -26,6 +27,8 @@ struct ApiCall {
     const ApiContext& context;
     const ApiRequest& request;
     std::string& out;
+    const Caller& caller;
+    AuditEntry& audit;  // written to the log if the request is privileged
 
     template <typename Fill>
     void ok(Fill fill) const {
@@ -33,7 +36,10 @@ struct ApiCall {
         fill(reply.json());
         reply.end();
     }
-    void refuse(const ApiError& error) const { append_error(out, request.id, error); }
+    void refuse(const ApiError& error) const {
+        audit.set_result(error.code);
+        append_error(out, request.id, error);
+    }
     void done(std::optional<Refusal> refusal) const {
         refusal ? refuse(error_of(*refusal)) : append_ok(out, request.id);
     }
@@ -62,5 +68,7 @@ void answer_leave(const ApiCall& to);
 void answer_join(const ApiCall& to);
 void answer_rotate(const ApiCall& to);
 void answer_reload(const ApiCall& to);
+void answer_pin(const ApiCall& to);
+void answer_trust(const ApiCall& to);
 
 }  // namespace hearsay::host

@@ -40,6 +40,10 @@ void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::
     json.end_array();
 }
 
+void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings) {
+    if (!warnings.empty()) write_texts(json, "warnings", warnings);
+}
+
 void append_ok(std::string& out, std::string_view id) { ApiReply(out, id, true).end(); }
 
 void append_error(std::string& out, std::string_view id, const ApiError& error) {

@@ -34,6 +34,8 @@ private:
 };
 
 void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts);
+// Only if there are any.
+void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings);
 void append_ok(std::string& out, std::string_view id);
 void append_error(std::string& out, std::string_view id, const ApiError& error);
 

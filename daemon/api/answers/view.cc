@@ -134,6 +134,7 @@ void write_member(JsonWriter& json, const gossip::MemberSnapshot& member, const 
     write_tags(json.key("tags"), member.tags);
     json.key("version").text(member.software).key("epoch").number(member.epoch);
     json.key("keeps_messages").flag(member.keeps_messages).key("leaf").flag(member.is_leaf);
+    json.key("opens_sealed").flag(member.opens_sealed);
     json.key("age").seconds(member.age).key("last_heard").seconds(member.last_heard);
     json.key("rtt");
     json.seconds_or_null(member.rtt);

@@ -23,6 +23,10 @@ bool TopicPatterns::match(std::string_view topic) const {
     });
 }
 
+bool TopicPatterns::names(std::string_view topic) const {
+    return std::ranges::count(patterns_, topic, &Pattern::text) > 0;
+}
+
 std::vector<std::string> TopicPatterns::texts() const {
     std::vector<std::string> all;
     for (const Pattern& pattern : patterns_) all.push_back(pattern.text);

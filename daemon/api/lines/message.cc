@@ -76,6 +76,11 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
         for (const std::string& word : delivery.letter->to) json.text(word);
         json.end_array();
     }
+    if (delivery.letter != nullptr && delivery.letter->is_sealed) line += R"(,"sealed":true)";
+    if (delivery.letter != nullptr && !delivery.letter->user.empty()) {
+        line += R"(,"user":)";
+        append_json_string(line, delivery.letter->user);
+    }
     line += R"(,"created":)";
     append_time(line, delivery.created);
     line += R"(,"lifetime":)";

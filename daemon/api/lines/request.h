@@ -24,7 +24,20 @@ struct ApiCall;
 struct ApiRequest;
 class Conversation;
 
-enum class ApiRight { read, publish, administer };
+// What a local account may be allowed; LocalRights decides.
+enum class ApiRight {
+    inspect,      // status and lists, without payloads or values
+    read,         // messages of a topic
+    read_sealed,  // also those that were sealed for this host
+    publish,      // messages and questions on a topic
+    answer,       // questions of a topic
+    get,          // a value
+    set,
+    administer,  // this daemon
+    keep,        // secrets and the keeper key, and in which network this host is
+    pin,         // bind the grants of this host to its network
+    trust,       // move them to another
+};
 
 // All there is to know of one operation: a row of Conversation::operations().
 struct ApiOperation {
@@ -33,10 +46,11 @@ struct ApiOperation {
     using ByConnection = void (Conversation::*)(const ApiRequest&);
 
     std::string_view name;
-    ApiRight right;
+    ApiRight right;  // for each topic or key of the request
     std::array<std::string_view, 2> needed_keys;
     std::variant<ByNode, ByConnection> serve;
     Payloads payloads = Payloads::none;
+    bool is_sealed = false;
 };
 using ApiOperations = std::span<const ApiOperation>;
 

@@ -1,5 +1,5 @@
-// The only place of the daemon that reads JSON with a library, and it builds no document: the
-// events of the parser go straight into the request, so depth and memory are bounded by the line.
+// Reads JSON with a library, and builds no document: the events of the parser go straight into the
+// request, so depth and memory are bounded by the line.
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/api/access/internal_names.h"
 #include "daemon/api/lines/message.h"
 #include "daemon/api/lines/text.h"
 
@@ -16,6 +17,8 @@ std::string line_of(const Answering::Question& question, Instant now) {
     json.key("publisher").text(crypto::to_text(question.asker));
     json.key("name").text(question.asker_name).key("label").text(question.asker_label);
     json.key("created").time(question.created).key("timeout").seconds(question.until - now);
+    if (question.is_sealed) json.key("sealed").flag(true);
+    if (!question.user.empty()) json.key("user").text(question.user);
     json.key("size").number(question.payload.size()).end_object();
     return line + '\n';
 }
@@ -58,25 +61,47 @@ void Answering::say(const Question& question, gossip::Letter::Outcome outcome,
 
 void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now) {
     answer.outcome = gossip::Letter::Outcome::failed;
+    answer.is_sealed = false;  // the daemon's own words
     const ByteView text = bytes_of(why);
     answers_.push_back(
         {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});
 }
 
+std::vector<Recipient*> Answering::listeners_for(const Question& question) const {
+    const std::string& topic = question.topic;
+    const bool is_internal = internal::is_service_topic(topic);
+    std::vector<Recipient*> listeners;
+    for (const auto& [program, topics] : programs_)
+        if ((is_internal ? topics.names(topic) : topics.match(topic)) &&
+            program->caller().may(ApiRight::answer, topic))
+            listeners.push_back(program);
+    const auto is_service = [&](const Recipient* program) {
+        return program->caller().is_service(topic);
+    };
+    if (is_internal && std::ranges::any_of(listeners, is_service))
+        std::erase_if(listeners, std::not_fn(is_service));
+    return listeners;
+}
+
 void Answering::ask(Question question, Instant now) {
     if (question.until <= now) return;
+    std::vector<Recipient*> listeners = listeners_for(question);
+    if (listeners.empty()) return say(question, gossip::Letter::Outcome::nobody, "");
+    std::erase_if(listeners, [&](const Recipient* program) {
+        return question.is_sealed && !program->caller().may(ApiRight::read_sealed, question.topic);
+    });
+    if (listeners.empty())
+        return say(question, gossip::Letter::Outcome::failed,
+                   "the program that answers may not read sealed questions: it has to run as "
+                   "root, or be named in `read` of an [[api.topic]] table of that host");
     Recipient* idlest = nullptr;
     std::size_t fewest = kWaitingMax;
-    bool has_one = false;
-    for (const auto& [program, topics] : programs_) {
-        if (!topics.match(question.topic)) continue;
-        has_one = true;
+    for (Recipient* const program : listeners) {
         const std::size_t waiting = waiting_for(program);
         if (waiting >= fewest) continue;
         fewest = waiting;
         idlest = program;
     }
-    if (!has_one) return say(question, gossip::Letter::Outcome::nobody, "");
     if (idlest == nullptr || !has_room_for(question) ||
         !idlest->hand(line_of(question, now), question.payload))
         return say(question, gossip::Letter::Outcome::failed,
@@ -91,6 +116,7 @@ std::optional<Answering::Answer> Answering::take(const gossip::MessageId& id,
     if (found == given_.end() || found->second.program != &program) return std::nullopt;
     const Question& question = found->second.question;
     Answer answer{letter_for(question, gossip::Letter::Outcome::answered), {}, question.until};
+    answer.letter.is_sealed = question.is_sealed;
     given_.erase(found);
     return answer;
 }
@@ -117,9 +143,7 @@ void Answering::remove(const Recipient& program, Instant now) {
         return true;
     });
     for (Question& question : left) {
-        const bool has_another = std::ranges::any_of(
-            programs_, [&](const auto& entry) { return entry.second.match(question.topic); });
-        if (has_another)
+        if (!listeners_for(question).empty())
             ask(std::move(question), now);
         else
             say(question, gossip::Letter::Outcome::failed, "the program that answers has ended");

@@ -19,6 +19,9 @@ inline Duration letter_lifetime(Duration left) {
 
 // Questions that have come, and the programs of this host that answer them. Each goes to one: to
 // that with the fewest unanswered. Where there is none the asker is told so at once.
+//
+// No wildcard takes the questions of runs and shared files, and hearsay's own service gets them
+// before any other program.
 class Answering {
 public:
     static constexpr std::size_t kWaitingMax = 64;                         // for one program
@@ -36,6 +39,8 @@ public:
         Bytes payload;
         WallTime created;
         Instant until;
+        std::string user = {};
+        bool is_sealed = false;  // then so is a program's answer
     };
     // What this host has to say to a question.
     struct Answer {
@@ -74,6 +79,8 @@ private:
         Recipient* program = nullptr;
         Question question;
     };
+    // Those that listen for it and may answer its topic.
+    std::vector<Recipient*> listeners_for(const Question& question) const;
     std::size_t waiting_for(const Recipient* program) const;
     bool has_room_for(const Question& question) const;
     void say(const Question& question, gossip::Letter::Outcome outcome, std::string_view text);

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "daemon/api/access/caller.h"
 
 namespace hearsay::host {
 
@@ -16,6 +17,7 @@ public:
 
     // False: whoever reads there is too slow, and has no room for it.
     virtual bool hand(std::string_view line, ByteView payload) = 0;
+    virtual const Caller& caller() const = 0;
 };
 
 }  // namespace hearsay::host

@@ -7,10 +7,11 @@
 namespace hearsay::host {
 
 std::vector<const gossip::Value*> find_values(const NodeCommands& target,
-                                              const TopicPatterns& wanted) {
+                                              const TopicPatterns& wanted, const Caller& caller) {
     std::vector<const gossip::Value*> values = target.values();
     std::erase_if(values, [&](const gossip::Value* value) {
-        return !wanted.empty() && !wanted.match(value->key);
+        return (!wanted.empty() && !wanted.match(value->key)) ||
+               !caller.may(ApiRight::get, value->key);
     });
     std::ranges::stable_sort(values, [](const gossip::Value* a, const gossip::Value* b) {
         return std::tie(a->key, b->since_ms) < std::tie(b->key, a->since_ms);
@@ -48,7 +49,7 @@ bool WatchedValues::tell(const NodeCommands& target, const NameOf& name_of, Reci
         return reader.hand(line + '\n', {});
     };
     std::map<Place, Told> now;
-    for (const gossip::Value* value : find_values(target, wanted_)) {
+    for (const gossip::Value* value : find_values(target, wanted_, reader.caller())) {
         const Place place{value->host, value->key};
         const auto known = told_.find(place);
         if ((known == told_.end() || known->second != told_of(*value)) && !hand(*value))

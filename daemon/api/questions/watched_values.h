@@ -8,9 +8,9 @@
 
 namespace hearsay::host {
 
-// What a `get` asks for; without patterns all. By key, the newest first.
+// What a `get` asks for, and may have; without patterns all. By key, the newest first.
 std::vector<const gossip::Value*> find_values(const NodeCommands& target,
-                                              const TopicPatterns& wanted);
+                                              const TopicPatterns& wanted, const Caller& caller);
 // The members of one, into an object that is open. `label`: labels.h.
 void write_value(JsonWriter& json, const gossip::Value& value, std::string_view name,
                  std::string_view label);

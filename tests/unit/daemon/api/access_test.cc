@@ -1,4 +1,4 @@
-#include "daemon/api/access/access.h"
+#include "daemon/api/access/rights.h"
 
 #include <thread>
 
@@ -19,6 +19,16 @@ const AccountNames kNames{[](const std::string& name) -> std::optional<uid_t> {
                               if (name == "deployers") return 50;
                               return std::nullopt;
                           }};
+
+LocalRights with_publishers(std::vector<std::string> entries, const AccountNames& names = kNames) {
+    config::Api api;
+    api.publishers = std::move(entries);
+    return {api, kDaemon, names};
+}
+
+bool may_publish(const LocalRights& rights, const Peer& peer) {
+    return !rights.denial(peer, ApiRight::publish, "t");
+}
 
 }  // namespace
 
@@ -46,16 +56,17 @@ TEST_CASE("who may is decided by user, group and supplementary groups") {
         {{kWebUser}, {950, 50, {}}, true},       // unless it is named
     };
     for (const Row& row : rows) {
-        const AccessList list(row.entries, kDaemon, kNames);
+        const LocalRights list = with_publishers(row.entries);
         CAPTURE(row.entries, row.peer.uid, row.peer.gid, row.peer.groups);
-        CHECK(list.allows(row.peer) == row.is_allowed);
+        CHECK(may_publish(list, row.peer) == row.is_allowed);
     }
 }
 
 TEST_CASE("a list of unknown names lets nobody in, and says which they are") {
-    const AccessList list({"ann", "nobody-here", "@no-group"}, kDaemon, kNames);
-    CHECK(list.problems() == std::vector<std::string>{"there is no user nobody-here on this host",
-                                                      "there is no group no-group on this host"});
+    const LocalRights list = with_publishers({"ann", "nobody-here", "@no-group"});
+    CHECK(list.problems() ==
+          std::vector<std::string>{"api.publishers: there is no user nobody-here on this host",
+                                   "api.publishers: there is no group no-group on this host"});
 }
 
 TEST_CASE("who a directory server knows counts from its answer on, and nobody waits for it") {
@@ -66,25 +77,16 @@ TEST_CASE("who a directory server knows counts from its answer on, and nobody wa
                                  : Account(std::nullopt);
         },
         kNames.group};
-    const AccessList list({"zoe", "@deployers"}, kDaemon, names);
+    const LocalRights list = with_publishers({"zoe", "@deployers"}, names);
     const Peer zoe{1002, 1, {}};
-    CHECK_FALSE(list.allows(zoe));
-    CHECK(list.allows({1234, 50, {}}));
+    CHECK_FALSE(may_publish(list, zoe));
+    CHECK(may_publish(list, {1234, 50, {}}));
     CHECK(list.problems() ==
-          std::vector<std::string>{"the user directory has not said yet who the user zoe is"});
+          std::vector<std::string>{
+              "api.publishers: the user directory has not said yet who the user zoe is"});
     answer.set_value(1002);
     while (!list.problems().empty()) std::this_thread::yield();
-    CHECK(list.allows(zoe));
-}
-
-TEST_CASE("publishers and administrators are separate lists") {
-    config::Api api;
-    api.publishers = {"ann"};
-    api.administrators = {"bob"};
-    const ApiAccess access(api, kDaemon, kNames);
-    CHECK(access.publishers.allows({1000, 1, {}}));
-    CHECK_FALSE(access.administrators.allows({1000, 1, {}}));
-    CHECK(access.administrators.allows({1001, 1, {}}));
+    CHECK(may_publish(list, zoe));
 }
 
 TEST_CASE("the system knows root by name") {

@@ -151,22 +151,6 @@ TEST_CASE("a changed list of administrators counts at once") {
     CHECK(f.target.calls == std::vector<std::string>{"connect h 4327", "connect h 99"});
 }
 
-TEST_CASE("every operation that changes something needs an administrator") {
-    Fixture f;
-    f.target.configuration.api.administrators = {"bob"};
-    for (const char* const line :
-         {R"({"op":"connect","address":"h"})", R"({"op":"disconnect","member":"abcd"})",
-          R"({"op":"reload"})", R"({"op":"leave"})", R"({"op":"network.create","name":"n"})",
-          R"({"op":"network.open","name":"n"})", R"({"op":"network.join","token":"t"})",
-          R"({"op":"network.token"})", R"({"op":"network.leave"})",
-          R"({"op":"network.rotate","step":"add"})"}) {
-        CAPTURE(line);
-        CHECK(f.ask(line)["error"]["code"] == "forbidden");
-    }
-    CHECK(f.target.calls.empty());
-    CHECK(f.ask(R"({"op":"network.show"})")["ok"] == true);
-}
-
 TEST_CASE("a message comes once to every connection that listens, however many patterns match") {
     Fixture f;
     Conversation other(f.hub, Peer{kAnn, kAnn, {}});

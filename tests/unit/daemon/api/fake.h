@@ -28,6 +28,7 @@ public:
         NodeFacts facts = node_facts;
         facts.status = node_status;
         facts.snapshot = node_snapshot;
+        facts.trust = node_trust;
         return facts;
     }
     const config::Config& config() const override { return configuration; }
@@ -38,6 +39,7 @@ public:
         return call("disconnect " + crypto::to_text(member));
     }
     std::optional<Refusal> create_network(const std::string& name) override {
+        if (!error) ++node_status.whole_network_id.bytes[0];
         return call("create " + name);
     }
     std::optional<Refusal> open_network(const std::string& name) override {
@@ -54,7 +56,7 @@ public:
     gossip::KeepingSnapshot node_keeping;
     gossip::KeepingSnapshot keeping() const override { return node_keeping; }
     std::vector<gossip::Order> orders;
-    std::optional<Refusal> decide(const gossip::Order& order) override {
+    std::optional<Refusal> decide(const gossip::Order& order, std::string_view) override {
         orders.push_back(order);
         return error;
     }
@@ -95,8 +97,22 @@ public:
         if (own_values.erase(key) > 0) return std::nullopt;
         return refusals::kNotSet;
     }
-    std::vector<gossip::ListedKept> kept() const override { return {}; }
-    gossip::KeptReceipt receipt_of(const crypto::NodeId&) const override { return {}; }
+    NetworkTrust node_trust;
+    std::optional<Refusal> trust_error;
+    const NetworkTrust& trust() const override { return node_trust; }
+    std::optional<Refusal> set_trust(NetworkTrust trust) override {
+        calls.push_back("trust " + trust.changed_by);
+        if (!trust_error) node_trust = std::move(trust);
+        return trust_error;
+    }
+    std::vector<gossip::ListedKept> node_kept;
+    std::vector<gossip::ListedKept> kept() const override { return node_kept; }
+    std::optional<Bytes> open_kept(const gossip::KeptMessage&) const override { return Bytes{'x'}; }
+    std::vector<RememberedHost> remembered;
+    std::vector<RememberedHost> remembered_hosts() const override { return remembered; }
+    gossip::KeptReceipt receipt_of(const crypto::NodeId&) const override {
+        return [](const gossip::KeptMessage&) { return false; };
+    }
     std::optional<Refusal> withdraw(const crypto::Uid&) override { return refusals::kNoSuchKept; }
     gossip::Snapshot expected_hosts() const override { return snapshot(); }
     std::vector<const gossip::Value*> values() const override {

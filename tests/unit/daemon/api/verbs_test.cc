@@ -19,7 +19,9 @@ struct Fixture {
     ApiHub hub{target,
                {[this] { return now; },
                 900,
-                {[](const std::string&) -> std::optional<uid_t> { return 2000; },
+                {[](const std::string& name) -> std::optional<uid_t> {
+                     return name.starts_with('_') ? 950 : 2000;
+                 },
                  [](const std::string&) { return std::nullopt; }}}};
     std::optional<Conversation> conversation;
 

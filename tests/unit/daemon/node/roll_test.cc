@@ -44,6 +44,22 @@ TEST_CASE("the 30 days of a host that was seen in 1970 begin when the clock is s
     CHECK(roll.with_absent({}).members.empty());
 }
 
+TEST_CASE("a replaced host is remembered but not expected, and no impostor replaces it", "[roll]") {
+    Roll roll = roll_of_three();
+    gossip::Snapshot snapshot;
+    gossip::MemberSnapshot& namesake = snapshot.members.emplace_back();
+    namesake.id.bytes[0] = 9;
+    namesake.name = "bench1";
+    namesake.opens_sealed = true;
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs}, {namesake.id});
+    CHECK(roll.with_absent({}).members.size() == 4);
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    const Roll saved(roll.encode());
+    CHECK(saved.with_absent({}).members.size() == 3);
+    CHECK(saved.all().front().is_replaced);
+    CHECK(saved.all().back().member.opens_sealed);
+}
+
 TEST_CASE("what is read of a damaged roll is written as it was read", "[roll]") {
     const Bytes whole = roll_of_three().encode();
     std::mt19937 random(1);

@@ -1,0 +1,64 @@
+#include "daemon/api/access/caller.h"
+
+#include <utility>
+
+#include "crypto/hash.h"
+
+namespace hearsay::host {
+
+LocalAccess::LocalAccess(const config::Api& api, uid_t own_user, AccountNames names,
+                         AuditTrail audit)
+    : api_(api),
+      own_user_(own_user),
+      names_(std::move(names)),
+      rights_of_(api),
+      rights_(api, own_user, names_),
+      audit_(std::move(audit)) {}
+
+const LocalRights& LocalAccess::rights() {
+    if (rights_of_ != api_) {
+        rights_of_ = api_;
+        rights_ = LocalRights(api_, own_user_, names_);
+    }
+    return rights_;
+}
+
+std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight right,
+                                          std::string_view topic) const {
+    const auto denial = access_.rights().denial(peer_, right, topic);
+    if (!denial) return std::nullopt;
+    access_.audit().record_refusal(peer_, AuditEntry::of(request));
+    std::string sentence = "you may not ";
+    sentence.append(right == ApiRight::publish ? "publish" : request.op->name);
+    if (!topic.empty()) sentence.append(" (").append(topic).append(")");
+    return sentence.append(": ").append(*denial);
+}
+
+std::vector<std::string> Caller::warn_of_hidden(ApiRight right,
+                                                const std::vector<std::string>& patterns) const {
+    std::set<std::string> hidden;
+    for (const std::string& pattern : patterns)
+        for (std::string& match : access_.rights().hidden_within(peer_, right, pattern))
+            hidden.insert(std::move(match));
+    std::vector<std::string> warnings;
+    warnings.reserve(hidden.size());
+    for (const std::string& match : hidden)
+        warnings.push_back(match + " is left out: an [[api.topic]] table of the configuration " +
+                           "reserves it for others");
+    return warnings;
+}
+
+void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::string> to,
+                          bool is_repeated) {
+    if (to.empty()) to.emplace_back("*");
+    if (is_repeated) {
+        if (logged_.size() >= kLoggedMax) logged_.clear();
+        const crypto::Hash hash = crypto::blake2b({order});
+        std::erase_if(to, [&](const std::string& word) {
+            return !logged_.insert(crypto::blake2b({hash.view(), bytes_of(word)})).second;
+        });
+    }
+    if (!to.empty()) record(entry.add("to", to));
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "crypto/ids.h"
+#include "daemon/api/access/audit.h"
+#include "daemon/api/access/rights.h"
+
+namespace hearsay::host {
+
+// The rights and the audit trail that all connections share.
+class LocalAccess {
+public:
+    // `api` is the configuration in force, and outlives this.
+    LocalAccess(const config::Api& api, uid_t own_user, AccountNames names, AuditTrail audit);
+
+    // By the configuration as it is now: a reload counts at once.
+    const LocalRights& rights();
+    AuditTrail& audit() { return audit_; }
+
+private:
+    const config::Api& api_;
+    uid_t own_user_;
+    AccountNames names_;
+    config::Api rights_of_;  // what they were made from
+    LocalRights rights_;
+    AuditTrail audit_;
+};
+
+// The account behind one connection: what it may do, and the record of what it does.
+class Caller {
+public:
+    // Orders and hosts that are remembered as logged; beyond it some are logged again.
+    static constexpr std::size_t kLoggedMax = 4096;
+
+    Caller(LocalAccess& access, Peer peer) : access_(access), peer_(std::move(peer)) {}
+
+    const Peer& peer() const { return peer_; }
+    // "ann", or "1000" while that is not known.
+    std::string user() const { return access_.audit().name_of(peer_.uid); }
+
+    bool may(ApiRight right, std::string_view topic = {}) const {
+        return !access_.rights().denial(peer_, right, topic);
+    }
+    bool is_service(std::string_view topic) const {
+        return access_.rights().is_service(peer_, topic);
+    }
+    // nullopt: it may. Else the attempt is logged, and this is the sentence for the reply.
+    std::optional<std::string> refuse(const ApiRequest& request, ApiRight right,
+                                      std::string_view topic = {}) const;
+    // A sentence for each part of these patterns that it is not going to get.
+    std::vector<std::string> warn_of_hidden(ApiRight right,
+                                            const std::vector<std::string>& patterns) const;
+
+    void record(const AuditEntry& entry) const { access_.audit().record(peer_, entry); }
+    // Of a run or a share. A run repeats its order until it has ended, so an order that has been
+    // sent is logged only with the words of `to` that are new for it.
+    void record_order(AuditEntry entry, ByteView order, std::vector<std::string> to,
+                      bool is_repeated);
+
+private:
+    LocalAccess& access_;
+    Peer peer_;
+    std::set<crypto::Hash> logged_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,207 @@
+#include "daemon/api/access/rights.h"
+
+#include <algorithm>
+
+#include "config/text/glob.h"
+#include "daemon/api/access/internal_names.h"
+
+namespace hearsay::host {
+namespace {
+
+using Denial = std::optional<std::string_view>;
+
+constexpr std::string_view kByPublishers =
+    "`publishers` in [api] of the configuration says who may, beside root";
+constexpr std::string_view kByAdministrators =
+    "`administrators` in [api] of the configuration says who may, beside root";
+constexpr std::string_view kByRunners =
+    "`runners` in [api] of the configuration says who may, beside root";
+constexpr std::string_view kByKeepers =
+    "`keepers` in [api] of the configuration says who may, beside root";
+constexpr std::string_view kByTopic =
+    "an [[api.topic]] table of the configuration says who may, beside root";
+constexpr std::string_view kByService = "this service account has only the rights that it needs";
+
+Denial unless(bool is_allowed, std::string_view reason) {
+    return is_allowed ? std::nullopt : Denial(reason);
+}
+
+bool is_about_runs(std::string_view topic) {
+    return topic == internal::kRunTopic || topic.starts_with(internal::kReportPrefix);
+}
+
+// It cannot publish an offer: handlers on other hosts may run as root for this host's files.
+bool is_needed_by_files(ApiRight right, std::string_view topic) {
+    using enum ApiRight;
+    if (right == publish) return topic == internal::kWholeFileTopic;
+    if (right == read || right == read_sealed || right == answer || right == get || right == set)
+        return topic == internal::kFiles;
+    return right == pin;
+}
+
+// "service*" is the pattern by which the page asks for the first two.
+bool is_shown_by_web(std::string_view key) {
+    return key == internal::kCheckerKey || key.starts_with(internal::kServicePrefix) ||
+           key == "service*" || key.starts_with(internal::kDutyPrefix);
+}
+
+}  // namespace
+
+LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names)
+    : own_user_(own_user), web_user_(names.user(kWebUser)), files_user_(names.user(kFilesUser)) {
+    const auto look_up = [&](const std::vector<std::string>& words) {
+        List list;
+        for (const std::string& word : words) {
+            const bool is_group = word.starts_with('@');
+            const std::string name = word.substr(is_group ? 1 : 0);
+            list.push_back({name, is_group, is_group ? names.group(name) : names.user(name)});
+        }
+        return list;
+    };
+    publishers_ = look_up(api.publishers);
+    administrators_ = look_up(api.administrators);
+    runners_ = look_up(api.runners);
+    keepers_ = look_up(api.keepers);
+    for (const config::Api::Topic& topic : api.topics)
+        topics_.push_back({topic.match, look_up(topic.read), look_up(topic.write)});
+    const auto end = std::chrono::steady_clock::now() + kPatience;
+    for_each_list([&](const std::string&, const List& list) {
+        for (const Entry& entry : list) entry.account.wait_until(end);
+    });
+}
+
+Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view topic) const {
+    if (is_privileged(peer) || right == ApiRight::inspect) return std::nullopt;
+    if (peer.uid == files_user_.id()) return unless(is_needed_by_files(right, topic), kByService);
+    switch (right) {
+        case ApiRight::inspect:
+            break;
+        case ApiRight::read:
+        case ApiRight::get:
+            return deny_reading(peer, right, topic);
+        case ApiRight::read_sealed:
+            return deny_sealed(peer, topic);
+        case ApiRight::publish:
+        case ApiRight::set:
+            return deny_writing(peer, right, topic);
+        case ApiRight::answer:
+            if (const auto denied = deny_writing(peer, right, topic)) return denied;
+            return deny_reading(peer, right, topic);
+        case ApiRight::administer:
+        case ApiRight::pin:
+            return unless(is_admitted(peer, administrators_), kByAdministrators);
+        case ApiRight::keep:
+            return deny_keeping(peer);
+        case ApiRight::trust:
+            return unless(is_named(peer, keepers_.empty() ? administrators_ : keepers_),
+                          "only root may, and whom `keepers` or else `administrators` in [api] of "
+                          "the configuration names");
+    }
+    return std::nullopt;
+}
+
+Denial LocalRights::deny_reading(const Peer& peer, ApiRight right, std::string_view topic) const {
+    const bool is_run = right != ApiRight::get && is_about_runs(topic);
+    if (is_run && !runners_.empty()) return unless(is_named(peer, runners_), kByRunners);
+    const Verdict verdict = by_topics(peer, &Topic::read, topic);
+    if (verdict == Verdict::denied) return kByTopic;
+    if (peer.uid != web_user_.id() || (verdict == Verdict::named && !is_run)) return std::nullopt;
+    return unless(right == ApiRight::get && is_shown_by_web(topic), kByService);
+}
+
+// No default gives it away, but for reports: who may run could ask the host for them anyway.
+Denial LocalRights::deny_sealed(const Peer& peer, std::string_view topic) const {
+    if (topic == internal::kRunTopic) return unless(is_named(peer, runners_), kByRunners);
+    if (is_about_runs(topic)) return denial(peer, ApiRight::answer, topic);
+    return unless(by_topics(peer, &Topic::read, topic) == Verdict::named, kByTopic);
+}
+
+// A table such as `match = "*"` can take the right to run away, but never gives it.
+Denial LocalRights::deny_writing(const Peer& peer, ApiRight right, std::string_view topic) const {
+    const bool is_run = right != ApiRight::set && is_about_runs(topic);
+    if (is_run && !runners_.empty()) return unless(is_named(peer, runners_), kByRunners);
+    const Verdict verdict = by_topics(peer, &Topic::write, topic);
+    if (verdict == Verdict::denied) return kByTopic;
+    if (verdict == Verdict::named && !is_run) return std::nullopt;
+    // Who announces the key of this host's service could fetch its sealed files.
+    if (right == ApiRight::set && topic == internal::kFiles)
+        return "that key belongs to hearsay-files";
+    return unless(is_admitted(peer, publishers_), kByPublishers);
+}
+
+// The keeper key grants roles, so who may not even publish does not get it by a default.
+Denial LocalRights::deny_keeping(const Peer& peer) const {
+    if (!keepers_.empty()) return unless(is_named(peer, keepers_), kByKeepers);
+    if (!is_admitted(peer, administrators_)) return kByAdministrators;
+    if (!administrators_.empty()) return std::nullopt;
+    if (!is_admitted(peer, publishers_)) return kByPublishers;
+    return unless(is_admitted(peer, runners_), kByRunners);
+}
+
+bool LocalRights::is_named(const Peer& peer, const List& list) const {
+    const bool counts_groups = peer.uid != web_user_.id();
+    return std::ranges::any_of(list, [&](const Entry& entry) {
+        const std::optional<id_t> id = entry.account.id();
+        if (!id) return false;
+        if (!entry.is_group) return *id == peer.uid;
+        return counts_groups && (*id == peer.gid || std::ranges::count(peer.groups, *id) > 0);
+    });
+}
+
+bool LocalRights::is_admitted(const Peer& peer, const List& list) const {
+    return list.empty() ? peer.uid != web_user_.id() : is_named(peer, list);
+}
+
+// Every table that matches and has the list must name the peer.
+LocalRights::Verdict LocalRights::by_topics(const Peer& peer, List Topic::*list,
+                                            std::string_view topic) const {
+    Verdict verdict = Verdict::silent;
+    for (const Topic& table : topics_) {
+        if ((table.*list).empty() || !config::glob_matches(table.match, topic)) continue;
+        if (!is_named(peer, table.*list)) return Verdict::denied;
+        verdict = Verdict::named;
+    }
+    return verdict;
+}
+
+bool LocalRights::is_service(const Peer& peer, std::string_view topic) const {
+    return is_privileged(peer) || (topic == internal::kFiles && peer.uid == files_user_.id());
+}
+
+std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight right,
+                                                    std::string_view pattern) const {
+    std::vector<std::string> hidden;
+    for (const Topic& table : topics_)
+        if (config::glob_matches(pattern, table.match) && denial(peer, right, table.match))
+            hidden.push_back(table.match);
+    return hidden;
+}
+
+void LocalRights::for_each_list(
+    const std::function<void(const std::string&, const List&)>& visit) const {
+    visit("api.publishers", publishers_);
+    visit("api.administrators", administrators_);
+    visit("api.runners", runners_);
+    visit("api.keepers", keepers_);
+    for (const Topic& table : topics_) {
+        visit("api.topic " + table.match + ", read", table.read);
+        visit("api.topic " + table.match + ", write", table.write);
+    }
+}
+
+std::vector<std::string> LocalRights::problems() const {
+    std::vector<std::string> problems;
+    for_each_list([&](const std::string& key, const List& list) {
+        for (const Entry& entry : list) {
+            if (entry.account.id()) continue;
+            const std::string who = (entry.is_group ? "group " : "user ") + entry.name;
+            std::string& problem = problems.emplace_back(key + ": ");
+            problem += entry.account.is_answered()
+                           ? "there is no " + who + " on this host"
+                           : "the user directory has not said yet who the " + who + " is";
+        }
+    });
+    return problems;
+}
+
+}  // namespace hearsay::host

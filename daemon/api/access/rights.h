@@ -1,0 +1,99 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/settings/config.h"
+#include "daemon/api/access/account.h"
+#include "daemon/api/lines/request.h"
+
+namespace hearsay::host {
+
+// Who is at the other end of a connection, as the kernel says.
+struct Peer {
+    uid_t uid = 0;
+    gid_t gid = 0;
+    std::vector<gid_t> groups;  // supplementary
+    pid_t pid = 0;
+};
+
+// What the system knows under a name; replaced in tests.
+struct AccountNames {
+    std::function<Account(const std::string&)> user;
+    std::function<Account(const std::string&)> group;
+
+    static AccountNames of_system() { return {Account::of_user, Account::of_group}; }
+};
+
+// The users of hearsay-web and hearsay-files, which listen on TCP. They are in the socket's group
+// only to reach it, so neither an empty list nor a group gives them anything.
+inline constexpr const char* kWebUser = "_hearsay-web";
+inline constexpr const char* kFilesUser = "_hearsay-files";
+
+// What each local account may do, by [api] of the configuration. docs/ACCESS-CONTROL.md has the
+// rules as a table. Root and the daemon's own user may do everything.
+//
+// Names are looked up once, when it is made, and nothing waits for long: what a directory server
+// answers later counts from then on.
+class LocalRights {
+public:
+    static constexpr auto kPatience = std::chrono::milliseconds(100);
+
+    LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names);
+
+    // The one place that decides. nullopt: allowed; else the reason, for people. `topic` is a
+    // topic, the key of a value, or a pattern of either, which is judged by its own text.
+    std::optional<std::string_view> denial(const Peer& peer, ApiRight right,
+                                           std::string_view topic) const;
+    // Whether it is an account that hearsay's own service for that topic runs as.
+    bool is_service(const Peer& peer, std::string_view topic) const;
+    // The patterns of [[api.topic]] that lie within `pattern` and are denied.
+    std::vector<std::string> hidden_within(const Peer& peer, ApiRight right,
+                                           std::string_view pattern) const;
+    // What is wrong with entries, in words: "api.runners: there is no user ann on this host".
+    std::vector<std::string> problems() const;
+
+private:
+    struct Entry {
+        std::string name;
+        bool is_group;
+        Account account;
+    };
+    using List = std::vector<Entry>;
+    struct Topic {
+        std::string match;
+        List read;
+        List write;
+    };
+    enum class Verdict { silent, named, denied };
+
+    bool is_privileged(const Peer& peer) const { return peer.uid == 0 || peer.uid == own_user_; }
+    bool is_named(const Peer& peer, const List& list) const;
+    // An empty list admits everybody but the web user.
+    bool is_admitted(const Peer& peer, const List& list) const;
+    Verdict by_topics(const Peer& peer, List Topic::*list, std::string_view topic) const;
+    std::optional<std::string_view> deny_reading(const Peer& peer, ApiRight right,
+                                                 std::string_view topic) const;
+    std::optional<std::string_view> deny_sealed(const Peer& peer, std::string_view topic) const;
+    std::optional<std::string_view> deny_writing(const Peer& peer, ApiRight right,
+                                                 std::string_view topic) const;
+    std::optional<std::string_view> deny_keeping(const Peer& peer) const;
+    // Calls `visit(key, list)` for each list.
+    void for_each_list(const std::function<void(const std::string&, const List&)>& visit) const;
+
+    uid_t own_user_;
+    Account web_user_;
+    Account files_user_;
+    List publishers_;
+    List administrators_;
+    List runners_;
+    List keepers_;
+    std::vector<Topic> topics_;
+};
+
+}  // namespace hearsay::host

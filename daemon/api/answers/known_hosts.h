@@ -1,0 +1,75 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/api/answers/reply.h"
+#include "daemon/node/commands.h"
+
+namespace hearsay::host {
+
+// Every host that this one has heard of: members, those seen in the last 30 days, and those that
+// the keeper has decided on. The one place where a typed word becomes the key of a recipient or of
+// the subject of a decision.
+//
+// Any host can call itself anything, so a name counts only in this order:
+//   1. A host that waits for admission or is banned has no name, except to be accepted or banned.
+//   2. A host that has renamed itself loses to one for which the keeper has signed that name.
+//   3. A living host wins over an offline one, as after a reinstall, with a warning that has both
+//      keys.
+class KnownHosts {
+public:
+    struct Host {
+        enum class Source {
+            member,
+            remembered,  // offline, and expected back
+            replaced,    // offline, and another host has taken its name since
+            listed,      // known from the keeper alone
+        };
+        gossip::MemberSnapshot member;
+        Source source = Source::member;
+        gossip::Standing standing = gossip::Standing::in;
+        std::string label = {};  // labels.h
+        std::string listed_name = {};
+        std::vector<std::string> roles = {};
+        bool is_decided = false;  // the keeper key has admitted or banned it
+
+        bool is_in() const { return standing == gossip::Standing::in; }
+    };
+    enum class Use {
+        live,    // a message or question for members
+        kept,    // a kept message: also hosts that are expected back
+        grant,   // a role: also hosts that only the keeper knows
+        revoke,  // the end of a role: also hosts that are not admitted
+        accept,  // likewise; of namesakes the one that is not admitted yet
+        ban,     // likewise; of namesakes the one that is not banned yet
+    };
+    // A host, or why those that the word fits will not do; neither: it fits none.
+    struct Found {
+        const Host* host = nullptr;
+        std::optional<ApiError> error = std::nullopt;
+    };
+
+    explicit KnownHosts(const NodeCommands& target);
+
+    // Members first, in their order.
+    const std::vector<Host>& all() const { return hosts_; }
+    bool is_role(std::string_view word) const;
+    Found find(const std::string& word, Use use, std::vector<std::string>& warnings) const;
+    // Only by what the host cannot choose itself: its key, or a name that the keeper has signed.
+    Found find_proved(const std::string& word) const;
+
+private:
+    using Hosts = std::vector<const Host*>;
+
+    Host& add(const gossip::MemberSnapshot& member, Host::Source source);
+    Hosts matching(const std::string& word) const;
+
+    std::vector<Host> hosts_;
+    std::map<crypto::NodeId, std::size_t> index_;
+    gossip::KeepingSnapshot keeping_;
+};
+
+}  // namespace hearsay::host

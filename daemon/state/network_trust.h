@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+
+namespace hearsay::host {
+
+// Whether the roles and names of the present network count for what root has granted on this host.
+// Whoever makes a network decides who has its roles, so a grant holds only for the network that it
+// was made in, or one that root has chosen since (docs/decisions/0051).
+struct NetworkTrust {
+    bool is_pinned = false;  // a service has granted something
+    // The account that has changed the network or its keeper since, though it may not move grants.
+    // Empty: none has.
+    std::string changed_by;
+
+    bool operator==(const NetworkTrust&) const = default;
+};
+
+}  // namespace hearsay::host

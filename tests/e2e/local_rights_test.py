@@ -1,0 +1,171 @@
+"""What local accounts may do at real daemons, who is meant by a name, and what is logged of it."""
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from support.api import Refused
+from support.harness import Case, alive
+from support.waiting import eventually
+
+ACCOUNTS = {"ann": 61001, "bob": 61002, "_hearsay-web": 61003, "_hearsay-files": 61004}
+
+
+@contextlib.contextmanager
+def api_as(user, daemon):
+    """A connection that the kernel reports as that user's."""
+    for path in (daemon.folder.parent, daemon.folder, daemon.folder / "api"):
+        path.chmod(0o777)
+    os.seteuid(ACCOUNTS[user])
+    try:
+        api = daemon.api()
+    finally:
+        os.seteuid(0)
+    with api:
+        yield api
+
+
+def call_as(user, daemon, op, payload=None, **keys):
+    with api_as(user, daemon) as api:
+        return api.call(op, payload, **keys)
+
+
+def key_of(daemon):
+    return daemon.call("key")["node"]
+
+
+def rules_of(daemon):
+    return {host["id"]: host for host in daemon.call("network.rules")["hosts"]}
+
+
+class Rights(Case):
+    def assert_forbidden(self, user, daemon, op, payload=None, **keys):
+        with self.assertRaises(Refused, msg=f"{user}: {op}") as caught:
+            call_as(user, daemon, op, payload, **keys)
+        self.assertEqual(caught.exception.code, "forbidden")
+
+    def test_service_accounts_neither_administer_nor_read_runs(self):
+        alpha, = self.network_of("alpha", config='publishers = ["_hearsay-files", "ann"]\n[discovery]\nbeacon = false\n')
+        alpha.call("publish", b"{}\nsecret\0", topic="hearsay/run", lifetime=86400)
+        for user in ("_hearsay-files", "_hearsay-web"):
+            self.assert_forbidden(user, alpha, "network.token")
+            self.assert_forbidden(user, alpha, "network.keeper", step="export")
+            self.assert_forbidden(user, alpha, "network.role", member="alpha", name="ops")
+            self.assert_forbidden(user, alpha, "ask", b"", topic="hearsay/run")
+            self.assert_forbidden(user, alpha, "subscribe", topics=["*"], since=60)
+            self.assertIsNone(call_as(user, alpha, "kept", payloads=True)["kept"][0]["payload_base64"])
+        self.assertIsNotNone(call_as("ann", alpha, "kept", payloads=True)["kept"][0]["payload_base64"])
+        self.assertRegex(alpha.log, r"audit: user=_hearsay-files uid=61004 pid=\d+ op=network.token result=forbidden")
+
+    def test_who_may_not_publish_does_not_get_the_keeper_key(self):
+        alpha, = self.network_of("alpha", config='publishers = ["ann"]\n[discovery]\nbeacon = false\n')
+        self.assert_forbidden("bob", alpha, "network.keeper", step="export")
+        self.assertIn("token", call_as("ann", alpha, "network.keeper", step="export"))
+
+    def test_a_wildcard_takes_no_run_and_a_held_key_is_not_overwritten(self):
+        alpha, = self.network_of("alpha")
+        with api_as("ann", alpha) as wildcard, alpha.api() as asker:
+            wildcard.call("answer", topics=["*"])
+            asker.call("ask", b"", topic="hearsay/run", timeout=2)
+            self.assertEqual(asker.next_event("answer")[0]["status"], "nobody")
+            asker.call("set", key="services", value="{}", while_connected=True)
+            done = alpha.command("set", "services", "x")
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("would overwrite it", done.stderr)
+
+    def test_every_host_logs_who_decided_what_at_any_level(self):
+        alpha, web = self.network_of("alpha", "web1", config='[log]\nlevel = "error"\n')
+        token = call_as("ann", alpha, "network.token")["token"]
+        recovery = call_as("ann", alpha, "network.keeper", step="export")["token"]
+        for role in ("ops", "db"):
+            call_as("ann", alpha, "network.role", member="web1", name=role)
+        self.assertIn(f"user=ann uid=61001 pid={os.getpid()} op=network.role member=web1 name=db host=web1 "
+                      f"key={key_of(web)} result=ok", alpha.log)
+        decided = rf"audit: the keeper has decided for web1 \({key_of(web)[:16]}\): roles.*ops.* user ann\)"
+        eventually(lambda: len(re.findall(decided, web.log)) == 2, "both decisions in the log of web1")
+        for secret in (token, recovery):
+            self.assertNotIn(secret[-20:], alpha.log + web.log)
+
+    def test_grants_stay_suspended_over_a_crash_and_a_damaged_file(self):
+        alpha, = self.network_of("alpha")
+
+        def untrusted():
+            return alpha.call("network.rules").get("untrusted", "")
+
+        alpha.call("network.pin")
+        call_as("ann", alpha, "network.leave")
+        eventually(lambda: not alpha.call("network.show")["leaving"], "it has left")
+        call_as("ann", alpha, "network.create", name="mine")
+        alpha.stop(signal.SIGKILL)
+        alpha.start().call("network.pin")
+        self.assertIn("the user ann", untrusted())
+        self.assertIn("network trust", alpha.command("status").stdout)
+        self.assert_forbidden("ann", alpha, "network.trust")
+        alpha.call("network.trust")
+        alpha.stop(signal.SIGKILL)
+        alpha.start()
+        self.assertEqual(untrusted(), "")
+        alpha.stop()
+        (alpha.state / "trust").write_text("")
+        alpha.start()
+        self.assertIn("network trust", untrusted())
+
+    def test_a_namesake_gets_nothing_in_silence(self):
+        alpha, real = self.network_of("alpha", "db1")
+        old_token, real_key = alpha.call("network.token")["token"], key_of(real)
+        alpha.call("network.invite")
+        real.stop()
+        other = self.daemon("other")
+        other.name = "db1"
+        other.write_config()
+        other.start().call("network.join", token=old_token, seeds=[alpha.address()])
+        other_key = key_of(other)
+        eventually(lambda: rules_of(alpha).get(other_key, {}).get("name") == "db1", "the namesake waits")
+        done = alpha.command("publish", "--to", "db1", "t", "x")
+        self.assertRegex(done.stderr, f"db1 means the host {real_key[:16]} .offline.*not {other_key[:16]}")
+        for daemon in (alpha, other):  # they forget the member, and must not forget the host
+            daemon.stop()
+        alpha.start().call("connect", address=other.start().address())
+        eventually(lambda: "db1" in alive(alpha), "the namesake is back")
+
+        done = alpha.command("publish", "--to", "db1", "t", "x")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(real_key[:16], done.stderr)
+        self.assertEqual(alpha.call("publish", b"x", topic="t", to=["db1"], lifetime=86400)["away_ids"], [real_key])
+
+        alpha.call("network.accept", member=other_key)
+        for words in (("publish", "--to", "db1", "--lifetime", "1d", "t", "x"), ("network", "role", "ops", "db1")):
+            done = alpha.command(*words)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertRegex(done.stderr, f"warning: db1 means the host {other_key[:16]}.*not {real_key[:16]}")
+
+    def test_a_change_of_role_names_the_commands_that_wait(self):
+        alpha, web = self.network_of("alpha", "web1")
+        web.stop()
+        order = alpha.call("publish", b"{}\nid\0", topic="hearsay/run", to=["web1"], lifetime=86400)["message"]
+        self.assertRegex(alpha.command("network", "role", "ops", "alpha").stderr, f"waits for web1.*withdraw {order}")
+
+
+def run_with_accounts():
+    """Again, in a mount namespace whose /etc/passwd has the accounts."""
+    if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+        print("skipped: other accounts take root and a mount namespace")
+        return 77
+    with tempfile.NamedTemporaryFile("w") as passwd:
+        passwd.write("".join(f"{name}:x:{uid}:{uid}::/:/bin/false\n" for name, uid in ACCOUNTS.items()))
+        passwd.write(pathlib.Path("/etc/passwd").read_text())
+        passwd.flush()
+        return subprocess.run(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/passwd; exec "$@"',
+                               passwd.name, sys.executable, *sys.argv], check=False,
+                              env={**os.environ, "HEARSAY_HAS_ACCOUNTS": "1"}).returncode
+
+
+if __name__ == "__main__":
+    if "HEARSAY_HAS_ACCOUNTS" not in os.environ:
+        sys.exit(run_with_accounts())
+    unittest.main()

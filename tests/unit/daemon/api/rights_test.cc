@@ -1,0 +1,369 @@
+#include <set>
+
+#include "crypto/ids.h"
+#include "tests/catch.h"
+#include "tests/unit/daemon/api/accounts_fixture.h"
+
+// Which local account may do what, and what is logged of it.
+namespace hearsay::host {
+namespace {
+
+// Who may in each of the configurations below, beside root and the daemon's user: a(nn), b(ob), the
+// w(eb) account and the f(iles) account.
+using Allowed = std::array<std::string_view, 7>;
+
+std::array<config::Api, 7> configurations() {
+    std::array<config::Api, 7> all;  // the first is the default
+    all[1].publishers = {"bob"};
+    all[2].administrators = {"bob"};
+    all[3].administrators = all[3].keepers = all[3].runners = {"root"};  // config harden
+    all[4].publishers = all[4].administrators = {"ann"};
+    all[4].runners = all[4].keepers = {"bob"};
+    all[5].publishers = {"ann"};
+    all[5].topics = {{"db/*", {"bob"}, {"bob"}}, {"hearsay/r*", {}, {"bob"}}};
+    all[6].publishers = {kWebUser, kFilesUser, "@hearsay"};
+    all[6].administrators = all[6].runners = {kFilesUser, "@hearsay"};
+    return all;
+}
+
+constexpr Allowed kAnybody{"abwf", "abwf", "abwf", "abwf", "abwf", "abwf", "abwf"};
+constexpr Allowed kReaders{"ab", "ab", "ab", "ab", "ab", "ab", "ab"};
+constexpr Allowed kPublishers{"ab", "b", "ab", "ab", "a", "a", "abw"};
+constexpr Allowed kAnswerers{"ab", "b", "ab", "ab", "a", "a", "ab"};
+constexpr Allowed kRunners{"ab", "b", "ab", "", "b", "", "ab"};
+constexpr Allowed kRunReaders{"ab", "ab", "ab", "", "b", "ab", "ab"};
+constexpr Allowed kAdministrators{"ab", "ab", "b", "", "a", "ab", "ab"};
+constexpr Allowed kKeepers{"ab", "b", "b", "", "b", "a", "ab"};
+constexpr Allowed kDbReaders{"ab", "ab", "ab", "ab", "ab", "b", "ab"};
+constexpr Allowed kDbWriters{"ab", "b", "ab", "ab", "a", "b", "abw"};
+constexpr Allowed kFilesReaders{"abf", "abf", "abf", "abf", "abf", "abf", "abf"};
+
+struct RightsRow {
+    std::string_view op;
+    std::string_view arguments;
+    Allowed allowed;
+};
+
+constexpr RightsRow kRightsRows[] = {
+    {"publish", R"("topic":"t","size":0)", kPublishers},
+    {"publish", R"("topic":"db/x","size":0)", kDbWriters},
+    {"publish", R"("topic":"hearsay/run","size":0,"lifetime":86400)", kRunners},
+    {"publish", R"("topic":"hearsay/ran/1","size":0)", kRunners},
+    {"publish", R"("topic":"hearsay/files","size":0)", kPublishers},
+    {"publish",
+     R"("topic":"hearsay/files/whole","size":0)",
+     {"abf", "bf", "abf", "abf", "af", "af", "abwf"}},
+    {"publish.sealed", R"("topic":"t","to":["alpha"],"size":0)", kPublishers},
+    {"publish.sealed", R"("topic":"hearsay/run","to":["alpha"],"size":0)", kRunners},
+    {"ask", R"("topic":"t","size":0)", kPublishers},
+    {"ask", R"("topic":"hearsay/run","size":0)", kRunners},
+    {"ask", R"("topic":"hearsay/links","size":0)", kAnybody},
+    {"ask.sealed", R"("topic":"hearsay/run","to":["alpha"],"size":0)", kRunners},
+    {"ask.sealed", R"("topic":"hearsay/links","to":["alpha"],"size":0)", kPublishers},
+    {"recipients", R"("to":["alpha"])", kAnybody},
+    {"reply", R"("question":"none","size":0)", kAnybody},
+    {"answer", R"("topics":["t"])", kAnswerers},
+    {"answer", R"("topics":["t","hearsay/run"])", {"ab", "b", "ab", "", "", "", "ab"}},
+    {"answer", R"("topics":["hearsay/files"])", {"abf", "bf", "abf", "abf", "af", "af", "abf"}},
+    {"subscribe", R"("topics":["*"])", kReaders},
+    {"subscribe", R"("topics":["t","db/*"])", kDbReaders},
+    {"subscribe", R"("topics":["hearsay/run"])", kRunReaders},
+    {"subscribe", R"("topics":["hearsay/ran/*"])", kRunReaders},
+    {"subscribe", R"("topics":["hearsay/files"])", kFilesReaders},
+    {"unsubscribe", "", kAnybody},
+    {"confirm", R"("message":"m")", kAnybody},
+    {"events", "", kAnybody},
+    {"set", R"("key":"k","value":"v")", kPublishers},
+    {"set", R"("key":"db/k","value":"v")", kDbWriters},
+    {"set", R"("key":"hearsay/files","value":"v")", {"f", "f", "f", "f", "f", "f", "f"}},
+    {"unset", R"("key":"db/k")", kDbWriters},
+    {"get", "", kAnybody},
+    {"get", R"("keys":["k"])", kReaders},
+    {"get", R"("keys":["db/k"])", kDbReaders},
+    {"get", R"("keys":["hearsay/files"])", kFilesReaders},
+    {"get", R"("keys":["service*","duty/*"])", {"abw", "abw", "abw", "abw", "abw", "abw", "abw"}},
+    {"kept", R"("payloads":true)", kAnybody},
+    {"withdraw", R"("message":"000000")", kRunners},
+    {"ping", "", kAnybody},
+    {"version", "", kAnybody},
+    {"status", "", kAnybody},
+    {"members", "", kAnybody},
+    {"links", "", kAnybody},
+    {"key", "", kAnybody},
+    {"topics", "", kAnybody},
+    {"config.show", "", kAnybody},
+    {"doctor", "", kAnybody},
+    {"tags", "", kAnybody},
+    {"tags.set", R"("tags":["a=b"])", kAdministrators},
+    {"tags.remove", R"("tags":["a"])", kAdministrators},
+    {"member.ping", R"("member":"alpha")", kAnybody},
+    {"member.forget", R"("member":"alpha")", kAdministrators},
+    {"connect", R"("address":"h")", kAdministrators},
+    {"disconnect", R"("member":"alpha")", kAdministrators},
+    {"reload", "", kAdministrators},
+    {"leave", "", kAdministrators},
+    {"network.show", "", kAnybody},
+    {"network.rules", "", kAnybody},
+    {"network.pin", "", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
+    {"network.trust", "", {"", "", "b", "", "b", "", "ab"}},
+    {"network.create", R"("name":"n")", kKeepers},
+    {"network.open", R"("name":"n")", kKeepers},
+    {"network.join", R"("token":"t")", kKeepers},
+    {"network.token", "", kKeepers},
+    {"network.leave", "", kKeepers},
+    {"network.rotate", R"("step":"add")", kKeepers},
+    {"network.secret", R"("step":"offer")", kKeepers},
+    {"network.ban", R"("member":"alpha")", kKeepers},
+    {"network.accept", R"("member":"alpha")", kKeepers},
+    {"network.role", R"("member":"alpha","name":"ops")", kKeepers},
+    {"network.allow", R"("topic":"t","roles":[])", kKeepers},
+    {"network.invite", "", kKeepers},
+    {"network.keeper", "", kAnybody},
+    {"network.keeper", R"("step":"export")", kKeepers},
+    {"network.keeper", R"("step":"create")", kKeepers},
+    {"network.keeper", R"("step":"import","keeper":"k")", kKeepers},
+};
+
+// A host that keeps an order of its own, with the payload "id".
+struct RightsFixture : AccountsFixture {
+    RightsFixture() {
+        order.publisher = target.node_status.id;
+        order.topic = "hearsay/run";
+        order.payload = bytes_of("id");
+        target.node_kept = {{&order, false, false, true}};
+    }
+    bool sees_order(const std::string& user) {
+        const Json reply = as(user).ask(R"({"op":"kept","payloads":true})");
+        return !reply["kept"][0]["payload_base64"].is_null();
+    }
+    gossip::KeptMessage order;
+};
+
+TEST_CASE("every operation has a row of who may use it", "[rights]") {
+    for (const ApiOperation& op : Conversation::operations()) {
+        CAPTURE(op.name);
+        CHECK(std::ranges::count(kRightsRows, op.name, &RightsRow::op) > 0);
+    }
+}
+
+TEST_CASE("each account may do what the table says, in each configuration", "[rights]") {
+    const std::pair<const char*, char> users[] = {{"root", 0},  {"_hearsay", 0}, {"ann", 'a'},
+                                                  {"bob", 'b'}, {kWebUser, 'w'}, {kFilesUser, 'f'}};
+    const auto all = configurations();
+    for (std::size_t column = 0; column < all.size(); ++column) {
+        RightsFixture f;
+        f.api() = all[column];
+        for (const RightsRow& row : kRightsRows)
+            for (const auto& [user, letter] : users) {
+                std::string line = R"({"op":")";
+                line.append(row.op).append(row.arguments.empty() ? "\"" : "\",");
+                line.append(row.arguments).append("}");
+                CAPTURE(column, line, user);
+                const std::size_t effects = f.target.calls.size() + f.target.published.size();
+                const std::string code = f.as(user).refusal(line);
+                const bool is_allowed =
+                    letter == 0 || row.allowed[column].find(letter) != line.npos;
+                if (row.op != "confirm") CHECK(code != "bad_request");  // no row passes by a typo
+                CHECK((code != "forbidden") == is_allowed);
+                if (!is_allowed)
+                    CHECK(f.target.calls.size() + f.target.published.size() == effects);
+                f.clients.clear();
+                f.hub.access().audit().end_interval();
+            }
+    }
+}
+
+TEST_CASE("a wildcard gets only what its account may read, live, replayed and kept", "[rights]") {
+    RightsFixture f;
+    f.api().topics = {{"db/*", {"bob"}, {}}};
+    f.api().runners = {"bob"};
+    f.target.stored = {{"db/password", "old"}, {"hearsay/run", "id"}, {"news", "stored"}};
+    auto& live = f.as("ann");
+    const Json reply = live.ask(R"({"op":"subscribe","topics":["*"]})");
+    CHECK_THAT(reply["warnings"][0].get<std::string>(), Catch::StartsWith("db/* is left out"));
+    for (const char* topic : {"db/password", "hearsay/run", "news"}) f.arrive(topic, "", {});
+    const auto arrived = live.take();
+    REQUIRE(arrived.size() == 1);
+    CHECK(arrived[0]["topic"] == "news");
+
+    auto& late = f.as("ann");
+    late.conversation.receive(bytes_of(R"({"op":"subscribe","topics":["*"],"since":60})"
+                                       "\n"));
+    const auto replayed = late.take();
+    REQUIRE(replayed.size() == 2);
+    CHECK(replayed[1]["payload"] == "stored");
+
+    CHECK(f.sees_order("bob"));
+    CHECK_FALSE(f.sees_order("ann"));
+    f.api().runners.clear();
+    CHECK(f.sees_order("ann"));
+    CHECK_FALSE(f.sees_order(kWebUser));
+    CHECK_FALSE(f.sees_order(kFilesUser));
+
+    f.api().topics[0].read = {"ann"};  // a reload counts for open connections
+    f.arrive("db/password", "", {});
+    CHECK(live.take().size() == 1);
+}
+
+TEST_CASE("values are listed and watched only by who may read them", "[rights]") {
+    AccountsFixture f;
+    f.api().topics = {{"db/*", {"bob"}, {}}};
+    auto& watcher = f.as("ann");
+    watcher.ask(R"({"op":"get","watch":true})");
+    for (const std::string key : {"db/password", "service/web", "service-password"})
+        f.as("root").ask(R"({"op":"set","value":"v","key":")" + key + "\"}");
+    watcher.conversation.tell_values();
+    CHECK(watcher.take().size() == 2);
+    CHECK(f.as("bob").ask(R"({"op":"get"})")["values"].size() == 3);
+    const Json shown = f.as(kWebUser).ask(R"({"op":"get","keys":["service*"]})")["values"];
+    REQUIRE(shown.size() == 1);
+    CHECK(shown[0]["key"] == "service/web");
+}
+
+TEST_CASE("no other program takes the questions of hearsay's own services", "[rights]") {
+    const auto [topic, user] =
+        GENERATE(std::pair<std::string, std::string>("hearsay/run", "root"),
+                 std::pair<std::string, std::string>("hearsay/files", kFilesUser));
+    AccountsFixture f;
+    auto& wildcard = f.as("root");
+    CHECK_FALSE(wildcard.ask(R"({"op":"answer","topics":["*"]})").contains("warnings"));
+    CHECK(f.as("ann").ask(R"({"op":"answer","topics":["hearsay/*"]})")["warnings"].size() == 2);
+    f.arrive(topic, "", AccountsFixture::question());
+    CHECK(f.target.published.at(0).letter->outcome == gossip::Letter::Outcome::nobody);
+
+    const std::string answer = R"({"op":"answer","topics":[")" + topic + "\"]}";
+    auto& rival = f.as("ann");
+    auto& service = f.as(user);
+    rival.ask(answer);
+    service.ask(answer);
+    for (int i = 0; i < 4; ++i) f.arrive(topic, "", AccountsFixture::question());
+    CHECK(service.take().size() == 4);
+    CHECK(rival.take().empty());
+    CHECK(wildcard.take().empty());
+}
+
+TEST_CASE("a key that a service maintains is not set behind its back", "[rights]") {
+    AccountsFixture f;
+    auto& person = f.as("root");
+    const std::string by_hand = R"({"op":"set","key":"services","value":"x"})";
+    CHECK_THAT(person.ask(by_hand)["warnings"][0].get<std::string>(),
+               Catch::Contains("overwritten"));
+
+    const std::string hold = R"({"op":"set","key":"services","value":"{}","while_connected":true})";
+    CHECK(f.as("ann").refusal(hold).empty());
+    auto& checker = f.as("root");
+    CHECK(checker.refusal(hold).empty());
+    const std::string offer = R"({"op":"set","key":"service/web","value":"{\"run\":\"r\"}"})";
+    CHECK(checker.refusal(offer).empty());
+    CHECK(checker.refusal(offer).empty());
+    CHECK(person.refusal(by_hand) == "reserved");
+    CHECK(person.refusal(R"({"op":"unset","key":"services"})") == "reserved");
+    CHECK(person.refusal(R"({"op":"set","key":"service/web","value":"{}"})") == "reserved");
+    CHECK(person.refusal(R"({"op":"set","key":"service/db","value":"{}"})").empty());
+    CHECK(f.as("ann").refusal(hold) == "reserved");
+    CHECK(f.target.own_values["services"].text == "{}");
+}
+
+TEST_CASE("grants are suspended when a plain member changes a pinned network", "[rights]") {
+    AccountsFixture f;
+    const std::string create = R"({"op":"network.create","name":"mine"})";
+    const auto is_trusted = [&] {
+        return !f.as("bob").ask(R"({"op":"network.rules"})").contains("untrusted");
+    };
+    f.as("ann").ask(create);
+    f.as(kFilesUser).ask(R"({"op":"network.pin"})");
+    CHECK(is_trusted());
+    f.as("ann").ask(R"({"op":"network.join","token":"the same"})");
+    CHECK(is_trusted());
+
+    f.target.calls.clear();
+    f.as("ann").ask(create);
+    CHECK(f.target.calls == std::vector<std::string>{"trust ann", "create mine"});
+    CHECK_THAT(f.audit.back(), Catch::EndsWith("grants=suspended result=ok"));
+    f.as("root").ask(R"({"op":"network.pin"})");
+    f.as("root").ask(R"({"op":"network.join","token":"the same"})");
+    CHECK_THAT(f.as("bob").ask(R"({"op":"network.rules"})")["untrusted"].get<std::string>(),
+               Catch::Contains("ann") && Catch::Contains("network trust"));
+
+    SECTION("until root trusts it") { f.as("root").ask(R"({"op":"network.trust"})"); }
+    SECTION("until a listed administrator chooses a network") {
+        f.api().administrators = {"bob"};
+        f.as("bob").ask(create);
+    }
+    CHECK(is_trusted());
+}
+
+TEST_CASE("a network is not changed if its grants cannot be suspended on disk", "[rights]") {
+    AccountsFixture f;
+    f.target.node_trust.is_pinned = true;
+    f.target.trust_error = refusals::kCannotWriteState;
+    CHECK(f.as("ann").refusal(R"({"op":"network.leave"})") == refusals::kCannotWriteState.code);
+    CHECK(f.target.calls == std::vector<std::string>{"trust ann"});
+}
+
+TEST_CASE("privileged requests are logged with user, subject and result", "[audit]") {
+    AccountsFixture f;
+    const std::string key = crypto::to_text(f.add_member("db1"));
+    auto& ann = f.as("ann");
+    ann.ask(R"({"op":"status"})");
+    ann.ask(R"({"op":"publish","topic":"t","size":0})");
+    ann.ask(R"({"op":"network.role","member":"db1","name":"ops","on":false})");
+    ann.ask(R"({"op":"network.keeper","step":"export"})");
+    ann.ask(R"({"op":"network.ban","member":"x result=ok\nuser=root"})");
+    ann.ask(R"({"op":"network.join","token":"abc"})");
+    ann.ask(R"({"op":"network.keeper","step":"import","keeper":"abc"})");
+    ann.ask(R"({"op":"network.create","name":" HEARSAY1-abc"})");
+    const std::string who = "user=ann uid=1000 pid=4711 op=network.";
+    CHECK(f.audit ==
+          std::vector<std::string>{
+              who + "role member=db1 name=ops on=false host=db1 key=" + key + " result=ok",
+              who + "keeper step=export result=ok",
+              who + R"(ban member="x result=ok\nuser=root" result=no_such_member)",
+              who + "join result=ok", who + "keeper step=import result=ok",
+              who + "create name=(secret) result=ok"});
+}
+
+TEST_CASE("a run is logged once for each host, and without its arguments", "[audit]") {
+    using namespace std::string_literals;
+    AccountsFixture f;
+    const std::string db1 = crypto::to_text(f.add_member("db1"));
+    const std::string db2 = crypto::to_text(f.add_member("db2"));
+    auto& ann = f.as("ann");
+    const auto send = [&](const std::string& op, const std::string& topic, const Json& to,
+                          const std::string& payload) {
+        ann.ask(Json{{"op", op}, {"topic", topic}, {"to", to}, {"size", payload.size()}}.dump(),
+                payload);
+    };
+    // The step does not matter: a target might read that line in another way.
+    const std::string order = "{\"step\":\"look\",\"run\":\"abcdef\"}\npasswd\0secret\0"s;
+    send("ask", "hearsay/run", {"db1"}, "{\"step\":\"look\",\"run\":\"abcdef\"}\n");
+    send("ask", "hearsay/run", {"db1"}, order);
+    send("ask", "hearsay/run", {"db1"}, order);
+    send("ask", "hearsay/run", {"db1", "db2"}, order);
+    send("ask", "hearsay/run", {"db1"}, "{\"step\":\"stop\",\"run\":\"abcdef\"}\n");
+    send("publish", "hearsay/files", Json::array(), R"({"a":{"name":"b"},"name":"lab.img"})");
+    send("publish", "hearsay/files", {"db1"}, R"({"name":"lab.img","remove":true})");
+    const std::string who = "user=ann uid=1000 pid=4711 op=";
+    CHECK(f.audit ==
+          std::vector<std::string>{who + "run run=abcdef program=passwd to=" + db1 + " result=ok",
+                                   who + "run run=abcdef program=passwd to=" + db2 + " result=ok",
+                                   who + "run.stop run=abcdef to=" + db1 + " result=ok",
+                                   who + "share file=lab.img to=* result=ok",
+                                   who + "share.remove file=lab.img to=" + db1 + " result=ok"});
+    CHECK(f.target.published.at(1).letter->user == "ann");
+}
+
+TEST_CASE("refusals are logged up to a limit for each operation, then counted", "[audit]") {
+    AccountsFixture f;
+    auto& files = f.as(kFilesUser);
+    for (int i = 0; i < 12; ++i) files.ask(R"({"op":"reload"})");
+    files.ask(R"({"op":"network.token"})");
+    REQUIRE(f.audit.size() == AuditTrail::kRefusalsMax + 1);
+    CHECK(f.audit.back() ==
+          "user=_hearsay-files uid=951 pid=4711 op=network.token result=forbidden");
+    f.hub.access().audit().end_interval();
+    CHECK(f.audit.back() == "user=_hearsay-files uid=951 op=reload result=forbidden left_out=7");
+}
+
+}  // namespace
+}  // namespace hearsay::host
