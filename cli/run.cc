@@ -226,9 +226,10 @@ void check_run_command(const std::vector<std::string>& words) {
 }
 
 void tell_next_steps(const RunOptions& options, std::string id, const RunTally& tally) {
-    if (id.find('/') == std::string::npos)  // one that is kept knows for whom it is
+    if (id.find('/') == std::string::npos) {  // one that is kept knows for whom it is, and how
         for (const std::string& word : options.to) id += " --to " + shell_word(word);
-    if (options.is_sealed) id += " --sealed";
+        if (options.is_sealed) id += " --sealed";
+    }
     std::fflush(stdout);
     tally.tell_notes();
     tally.tell_refusals();
