@@ -25,19 +25,6 @@ std::vector<std::string> texts_at(std::string_view object, std::string_view key)
     return texts;
 }
 
-std::string bytes_of_base64(std::string_view text) {
-    constexpr std::string_view kDigits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string bytes;
-    std::size_t bits = 0;
-    unsigned count = 0;
-    for (const char digit : text.substr(0, text.find('='))) {
-        bits = bits << 6 | kDigits.find(digit);
-        if ((count += 6) >= 8) bytes += static_cast<char>(bits >> (count -= 8));
-    }
-    return bytes;
-}
-
 std::string new_run_id() {
     std::random_device random;
     std::string id(16, '0');

@@ -34,6 +34,19 @@ bool is_run_id(std::string_view id) {
            id.find_first_not_of("0123456789abcdef/") == id.npos;
 }
 
+std::string bytes_of_base64(std::string_view text) {
+    constexpr std::string_view kDigits =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    std::string bytes;
+    std::size_t bits = 0;
+    unsigned count = 0;
+    for (const char digit : text.substr(0, text.find('='))) {
+        bits = bits << 6 | kDigits.find(digit);
+        if ((count += 6) >= 8) bytes += static_cast<char>(bits >> (count -= 8));
+    }
+    return bytes;
+}
+
 std::string RunOrder::text() const {
     std::string all = R"({"step":)" + json_string(step) + R"(,"run":)" + json_string(id) +
                       R"(,"timeout":)" + std::to_string(timeout_s) + "}\n";

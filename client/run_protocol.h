@@ -16,6 +16,9 @@ inline constexpr const char* kRanTopic = "hearsay/ran/";  // and the id
 // Lower-case hex digits, and "/N" if it is that of a message.
 bool is_run_id(std::string_view id);
 
+// Of `payload_base64` in the daemon's list of kept messages, where reports wait.
+std::string bytes_of_base64(std::string_view text);
+
 struct RunOrder {
     std::string step;             // "look", "start", "wait", "stop"
     std::string id;               // "" in a message, whose own it has
