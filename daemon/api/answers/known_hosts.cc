@@ -88,7 +88,7 @@ KnownHosts::Host& KnownHosts::add(const gossip::MemberSnapshot& member, Host::So
     Host& host = hosts_[found->second];
     if (host.member.name.empty()) {  // only its goodbye is known
         host.member.name = member.name;
-        host.member.opens_sealed = member.opens_sealed;
+        if (source != Host::Source::listed) host.member.opens_sealed = member.opens_sealed;
     }
     return host;
 }
