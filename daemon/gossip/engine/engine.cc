@@ -413,6 +413,7 @@ void Engine::set_pass(Bytes pass, Now now) {
 KeepingSnapshot Engine::keeping() const {
     KeepingSnapshot snapshot = parts_->keeping.snapshot();
     parts_->secrets.describe(snapshot);
+    snapshot.has_compared = parts_->kept.has_compared();
     return snapshot;
 }
 

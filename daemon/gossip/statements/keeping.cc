@@ -434,6 +434,7 @@ SeenHost Keeping::seen(const crypto::NodeId& host) const {
     if (known != seen_.end()) result.name = known->second.name;
     const SignedDecision* decided = decisions_.admission_of(host);
     if (result.name.empty() && decided != nullptr) result.name = decided->says.name;
+    if (result.name.empty()) result.name = decisions_.listed_name(host);
     return result;
 }
 
@@ -610,6 +611,10 @@ KeepingSnapshot Keeping::snapshot() const {
         if (says.about == About::invitation)
             result.invited_ms = std::max(result.invited_ms, says.decided_ms);
         if (says.about == About::host || (says.about == About::admission && !is_passing(says)))
+            hosts.insert(key_of(says));
+        // In an open network nothing else lists a host that has a role and has long been offline.
+        if (says.about == About::roles && !HostRoles::is_change(says) && !decisions_.is_closed() &&
+            !says.roles.empty() && membership_.find(key_of(says)) == nullptr)
             hosts.insert(key_of(says));
         if (says.about == About::topics && !says.is_out)
             result.rules.push_back({says.subject, says.roles});

@@ -128,6 +128,17 @@ bool Kept::has_decisions_of(const Link& link, Instant now) const {
     return keeping_.agrees_with(link) || now - link.opened_at >= kDecisionsFirst;
 }
 
+// A neighbour that has nothing to compare counts only after a better one has had time to link.
+bool Kept::has_caught_up_with(const Link& link, Instant now) const {
+    const Duration linked_for = now - link.opened_at;
+    if (linked_for >= kComparedAfter) return true;
+    if (!link.reads_extras() || link.service() != Link::Service::all)
+        return linked_for >= kDecisionsFirst;
+    if (!link.reads(wire::Extra::reads) || !keeping_.agrees_with(link)) return false;
+    if (!is_compared_with(link)) return linked_for >= kDecisionsFirst;
+    return comparison_.agrees_with(link) && courier_.is_idle() && checks_.size() == 0;
+}
+
 bool Kept::tell_digest(Link& link, bool wants_answer) {
     Bytes said;
     ByteWriter(said).u64(digest(link));
@@ -352,6 +363,9 @@ void Kept::handle_timeout(Now now) {
     }
     courier_.handle_timeout(now.monotonic);
     comparison_.handle_timeout(now.monotonic);
+    if (has_compared_) return;
+    links_.for_each(
+        [&](const Link& link) { has_compared_ |= has_caught_up_with(link, now.monotonic); });
 }
 
 std::optional<Instant> Kept::next_deadline() const {

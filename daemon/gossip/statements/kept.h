@@ -43,6 +43,8 @@ public:
     // After a step of the clock: heartbeats have told by then what the neighbours think of it.
     static constexpr Duration kClockPause = std::chrono::seconds(5);
     static constexpr std::uint64_t kMarkOutlivesMs = 48 * std::uint64_t{wire::kLifetimeMsMax};
+    // Two hosts may differ for good: one has less room, or follows another keeper. A guess.
+    static constexpr Duration kComparedAfter = std::chrono::minutes(1);
     static constexpr std::size_t kDueTogether = 16;  // in one call of the engine: 1 MiB at most
 
     Kept(Core& core, Links& links, Membership& membership, VerifyDesk& desk, Keeping& keeping);
@@ -60,6 +62,8 @@ public:
     std::vector<ListedKept> list(Now now) const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     KeptUse use(Now now) const;
+    // KeepingSnapshot::has_compared
+    bool has_compared() const { return has_compared_; }
     // The text of a sealed one; nullopt: it is not sealed, or not for this host.
     std::optional<Bytes> open(const KeptMessage& message) const;
     const Shelf& shelf() const { return shelf_; }
@@ -97,6 +101,7 @@ private:
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
     void handle_digest(Link& from, ByteView bytes, Instant now);
     bool has_decisions_of(const Link& link, Instant now) const;
+    bool has_caught_up_with(const Link& link, Instant now) const;
     void offer_news(Instant now);
 
     Clocks clocks(Now now) const;
@@ -140,6 +145,7 @@ private:
     Instant deliver_by_{};         // though more is on its way
     Instant catching_up_until_{};  // though neighbours differ
     std::uint64_t catching_up_since_ms_ = 0;
+    bool has_compared_ = false;
     std::optional<Instant> judge_at_;
     std::optional<Instant> sweep_at_;
     std::optional<Instant> receipt_at_;

@@ -82,6 +82,9 @@ struct KeepingSnapshot {
     bool is_keeper = false;                // this host has the key
     bool is_closed = false;                // else everybody belongs who knows the secret
     bool needs_recovery_line = false;      // one host has the key, and no copy was put away
+    // Since it started, this host has caught up with the decisions and kept messages of a
+    // neighbour. Until then what it knows may be as old as its last stop.
+    bool has_compared = false;
     std::uint64_t invited_ms = 0;          // when an invitation was last made or ended
     Standing own = Standing::in;
     std::vector<Host> hosts;              // by name and id

@@ -157,6 +157,48 @@ TEST_CASE("every host's event names the user and the subject of a decision", "[k
     CHECK(told(ChangeSecret{ChangeSecret::Step::offer}) == "decided||new secret offered");
 }
 
+TEST_CASE("a host has compared only once it holds what it missed", "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(2);
+    lan.decide(SetRole{node_of(2), "ops"});
+    lan.publish(1, "v1", {2h});
+    lan.run_for(1s);
+    const Bytes saved = lan.engine(2).save_decisions();
+    const KeptRecords kept = lan.engine(2).kept_records();
+    lan.remove(2);
+    const bool is_revoked = GENERATE(true, false);
+    if (is_revoked) lan.decide(SetRole{node_of(2), "ops", false});
+    if (!is_revoked) lan.publish(1, "v2", {2h});
+    lan.loses = [](unsigned, unsigned, ByteView) { return true; };
+    lan.add(2, [&](EngineSetup& setup) {
+        setup.network.id = crypto::kept_network_id(kKeeper.id());
+        setup.keeping.saved = saved;
+        setup.kept = kept;
+        setup.epoch += 1;
+    });
+    lan.run_for(70s);
+    CHECK_FALSE(lan.engine(2).keeping().has_compared);
+    CHECK(lan.host_at(2, 2)->roles.size() == 1);
+
+    lan.loses = {};
+    lan.act(2, lan.engine(2).add_candidate(ground::place(1), LearntFrom::operator_, lan.now()));
+    REQUIRE(lan.run_until([&] { return lan.engine(2).link_count() == 1; }, 40s));
+    for (int ms = 0; ms < 3'000 && !lan.engine(2).keeping().has_compared; ++ms) lan.run_for(1ms);
+    CHECK(lan.engine(2).keeping().has_compared);
+    CHECK(lan.host_at(2, 2)->roles.empty() == is_revoked);
+    CHECK(lan.engine(2).kept(lan.now()).size() == (is_revoked ? 1 : 2));
+}
+
+TEST_CASE("a host with a role is listed where it was never a member", "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(2);
+    lan.decide(SetRole{node_of(9), "ops"});
+    lan.run_for(1s);
+    REQUIRE(lan.host_at(2, 9));
+    CHECK(lan.host_at(2, 9)->roles == std::vector<std::string>{"ops"});
+    CHECK(lan.engine(2).keeping().hosts.size() == 3);
+}
+
 TEST_CASE("a host whose name is no UTF-8 can be banned", "[keeping]") {
     KeptLan lan;
     lan.make_kept(3);
