@@ -16,6 +16,7 @@ set(RUNS_listing 2000)
 set(RUNS_names 5000)
 set(RUNS_offers 5000)
 set(RUNS_repair 500)
+set(RUNS_sealed 10000)
 set(RUNS_services 1000)
 set(RUNS_transfer 100)
 

@@ -9,7 +9,7 @@ require("nacl", "flatbuffers")
 
 import vector_file
 from protocol import batch, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
-from protocol import records, sealed
+from protocol import letters, records, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
 
@@ -362,6 +362,48 @@ class Records(unittest.TestCase):
     def test_a_suspicion_is_read_as_it_was_written(self):
         suspicion = records.Suspicion(s(0, 32), 5, 6)
         self.assertEqual(records.Suspicion.decoded(suspicion.encoded()), suspicion)
+
+
+class SealedMessages(unittest.TestCase):
+    TOPICS = {"message": "news", "question": "hearsay/run", "answer": ""}
+
+    def setUp(self):
+        self.vectors = vector_file.read("sealed.txt")
+        self.publisher, *self.recipients = [Identity(s(first, 32)) for first in (0x20, 0x40, 0x60)]
+
+    def letter_and_context(self, name):
+        letter = letters.Letter.decoded(self.vectors[f"{name}.letter"])
+        return letter, letters.context_of(s(0x10, 32), self.publisher.id, self.TOPICS[name], letter)
+
+    def test_they_are_opened_and_made_again(self):
+        for name in self.TOPICS:
+            letter, context = self.letter_and_context(name)
+            payload = self.vectors[f"{name}.payload"]
+            self.assertEqual(letter.encoded(), self.vectors[f"{name}.letter"])
+            self.assertEqual(context, self.vectors[f"{name}.context"])
+            recipients = self.recipients[:1 if name == "answer" else 2]
+            for recipient in recipients:
+                self.assertEqual(letters.unseal(context, letter, payload, recipient),
+                                 b"for your eyes")
+            with self.assertRaises(Refused):
+                letters.unseal(context, letter, payload, self.publisher)
+            keys = [s(0xc0, 32), s(0xa0, 32), s(0x80, 32)]
+            self.assertEqual(letters.seal(context, [each.id for each in recipients],
+                                          b"for your eyes", lambda _size: keys.pop()), payload)
+
+    def test_a_key_that_the_check_does_not_commit_to_is_refused(self):
+        letter, context = self.letter_and_context("message")
+        with self.assertRaises(Refused):
+            letters.unseal(context, letter, self.vectors["uncommitted.payload"], self.recipients[0])
+
+    def test_a_plain_letter_names_its_user(self):
+        self.assertEqual(letters.Letter.decoded(self.vectors["plain.letter"]),
+                         letters.Letter(letters.MESSAGE, words=("@ops",), user="ann"))
+
+    def test_a_presence_tells_its_features_as_an_address(self):
+        presence = records.Presence("db1", "x", [("10.0.0.1", 4327)], features=1)
+        self.assertEqual(records.Presence.decoded(self.vectors["presence"]), presence)
+        self.assertEqual(presence.encoded(), self.vectors["presence"])
 
 
 def load_tests(_loader, tests, _pattern):

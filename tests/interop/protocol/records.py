@@ -28,11 +28,15 @@ class Presence:
     software: str
     addresses: list  # of (host, port)
     tags: dict = dataclasses.field(default_factory=dict)
+    features: int = 0
 
     def encoded(self):
-        out = short_text(self.name) + short_text(self.software) + bytes([len(self.addresses)])
+        out = short_text(self.name) + short_text(self.software)
+        out += bytes([len(self.addresses) + bool(self.features)])
         for host, port in self.addresses:
             out += mapped(host) + struct.pack("<H", port)
+        if self.features:
+            out += struct.pack("<Q10x", self.features)
         out += bytes([len(self.tags)])
         for key, value in self.tags.items():
             out += short_text(key) + short_text(value)
@@ -45,10 +49,13 @@ class Presence:
         name, software = cut.text(TEXT_MAX), cut.text(TEXT_MAX)
         address_count = cut.byte()
         demand(address_count <= ADDRESSES_MAX, "a presence with too many addresses")
-        addresses = []
+        addresses, features = [], 0
         for _ in range(address_count):
-            host = unmapped(cut.take(16))
-            addresses.append((host, *struct.unpack("<H", cut.take(2))))
+            address, port = struct.unpack("<16sH", cut.take(18))
+            if port == 0:
+                features = int.from_bytes(address[:8], "little")
+            else:
+                addresses.append((unmapped(address), port))
         tag_count = cut.byte()
         demand(tag_count <= TAGS_MAX, "a presence with too many tags")
         tags = {}
@@ -56,7 +63,7 @@ class Presence:
             key = cut.text(255)
             tags[key] = cut.text(255)
         demand(not cut.rest, "bytes behind a presence")
-        return cls(name, software, addresses, tags)
+        return cls(name, software, addresses, tags, features)
 
 
 @dataclasses.dataclass(frozen=True)
