@@ -276,7 +276,7 @@ void reload(const Globals& globals, const ConfigOptions& options) {
 }  // namespace
 
 void add_config(CLI::App& app, Globals& globals) {
-    CLI::App& parent = *app.add_subcommand("config", "Check and show the configuration");
+    CLI::App& parent = *app.add_subcommand("config", "Check, show and harden the configuration");
     parent.require_subcommand(1);
 
     auto check_options = std::make_shared<ConfigOptions>();
@@ -292,6 +292,8 @@ void add_config(CLI::App& app, Globals& globals) {
     add_json_flag(show_verb, show_options->is_json);
     on_run(show_verb, show_options,
            [&globals](const ConfigOptions& chosen) { show(globals, chosen); });
+
+    add_harden(parent, globals);
 
     auto reload_options = std::make_shared<ConfigOptions>();
     CLI::App& reload_verb = *app.add_subcommand("reload", "Reload the configuration of the daemon");

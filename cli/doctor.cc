@@ -2,12 +2,14 @@
 
 #include "base/installation.h"
 #include "cli/doctor/diagnosis.h"
+#include "cli/doctor/local_access.h"
 #include "cli/doctor/local_facts.h"
 #include "cli/handler_facts.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
+#include "platform/connection.h"
 
 namespace hearsay::client {
 namespace {
@@ -34,6 +36,26 @@ Json rules_of(Visit& visit) {
     }
 }
 
+std::vector<Finding> review_access(Visit& visit, const Json& rules) {
+    AccessFacts facts;
+    try {
+        facts.api = platform::config_in_force(visit.client()).api;
+    } catch (const std::runtime_error& error) {
+        return {{"access_unknown",
+                 std::string("the rights of local users were not checked: ") + error.what(),
+                 {},
+                 true}};
+    }
+    facts.users = socket_users(facts.api, owner_of_socket(visit.client().socket_path()));
+    facts.key = visit.ask("key").value("node", "");
+    facts.is_keeper = rules.value("is_keeper", false);
+    for (const Json& host : rules["hosts"])
+        if (host["id"] == facts.key) facts.roles = host["roles"].get<std::vector<std::string>>();
+    for (const auto& file : config::load_handlers(Installation::current().handlers_folder()))
+        facts.handlers.insert(facts.handlers.end(), file.handlers.begin(), file.handlers.end());
+    return access_findings(facts);
+}
+
 std::vector<std::string> commands_to_start(const Stop& stop) {
     if (stop.text.find("hearsayd --user") != std::string::npos) return {"hearsayd --user"};
     return {config::hint::start(), config::hint::show_daemon_log()};
@@ -46,7 +68,10 @@ Examination examine(const Globals& globals) {
         result.facts = visit.ask("doctor");
         if (!result.facts.contains("findings"))
             result.facts["health"] = visit.ask("status")["health"];
-        result.notes = unheard_handlers(Installation::current().handlers_folder(), rules_of(visit));
+        const Json rules = rules_of(visit);
+        result.notes = unheard_handlers(Installation::current().handlers_folder(), rules);
+        for (Finding& finding : review_access(visit, rules))
+            result.notes.push_back(std::move(finding));
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitNotRunning) throw;
         result.findings.push_back(

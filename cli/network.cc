@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -25,24 +26,26 @@ struct NetworkOptions {
     bool is_json = false;
 };
 
-void print_token(const Json& reply, bool is_json) {
-    if (is_json) return print_json(reply);
-    std::printf("%s\n", reply["token"].get<std::string>().c_str());
+void print_token(const Json& reply, bool is_json, const std::string& advice) {
+    if (!is_json) return print_secret("join token", reply["token"].get<std::string>(), advice);
+    print_json(reply);
+    advise(advice);
 }
 
 void create(const Globals& globals, const NetworkOptions& options) {
     const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
-    print_token(reply, options.is_json);
-    advise("Whoever has this token can join. On the other hosts: " + config::hint::sudo() +
-           "hearsay network join\n");
-    if (!reply.contains("recovery") || options.is_json) return;
-    advise(
-        "\nThe recovery line, for the day this host is lost. Print it or put it into a "
-        "safe;\nwhoever has it decides who belongs (" +
-        config::hint::sudo() +
-        "hearsay network keeper --recover):\n"
-        "  " +
-        reply["recovery"].get<std::string>() + "\n");
+    std::string advice =
+        "Whoever has the join token can join. On the other hosts: " + config::hint::sudo() +
+        "hearsay network join\n";
+    if (reply.contains("recovery") && !options.is_json)
+        advice +=
+            "\nThe recovery line, for the day this host is lost. Print it or put it into a "
+            "safe;\nwhoever has it decides who belongs (" +
+            config::hint::sudo() +
+            "hearsay network keeper --recover):\n"
+            "  recovery line, not for joining: " +
+            reply["recovery"].get<std::string>() + "\n";
+    print_token(reply, options.is_json, advice);
 }
 
 void open(const Globals& globals, const NetworkOptions& options) {
@@ -100,9 +103,9 @@ void invite(Visit& visit, const NetworkOptions& options) {
     if (!options.expires.empty())
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
-    print_token(visit.ask("network.invite", request), options.is_json);
-    advise("Whoever has this token can join, and nobody with an older one. On the new host: " +
-           config::hint::sudo() + "hearsay network join\n");
+    print_token(visit.ask("network.invite", request), options.is_json,
+                "Whoever has this token can join, and nobody with an older one. On the new host: " +
+                    config::hint::sudo() + "hearsay network join\n");
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
@@ -120,12 +123,35 @@ void token(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     if (options.is_new) return invite(visit, options);
     const Json reply = visit.ask("network.token");
-    print_token(reply, options.is_json);
+    std::string advice;
     if (is_let_in_by_hand(visit))
-        advise(
+        advice =
             "Who joins with it waits to be accepted. One that lets in at once, on a host that "
             "keeps the network: " +
-            config::hint::sudo() + "hearsay network token --new\n");
+            config::hint::sudo() + "hearsay network token --new\n";
+    print_token(reply, options.is_json, advice);
+}
+
+// Says what is trusted now, so that the operator sees it if that is not the expected network.
+void trust_network(const Globals& globals, const NetworkOptions& options) {
+    Visit visit(globals);
+    visit.ask("network.trust");
+    const Json network = visit.ask("network.show")["network"];
+    const Json rules = network.is_null() ? Json::object() : visit.ask("network.rules");
+    const Json keeper = rules.value("keeper", Json());
+    const bool is_keeper = rules.value("is_keeper", false);
+    if (options.is_json)
+        return print_json({{"network", network}, {"keeper", keeper}, {"is_keeper", is_keeper}});
+    if (network.is_null()) {
+        std::puts(
+            "This host is in no network. The next one is trusted if root joins or creates it.");
+        return;
+    }
+    std::printf("Handlers, runs and files now trust the roles of the network \"%s\".\n",
+                printable(network["name"].get<std::string>()).c_str());
+    std::printf("id      %s\nkeeper  %s%s\n", printable(network.value("id", "")).c_str(),
+                keeper.is_null() ? "none" : printable(keeper.get<std::string>()).c_str(),
+                is_keeper ? " (this host has its key)" : "");
 }
 
 // Until the goodbye is said: then the host can join another network.
@@ -175,6 +201,8 @@ void add_network(CLI::App& app, Globals& globals) {
     add(parent, globals, "show", "The network of this host", show_network, &options, true);
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
         false);
+    add(parent, globals, "trust", "Let the roles of the current network count on this host",
+        trust_network, &options, true);
     add_rotate(parent, globals);
     add_keeping(parent, globals);
 }

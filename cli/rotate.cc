@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/secret_output.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/hint.h"
@@ -60,16 +61,19 @@ std::string with_reasons(const Json& hosts) {
     return text;
 }
 
-void print_rotated(Json reply, const Json& lacking, const RotateOptions& options) {
+void print_rotated(Json reply, const Json& lacking, const RotateOptions& options,
+                   const std::string& advice = "") {
     reply["lacking"] = lacking;
-    if (options.is_json) return print_json(reply);
-    std::printf("%s\n", reply["token"].get<std::string>().c_str());
+    if (!options.is_json)
+        return print_secret("join token", reply["token"].get<std::string>(), advice);
+    print_json(reply);
+    advise(advice);
 }
 
-void tell_cut_off(const Json& lacking) {
-    if (lacking.empty()) return;
-    advise("Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
-           ". There, with this token: " + config::hint::sudo() + "hearsay network join\n");
+std::string cut_off_text(const Json& lacking) {
+    if (lacking.empty()) return "";
+    return "Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
+           ". There, with this token: " + config::hint::sudo() + "hearsay network join\n";
 }
 
 Json wait_for_everybody(Visit& visit, Milliseconds wait) {
@@ -105,11 +109,10 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
         behind = hosts_that_stay(visit, is_a_step_behind, kStepTime);
     }
     const Json cut_off = hosts_that_stay(visit, may_lack_secret, {});
-    print_rotated(visit.ask("network.token"), cut_off, options);
-    std::fputs("The secret is changed. This token replaces all before it.\n", stderr);
+    std::string advice = "The secret is changed. This token replaces all before it.\n";
     if (!behind.empty())
-        std::fprintf(stderr, "Still taking the old secret too: %s\n", with_reasons(behind).c_str());
-    tell_cut_off(cut_off);
+        advice += "Still taking the old secret too: " + with_reasons(behind) + "\n";
+    print_rotated(visit.ask("network.token"), cut_off, options, advice + cut_off_text(cut_off));
 }
 
 // Who may be cut off by `finish`; stops if a living host is known to be.
@@ -134,7 +137,7 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
     Visit visit(globals);
     const Json lacking =
         options.step == "finish" ? look_before_finish(visit, options) : Json::array();
-    print_rotated(visit.ask("network.rotate", {{"step", options.step}}), lacking, options);
+    const Json reply = visit.ask("network.rotate", {{"step", options.step}});
     std::string next =
         "Only the secret of this token is left, the first one this host had: the new one if it was "
         "promoted, else the old one. On every other host, with this token: " +
@@ -149,8 +152,7 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
                "hearsay network join\n"
                "Three minutes later, here: " +
                config::hint::sudo() + "hearsay network rotate finish\n";
-    advise(next);
-    tell_cut_off(lacking);
+    print_rotated(reply, lacking, options, next + cut_off_text(lacking));
 }
 
 }  // namespace

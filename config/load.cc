@@ -81,6 +81,7 @@ public:
             read(part);
     }
 
+    void begin_with(const Config& base) { loaded_.config = base; }
     void begin_with(const Installation& own) {
         loaded_.config.node.state_dir = own.state_folder();
         loaded_.config.api.socket = own.socket();
@@ -237,8 +238,9 @@ private:
 
 }  // namespace
 
-Loaded load_text(std::string_view text, std::string_view file_name) {
+Loaded load_text(std::string_view text, std::string_view file_name, const Config& base) {
     Loading loading;
+    loading.begin_with(base);
     loading.add(std::string(file_name), text);
     return loading.finish();
 }

@@ -35,7 +35,8 @@ std::string main_file_of(const std::string& file);
 // hidden ones. By name.
 std::vector<std::string> files_left_out(const std::string& main_file);
 
-// As load_files(), for one text, which problems call `file_name`.
-Loaded load_text(std::string_view text, std::string_view file_name);
+// As load_files(), for one text, which problems call `file_name`. Keys that it leaves out
+// are as in `base`.
+Loaded load_text(std::string_view text, std::string_view file_name, const Config& base = {});
 
 }  // namespace hearsay::config

@@ -230,7 +230,7 @@ def check_rooms():
 def verbs():
     sources = "".join(path.read_text(encoding="utf-8")
                       for path in sorted((ROOT / "cli").glob("*.cc")))
-    found = set(re.findall(r'add_subcommand\(\s*"(\w+)"', sources))
+    found = set(re.findall(r'add_subcommand\(\s*"([\w-]+)"', sources))
     inner = set(re.findall(r'add(?:_verb)?\((?:parent|network),\s+globals, "(\w+)"', sources))
     return found, inner | found
 
@@ -240,7 +240,7 @@ def check_verbs():
     if not outer:
         yield "cli: no verbs are found any more; mend this test"
     for document in ("README.md", *pages()):
-        commands = re.findall(r"(?:^|[|`(\s])(?:sudo )?hearsay ([a-z]+)(?: ([a-z]+))?\b",
+        commands = re.findall(r"(?:^|[|`(\s])(?:sudo )?hearsay ([a-z]+(?:-[a-z]+)*)(?: ([a-z]+))?\b",
                               "\n".join(shown_commands(read(document))))
         for verb, second in commands:
             if verb not in outer:

@@ -9,10 +9,10 @@ _hearsay()
         kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
-    verbs+=" services duties once hold"
+    verbs+=" services duties once hold prepare-image"
 
     case $prev in
-        --socket)
+        --socket | --config)
             _filedir
             return
             ;;
@@ -104,7 +104,7 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="--to --lines --lifetime --no-wait --json"
+            choices="--to --sealed --lines --lifetime --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         subscribe)
@@ -112,15 +112,15 @@ _hearsay()
             ;;
         events) choices="$streams --once" ;;
         ask)
-            choices="--to --timeout --json"
+            choices="--to --sealed --timeout --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         run)
-            choices="--to --later --at-once --timeout --results --stop --json"
+            choices="--to --sealed --later --at-once --timeout --results --stop --json"
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="--to --lifetime --as --no-wait --json"
+            choices="--to --sealed --lifetime --as --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;
@@ -139,7 +139,7 @@ _hearsay()
             ;;
         network)
             case $sub in
-                "") choices="create open join token show leave rotate ban unban accept role allow rules keeper" ;;
+                "") choices="create open join token show leave rotate ban unban accept role allow rules keeper trust" ;;
                 join) choices="--seed --token-file --json" ;;
                 token) choices="--new --role --expires --passing --json" ;;
                 ban | unban | accept | role)
@@ -147,19 +147,24 @@ _hearsay()
                     ;;
                 allow) choices="--everyone $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
                 keeper) choices="create follow export import --recover --json" ;;
-                create | show | rules) choices="--json" ;;
+                create | show | rules | trust) choices="--json" ;;
                 rotate) choices="add promote finish --wait --force --json" ;;
             esac
             ;;
         config)
             case $sub in
-                "") choices="check show" ;;
+                "") choices="check show harden" ;;
+                harden)
+                    choices="--dry-run"
+                    _filedir toml
+                    ;;
                 *)
                     choices="--json"
                     _filedir toml
                     ;;
             esac
             ;;
+        prepare-image) choices="--dry-run --keep-token --delete-keeper-key --user --config" ;;
         wait) choices="--members --timeout" ;;
         check) choices="--members --json" ;;
     esac

@@ -75,7 +75,8 @@ complete -c hearsay -n __hearsay_verb_is -a duties -d 'Who holds what, and who r
 complete -c hearsay -n __hearsay_verb_is -a once -d 'One of all hosts runs a command'
 complete -c hearsay -n __hearsay_verb_is -a hold -d 'One host runs a command, the next when it fails'
 complete -c hearsay -n __hearsay_verb_is -a network -d 'Create or join a network, and control access to it'
-complete -c hearsay -n __hearsay_verb_is -a config -d 'Check and show the configuration'
+complete -c hearsay -n __hearsay_verb_is -a config -d 'Check, show and harden the configuration'
+complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state and shared files, for cloning'
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive'
 complete -c hearsay -n __hearsay_verb_is -a check -d 'One line for monitoring'
 complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration of the daemon'
@@ -131,6 +132,9 @@ end
 for verb in publish ask share
     complete -c hearsay -n "__hearsay_verb_is $verb" -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'
 end
+for verb in publish ask run share
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l sealed -d 'Encrypt it for the hosts of --to'
+end
 complete -c hearsay -n '__hearsay_verb_is share' -F
 complete -c hearsay -n '__hearsay_verb_is share' -l lifetime -x -a '1d 7d 30d' -d 'How long hosts that are off can get it'
 complete -c hearsay -n '__hearsay_verb_is share' -l as -x -d 'Its name on the receiving hosts'
@@ -177,6 +181,7 @@ complete -c hearsay -n '__hearsay_is_behind network' -a role -d 'Grant or revoke
 complete -c hearsay -n '__hearsay_is_behind network' -a allow -d 'Who may publish on a topic'
 complete -c hearsay -n '__hearsay_is_behind network' -a rules -d 'Who belongs, waits and is out'
 complete -c hearsay -n '__hearsay_is_behind network' -a keeper -d 'Show or manage the admin key of the network'
+complete -c hearsay -n '__hearsay_is_behind network' -a trust -d 'Let the roles of the current network count here'
 for verb in ban unban accept role
     complete -c hearsay -n "__hearsay_verb_is network $verb" -a '(__hearsay_ask hosts)'
 end
@@ -195,11 +200,18 @@ complete -c hearsay -n '__hearsay_is_behind network rotate' -a 'add promote fini
 complete -c hearsay -n '__hearsay_verb_is network rotate' -l wait -x -d 'So long for hosts that are away'
 complete -c hearsay -n '__hearsay_verb_is network rotate' -l force -d 'Also if hosts are cut off'
 complete -c hearsay -n '__hearsay_verb_is network keeper' -l recover -d 'Restore the admin key here from its recovery line'
-for verb in create join token show rotate rules
+for verb in create join token show rotate rules trust
     complete -c hearsay -n "__hearsay_verb_is network $verb" -l json -d 'JSON, for programs'
 end
-complete -c hearsay -n '__hearsay_is_behind config' -a 'check show'
+complete -c hearsay -n '__hearsay_is_behind config' -a 'check show harden'
+complete -c hearsay -n '__hearsay_verb_is config harden' -F
+complete -c hearsay -n '__hearsay_verb_is config harden' -l dry-run -d 'Only print what would change'
 for verb in check show
     complete -c hearsay -n "__hearsay_verb_is config $verb" -F
     complete -c hearsay -n "__hearsay_verb_is config $verb" -l json -d 'JSON, for programs'
 end
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l dry-run -d 'Only print what would be deleted'
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l keep-token -d 'Clones join the network'
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l delete-keeper-key -d 'Confirm deleting the admin key'
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l user -d 'The state of hearsayd --user'
+complete -c hearsay -n '__hearsay_verb_is prepare-image' -l config -r -F -d 'The file of the daemon'

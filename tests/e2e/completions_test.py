@@ -31,11 +31,13 @@ class Completions(Case):
             self.skipTest(f"apt-get install {shell[0]}")
         alpha, _ = self.network_of("alpha", "beta")
         alpha.call("set", key="db/primary", value="1")
-        verbs = re.findall(r"^  ([a-z]+)  +[A-Z]", alpha.command("--help").stdout, re.M)
+        verbs = re.findall(r"^  ([a-z][a-z-]*)  +[A-Z]", alpha.command("--help").stdout, re.M)
         self.assertIn("publish", verbs)
         at = f"--socket {alpha.folder}/api"
-        wanted = {"": verbs, "network ": ["create", "ban"], "network rotate ": ["promote"],
-                  "files --e": ["--everywhere"],
+        wanted = {"": verbs, "network ": ["create", "ban", "trust"], "network rotate ": ["promote"],
+                  "files --e": ["--everywhere"], "config ": ["harden"], "config harden --d": ["--dry-run"],
+                  "prepare-image --k": ["--keep-token"],
+                  **{f"{verb} --sea": ["--sealed"] for verb in ("publish", "ask", "run", "share")},
                   f"{at} ping ": ["beta"], f"{at} get ": ["db/primary"], f"{at} network ban ": ["beta"],
                   f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"], "share se": ["setup"]}
         (alpha.folder / "setup").write_text(ZSH_SETUP)

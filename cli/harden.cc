@@ -1,0 +1,250 @@
+// `config harden`: leaves to root the rights that no list of [api] restricts yet.
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <optional>
+
+#include "base/installation.h"
+#include "cli/doctor/local_access.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/keys.h"
+#include "config/load.h"
+#include "config/read_files.h"
+#include "config/text/hint.h"
+#include "os/atomic_file.h"
+
+namespace hearsay::client {
+namespace {
+
+// Read before the operator's own drop-ins, so that those can give rights back.
+constexpr const char* kDropInName = "00-harden.toml";
+constexpr const char* kDropInHeader =
+    "# Written by `hearsay config harden`. It overrides hearsay.toml. To give a right to others,\n"
+    "# add users or @groups here or in a later file of conf.d, then run `hearsay reload`.\n"
+    "[api]\n";
+
+struct HardenedList {
+    const char* name;
+    std::vector<std::string> config::Api::*list;
+};
+constexpr std::array<HardenedList, 3> kHardenedLists{
+    {{"administrators", &config::Api::administrators},
+     {"runners", &config::Api::runners},
+     {"keepers", &config::Api::keepers}}};
+
+struct HardenOptions {
+    std::string file;
+    bool is_dry_run = false;
+};
+
+std::string drop_in_text(const config::Api& api) {
+    std::string text = kDropInHeader;
+    for (const auto& [name, list] : kHardenedLists)
+        if (!(api.*list).empty())
+            text.append(name).append(" = ").append(config::names_text(api.*list)).append("\n");
+    return text;
+}
+
+// The first list that differs; null: none does.
+const char* first_difference(const config::Api& one, const config::Api& other) {
+    for (const auto& [name, list] : kHardenedLists)
+        if (one.*list != other.*list) return name;
+    return nullptr;
+}
+
+class Hardening {
+public:
+    Hardening(Globals globals, const HardenOptions& options)
+        : globals_(std::move(globals)),
+          main_file_(options.file.empty() ? Installation::current().config_file()
+                                          : config::main_file_of(options.file)),
+          need_(options.file.empty() ? config::MainFile::optional : config::MainFile::required),
+          folder_(std::filesystem::path(main_file_).parent_path() / "conf.d"),
+          drop_in_(folder_ / kDropInName),
+          loaded_(load()),
+          wanted_(loaded_.config.api) {
+        // Only empty lists are set, and to root alone, who is always allowed: nobody gains a right.
+        for (const auto& [name, list] : kHardenedLists)
+            if ((wanted_.*list).empty()) wanted_.*list = {"root"};
+        const char* const named = std::getenv("HEARSAY_SOCKET");
+        if (globals_.socket.empty())
+            globals_.socket = named != nullptr && *named != '\0' ? named : wanted_.socket;
+    }
+
+    void run(bool is_dry_run) {
+        if (first_difference(wanted_, loaded_.config.api) == nullptr) {
+            std::printf(
+                "Nothing to write: api.administrators, api.runners and api.keepers are set.\n");
+            // The files may have been edited without a reload.
+            if (!is_dry_run && !(is_daemon_running() && is_in_force())) apply();
+            return;
+        }
+        refuse_later_files();
+        const std::string text = new_text();
+        if (!is_dry_run) write_and_apply(text);
+        std::printf("%s %s:\n", is_dry_run ? "Would write" : "Wrote", printable(drop_in_).c_str());
+        for (const auto& [name, list] : kHardenedLists)
+            if ((loaded_.config.api.*list).empty()) std::printf("    api.%s = [\"root\"]\n", name);
+        print_losses(is_dry_run);
+    }
+
+private:
+    config::Loaded load() const {
+        config::Loaded loaded = config::load_files(main_file_, need_);
+        for (const config::Problem& problem : loaded.problems)
+            advise(config::to_text(problem) + "\n");
+        if (!loaded.is_good())
+            throw Stop{kExitRefused, "nothing was changed: fix the configuration first"};
+        return loaded;
+    }
+
+    // One that sets a list to [] would undo the drop-in.
+    void refuse_later_files() const {
+        for (const std::string& file : loaded_.files) {
+            if (file == main_file_ || std::filesystem::path(file).filename() <= kDropInName)
+                continue;
+            config::Config base;
+            base.api = wanted_;
+            const config::Api set =
+                config::load_text(config::read_file(file).text, file, base).config.api;
+            for (const auto& [name, list] : kHardenedLists)
+                if ((loaded_.config.api.*list).empty() && (set.*list).empty())
+                    throw Stop{kExitRefused,
+                               "nothing was changed: " + printable(file) + " sets api." + name +
+                                   " = [], which allows everybody and would override " +
+                                   kDropInName + "; remove that line"};
+        }
+    }
+
+    // Keeps the names that an operator has put into the drop-in.
+    std::string new_text() {
+        config::Api lists;
+        if (access(drop_in_.c_str(), F_OK) == 0) {
+            old_text_ = config::read_file(drop_in_).text;
+            lists = config::load_text(*old_text_, drop_in_).config.api;
+            if (*old_text_ != drop_in_text(lists))
+                throw Stop{kExitRefused,
+                           "nothing was changed: " + printable(drop_in_) +
+                               " has lines that would be lost; give it another name, or delete it"};
+        }
+        for (const auto& [name, list] : kHardenedLists)
+            if ((loaded_.config.api.*list).empty()) lists.*list = wanted_.*list;
+        return drop_in_text(lists);
+    }
+
+    void write_and_apply(const std::string& text) {
+        umask(022);  // the daemon is not root, and has to read it
+        std::error_code error;
+        std::filesystem::create_directories(folder_, error);
+        if (!error) error = os::replace_file(drop_in_, text, 0644, os::Durability::synced);
+        if (error)
+            throw Stop{kExitRefused, "cannot write " + printable(drop_in_) + ": " +
+                                         error.message() + (geteuid() == 0 ? "" : "; use sudo")};
+        try {
+            apply();
+        } catch (const Stop& stop) {
+            throw Stop{stop.exit_code, stop.text + "\n" + take_back()};
+        }
+    }
+
+    // A daemon that refuses the file now would not start with it either.
+    std::string take_back() const {
+        std::error_code error;
+        if (old_text_)
+            error = os::replace_file(drop_in_, *old_text_, 0644, os::Durability::synced);
+        else
+            std::filesystem::remove(drop_in_, error);
+        if (!error) return "The files are as they were.";
+        return "Cannot undo the change of " + printable(drop_in_) + ": " + error.message();
+    }
+
+    bool is_daemon_running() const {
+        try {
+            Client().connect(globals_.socket);
+            return true;
+        } catch (const Error& error) {
+            if (error.code() == HEARSAY_NOT_RUNNING) return false;
+            throw stop_for(error, globals_.socket);
+        }
+    }
+
+    bool is_in_force() const {
+        const Json reply = Visit(globals_).ask("config.show");
+        const config::Loaded shown = config::load_text(reply.value("text", ""), "hearsayd");
+        return first_difference(shown.config.api, wanted_) == nullptr;
+    }
+
+    void apply() const {
+        if (!is_daemon_running())
+            return advise("hearsayd is not running; the lists take effect when it starts.\n");
+        Json reply;
+        try {
+            reply = Visit(globals_).ask("reload");
+        } catch (const Stop& stop) {
+            throw Stop{stop.exit_code,
+                       "hearsayd has not reloaded: " + stop.text +
+                           "\nIf it is older than this command: " + config::hint::restart_daemon()};
+        }
+        if (!is_in_force())
+            throw Stop{kExitRefused, "hearsayd has reloaded, but does not read " +
+                                         printable(main_file_) +
+                                         "; name its file: hearsay config harden FILE"};
+        std::string changed;
+        for (const Json& key : reply["changed"]) changed.append(" ").append(key.get<std::string>());
+        advise("hearsayd has reloaded. Changed:" + printable(changed) + "\n");
+    }
+
+    void print_losses(bool is_dry_run) const {
+        const config::Api& before = loaded_.config.api;
+        const auto users = socket_users(before, owner_of_socket(globals_.socket));
+        bool is_any_lost = false;
+        for (const Privilege privilege :
+             {Privilege::administer, Privilege::keep, Privilege::run, Privilege::read_runs}) {
+            std::vector<std::string> losers = holders_of(privilege, before, users);
+            for (const std::string& name : holders_of(privilege, wanted_, users))
+                std::erase(losers, name);
+            if (losers.empty()) continue;
+            is_any_lost = true;
+            std::printf("%s %s no longer %s.\n", accounts_text(losers).c_str(),
+                        is_dry_run ? "could" : "can", privilege_text(privilege).c_str());
+        }
+        std::printf("%s\n",
+                    is_any_lost
+                        ? "They need sudo for that, or their names in that file. Publishing "
+                          "and subscribing stay as they are."
+                        : "No account that this host lists loses a right.");
+    }
+
+    Globals globals_;
+    std::string main_file_;
+    config::MainFile need_;
+    std::filesystem::path folder_;
+    std::string drop_in_;
+    config::Loaded loaded_;
+    config::Api wanted_;
+    std::optional<std::string> old_text_;
+};
+
+}  // namespace
+
+void add_harden(CLI::App& config, Globals& globals) {
+    auto options = std::make_shared<HardenOptions>();
+    CLI::App& verb = *config.add_subcommand(
+        "harden", "Leave administration, secrets and runs to root, unless a list names others");
+    verb.add_option("FILE", options->file, "The daemon's main file, if it is not the usual one");
+    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would change, and for whom");
+    on_run(verb, options, [&globals](const HardenOptions& chosen) {
+        Hardening(globals, chosen).run(chosen.is_dry_run);
+    });
+}
+
+}  // namespace hearsay::client

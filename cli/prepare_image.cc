@@ -1,0 +1,177 @@
+// `prepare-image`: makes this host a template whose clones are new hosts.
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <system_error>
+
+#include "addons/files/local/line.h"
+#include "base/installation.h"
+#include "cli/image/inventory.h"
+#include "cli/image/stopping.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+#include "config/load.h"
+#include "config/text/hint.h"
+
+namespace hearsay::client {
+namespace {
+
+struct ImageOptions {
+    std::string config_file;
+    bool is_of_user = false;
+    bool keeps_token = false;
+    bool deletes_keeper_key = false;
+    bool is_dry_run = false;
+};
+
+config::Config config_of_template(const Globals& globals, const ImageOptions& options) {
+    config::Loaded loaded =
+        options.config_file.empty()
+            ? config::load_files(Installation::current().config_file(), config::MainFile::optional)
+            : config::load_files(options.config_file);
+    for (const config::Problem& problem : loaded.problems) advise(config::to_text(problem) + "\n");
+    if (!loaded.is_good())
+        throw Stop{
+            kExitRefused,
+            "nothing was deleted: the configuration says where the state is, so fix it first"};
+    // Who names a socket means its daemon, whose state may be elsewhere.
+    const char* const variable = std::getenv("HEARSAY_SOCKET");
+    const std::string named =
+        globals.socket.empty() && variable != nullptr ? variable : globals.socket;
+    if (!named.empty() && named != loaded.config.api.socket)
+        throw Stop{kExitUsage, "nothing was deleted: " + printable(named) +
+                                   " is not the socket of this configuration; give that daemon's "
+                                   "file with --config, or --user"};
+    return std::move(loaded.config);
+}
+
+void refuse_keeper_keys(const Inventory& inventory, const ImageOptions& options) {
+    if (inventory.keeper_keys.empty() || options.deletes_keeper_key) return;
+    std::string paths;
+    for (const std::string& path : inventory.keeper_keys)
+        paths.append("\n    ").append(printable(path));
+    const std::string keeper = config::hint::sudo() + "hearsay network keeper ";
+    throw Stop{
+        kExitRefused,
+        "nothing was deleted: this host has a keeper key, with which every clone could "
+        "control the network:" +
+            paths + "\nMove it first: `" + keeper + "export` here prints it, and `" + keeper +
+            "import` on another host reads it.\nThen, or if it is no longer needed, run this "
+            "again with --delete-keeper-key."};
+}
+
+void print_entries(const char* action, const StateDirectory& state,
+                   const std::vector<std::string>& names) {
+    if (names.empty()) return;
+    std::printf("%s, in %s:\n", action, printable(state.directory.path()).c_str());
+    for (const std::string& name : names) std::printf("    %s\n", printable(name).c_str());
+}
+
+void print_what_stays(const Inventory& inventory) {
+    for (const StateDirectory& state : inventory.directories) {
+        print_entries("Kept", state, state.kept);
+        print_entries("Not known to be hearsay's, and left alone", state, state.foreign);
+    }
+    for (const std::string& link : inventory.links)
+        warn_once(link + " is a symbolic link: only the link goes, so check what it points to");
+}
+
+// Returns what has failed.
+std::vector<std::string> delete_state(const Inventory& inventory) {
+    std::vector<std::string> failures;
+    for (const StateDirectory& state : inventory.directories) {
+        const std::size_t at_start = failures.size();
+        std::vector<std::string> deleted;
+        for (const std::string& name : state.to_delete) {
+            const std::size_t before = failures.size();
+            // It comes last, and the next attempt needs its records to find what is left.
+            if (name == files::kWorkFolder && before != at_start) continue;
+            state.directory.remove(name, failures);
+            if (failures.size() == before) deleted.push_back(name);
+        }
+        print_entries(("Deleted " + state.what).c_str(), state, deleted);
+        try {
+            if (!deleted.empty()) state.directory.sync();
+        } catch (const std::system_error& error) {
+            failures.emplace_back(error.what());
+        }
+    }
+    return failures;
+}
+
+void print_consequences(const Inventory& inventory, const config::Config& config,
+                        const ImageOptions& options) {
+    if (inventory.has_token)
+        std::puts(
+            "The token stays: clones join by themselves, and whoever has the image has the "
+            "network's secret. Where hosts must be admitted, each clone waits for `hearsay network "
+            "accept`.");
+    else
+        std::printf("%sClones are in no network until they run `%shearsay network join`.\n",
+                    options.keeps_token ? "There is no token to keep. " : "",
+                    config::hint::sudo().c_str());
+    if (!config.node.name.empty())
+        warn_once("node.name is set, so every clone will be called " + config.node.name);
+}
+
+void prepare_image(const Globals& globals, const ImageOptions& options) {
+    if (options.is_of_user) Installation::current() = Installation::of_user();
+    const Installation& installation = Installation::current();
+    const config::Config config = config_of_template(globals, options);
+    // Before anything is stopped: exporting the keeper key needs the daemon.
+    Inventory inventory = take_inventory(installation, config, options.keeps_token);
+    if (options.is_dry_run) {
+        for (const StateDirectory& state : inventory.directories)
+            print_entries(("Would delete " + state.what).c_str(), state, state.to_delete);
+        print_what_stays(inventory);
+        print_consequences(inventory, config, options);
+        return refuse_keeper_keys(inventory, options);
+    }
+    refuse_keeper_keys(inventory, options);
+    if (!installation.is_of_user) stop_units();
+    const std::vector<Directory> locks = lock_out_programs(installation, config);
+    inventory = take_inventory(installation, config, options.keeps_token);  // stopping writes files
+    refuse_keeper_keys(inventory, options);
+
+    const std::vector<std::string> failures = delete_state(inventory);
+    print_what_stays(inventory);
+    for (const std::string& failure : failures) advise("hearsay: " + failure + "\n");
+    if (!failures.empty())
+        throw Stop{kExitRefused,
+                   "this host is not ready for an image; fix that and run this again"};
+    print_consequences(inventory, config, options);
+    std::puts(
+        "Ready. Take the image before hearsay starts again, as it does at boot. Deleted keys can "
+        "remain in free disk blocks: discard or zero those before you copy the disk.");
+}
+
+}  // namespace
+
+void add_prepare_image(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<ImageOptions>();
+    CLI::App& verb = *app.add_subcommand(
+        "prepare-image", "Stop hearsay and delete its keys, state and shared files, for cloning");
+    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would be deleted");
+    verb.add_flag("--keep-token", options->keeps_token,
+                  "Clones join the network; the image then holds its secret");
+    verb.add_flag("--delete-keeper-key", options->deletes_keeper_key,
+                  "Confirm deleting the network's admin key, if this host has it");
+    verb.add_flag("--user", options->is_of_user, "The state of this user's hearsayd --user");
+    verb.add_option("--config", options->config_file,
+                    "The daemon's file, if it is not the usual one")
+        ->type_name("FILE");
+    on_run(verb, options, [&globals](const ImageOptions& chosen) {
+        try {
+            prepare_image(globals, chosen);
+        } catch (const std::system_error& error) {
+            const bool needs_root = error.code() == std::errc::permission_denied &&
+                                    geteuid() != 0 && !Installation::current().is_of_user;
+            throw Stop{kExitRefused, std::string("nothing was deleted: ") + error.what() +
+                                         (needs_root ? "; use sudo" : "")};
+        }
+    });
+}
+
+}  // namespace hearsay::client
