@@ -29,10 +29,11 @@ void Sweep::handle_timeout(Instant now) {
             ask(at, asked, now);
             ++it;
         } else {
-            membership_.accuse(asked.id, now);
+            membership_.accuse(asked.id, now, asked.is_recheck ? Silence::recheck : Silence::probe);
             it = asked_.erase(it);
         }
     }
+    if (next_recheck_at_ <= now) recheck(now);
     if (watch_at_ && *watch_at_ <= now) ask_former(now);
     if (first_at_ && *first_at_ <= now) {
         first_at_.reset();
@@ -65,12 +66,31 @@ void Sweep::ask_former(Instant now) {
         ask(*found.front(), kWatchTries, now);
 }
 
-void Sweep::ask(const Member& member, unsigned tries, Instant now) {
+void Sweep::recheck(Instant now) {
+    if (membership_.next_recheck().value_or(Instant::max()) > now) return;
+    next_recheck_at_ = now + kPause;
+    if (asked_.size() >= kAskedMax || !core_.outbox.has_room()) return;
+    const Member* const member = membership_.take_recheck(now);
+    if (member == nullptr) return;
+    Asked* const asked = ask(*member, kTries, now);
+    if (asked != nullptr && asked->id == member->id)
+        asked->is_recheck = true;
+    else  // no address, or one that is being probed for another member
+        membership_.accuse(member->id, now, Silence::recheck);
+}
+
+void Sweep::forget_asked() {
+    std::erase_if(asked_, [](const auto& entry) { return !entry.second.is_recheck; });
+    for (auto& [at, asked] : asked_) asked.tries_left = kTries;
+}
+
+Sweep::Asked* Sweep::ask(const Member& member, unsigned tries, Instant now) {
     const std::vector<Endpoint> ways = Ways(membership_).to(member);
-    if (ways.empty() || !ways.front().is_dialable()) return;
+    if (ways.empty() || !ways.front().is_dialable()) return nullptr;
     const Endpoint& at = ways.front();
     const auto [place, is_new] = asked_.try_emplace(at, Asked{member.id, tries, now});
     if (is_new) ask(at, place->second, now);
+    return &place->second;
 }
 
 // A living member without a link here that was not drawn before.
@@ -95,6 +115,8 @@ void Sweep::ask(const Endpoint& at, Asked& asked, Instant now) {
 std::optional<Instant> Sweep::next_deadline() const {
     std::optional<Instant> next = earliest(watch_at_, first_at_);
     for (const auto& [at, asked] : asked_) next = earliest(next, asked.again_at);
+    if (const auto due = membership_.next_recheck())
+        next = earliest(next, std::max(*due, next_recheck_at_));
     if (next_at_ < until_) next = earliest(next, next_at_);
     return next;
 }

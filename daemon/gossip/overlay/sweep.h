@@ -19,7 +19,7 @@ namespace hearsay::gossip {
 //      in pieces has not reached everybody.
 //   2. Who answers none of kTries, kTryPause apart, is accused like a silent neighbour: two
 //      accusers are needed, and a newer presence refutes.
-//   3. Whoever was itself asleep forgets what it has asked.
+//   3. Whoever was itself asleep forgets what it has asked, and begins its rechecks again.
 //   4. Links are also closed in order: by an operator, or with a removed secret. Who dies after
 //      that has no neighbour to notice. So every kWatchPause a random living member that was once
 //      linked here and is no more is asked in the same way, but kWatchTries times, so that where
@@ -28,6 +28,8 @@ namespace hearsay::gossip {
 //   5. Who has just come was told of the dead as if they lived: nobody repeats old accusations. So
 //      kSettle after its first link a node begins a sweep of its own, with kWatchTries.
 //      Who has slept for long has come anew.
+//   6. Members that are due for a recheck (Accusations, rule 3) are probed as in a sweep, one every
+//      kPause. One that has no address to probe is accused at once, and can refute that.
 // Bounds: kAskedMax members at a time, each once in a sweep, however often it is prolonged; whoever
 // joins meanwhile is left out.
 class Sweep {
@@ -55,7 +57,7 @@ public:
     }
     void handle_answer(const Endpoint& at) { asked_.erase(at); }
     void come_anew() { has_met_ = false; }
-    void forget_asked() { asked_.clear(); }
+    void forget_asked();
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -65,13 +67,16 @@ private:
         crypto::NodeId id;
         unsigned tries_left = 0;
         Instant again_at;
+        bool is_recheck = false;
     };
 
     // Or prolongs the one that is under way.
     void begin(unsigned tries, Instant now);
     void ask_another(Instant now);
     void ask_former(Instant now);
-    void ask(const Member& member, unsigned tries, Instant now);
+    void recheck(Instant now);
+    // Null: it has no address that can be probed.
+    Asked* ask(const Member& member, unsigned tries, Instant now);
     const Member* draw();
     void ask(const Endpoint& at, Asked& asked, Instant now);
 
@@ -84,6 +89,7 @@ private:
     unsigned tries_ = 0;  // of this sweep
     Instant until_;
     Instant next_at_;
+    Instant next_recheck_at_;
     std::optional<Instant> watch_at_;  // unset: nobody to watch
     std::map<Endpoint, Asked> asked_;
     std::vector<crypto::NodeId> unasked_;  // in this sweep

@@ -65,18 +65,43 @@ void Accusations::set_fail_at(Member& member, std::optional<Instant> at) {
     known = at;
 }
 
+void Accusations::plan_recheck(Member& member, Instant from) {
+    std::optional<Instant>& at = against(member).recheck_at;
+    if (at) return;
+    at = from + core_.random.between(kRecheckAfter, 3 * kRecheckAfter);
+    rechecks_.emplace(*at, member.id);
+}
+
+void Accusations::cancel_recheck(Member& member) {
+    if (const auto at = std::exchange(member.suspicion->recheck_at, std::nullopt))
+        rechecks_.erase({*at, member.id});
+}
+
+const Member* Accusations::take_recheck(Instant now) {
+    if (rechecks_.empty() || rechecks_.begin()->first > now) return nullptr;
+    Member& member = members_.at(rechecks_.begin()->second);
+    cancel_recheck(member);
+    return &member;
+}
+
+std::optional<Instant> Accusations::next_recheck() const {
+    return rechecks_.empty() ? std::nullopt : std::optional(rechecks_.begin()->first);
+}
+
 void Accusations::add(Member& member, const crypto::NodeId& accuser, Instant now) {
     const auto is_his = [&](const Suspicion::Accusation& known) {
         return known.accuser == accuser;
     };
-    auto& [accusations, refuted, fail_at, accuse_again_at, version] = against(member);
+    auto& accusations = against(member).accusations;
+    auto& refuted = member.suspicion->refuted;
     std::erase_if(refuted, [&](const Suspicion::Accusation& answered) {
         return now - answered.at >= kNotBelievedFor;
     });
     const bool is_believed =
         accuser == core_.self_id || std::none_of(refuted.begin(), refuted.end(), is_his);
     const bool is_repeat = std::any_of(accusations.begin(), accusations.end(), is_his);
-    if (!is_believed || is_repeat || accusations.size() >= kAccusersMax) return;
+    if (!is_believed) return plan_recheck(member, now);
+    if (is_repeat || accusations.size() >= kAccusersMax) return;
     accusations.push_back({accuser, now});
 }
 
@@ -119,12 +144,14 @@ bool Accusations::retract_doubted(Member& member, std::size_t alive, Instant now
 void Accusations::forgive(Member& member) {
     if (member.suspicion == nullptr) return;
     member.suspicion->version = 0;
+    member.suspicion->is_recheck_owed = false;
     drop(member);
 }
 
 void Accusations::drop(Member& member) {
     if (member.suspicion == nullptr) return;
     set_fail_at(member, std::nullopt);
+    cancel_recheck(member);
     Suspicion& known = *member.suspicion;
     known.accusations.clear();
     if (known.refuted.empty() && known.accuse_again_at == Instant{} &&
@@ -132,20 +159,28 @@ void Accusations::drop(Member& member) {
         member.suspicion.reset();
 }
 
-void Accusations::note_refuted(Member& member, Instant now) {
+void Accusations::accept_refutation(Member& member, Instant now) {
     if (member.suspicion == nullptr) return;
     std::vector<Suspicion::Accusation>& refuted = member.suspicion->refuted;
     for (const Suspicion::Accusation& accusation : member.suspicion->accusations) {
         if (refuted.size() >= kAccusersMax) refuted.erase(refuted.begin());
         refuted.push_back({accusation.accuser, now});
     }
+    const bool is_owed = member.suspicion->is_recheck_owed;
+    const Instant again_at = member.suspicion->accuse_again_at;
+    forgive(member);
+    if (is_owed) plan_recheck(member, std::max(now, again_at));
 }
 
-void Accusations::accuse(Member& member, std::size_t alive, Instant now) {
+void Accusations::accuse(Member& member, Silence silence, std::size_t alive, Instant now) {
     if (member.is_gone()) return;
     Instant& again_at = against(member).accuse_again_at;
-    if (now < again_at) return;
+    if (now < again_at) {
+        if (silence != Silence::probe) plan_recheck(member, again_at);
+        return;
+    }
     again_at = now + kAccuseAgainAfter;
+    member.suspicion->is_recheck_owed = silence == Silence::link;
     add(member, core_.self_id, now);
     accusing_.push_back(member.id);
     publish(now);
@@ -191,6 +226,7 @@ bool Accusations::is_accused_by_us(const Member& member) const {
 
 void Accusations::check_invariants() const {
     std::size_t failing = 0;
+    std::size_t rechecks = 0;
     for (const auto& [id, member] : members_) {
         static const Suspicion kNone;
         const Suspicion& known = member.suspicion != nullptr ? *member.suspicion : kNone;
@@ -199,8 +235,10 @@ void Accusations::check_invariants() const {
         INSIST(member.state != MemberState::suspect || known.fail_at.has_value());
         INSIST(!known.fail_at || failing_.contains({*known.fail_at, id}));
         if (known.fail_at) ++failing;
+        INSIST(!known.recheck_at || rechecks_.contains({*known.recheck_at, id}));
+        if (known.recheck_at) ++rechecks;
     }
-    INSIST(failing == failing_.size());
+    INSIST(failing == failing_.size() && rechecks == rechecks_.size());
 }
 
 // ---- who is believed ----------------------------------------------------------------------------

@@ -57,12 +57,23 @@ private:
 //   2. Failed: two accusers and 500 ms unrefuted, one accuser and 3 s. Where three live, one
 //      accuser and 500 ms: the third can carry the answer, but there may be nobody to confirm.
 //      Where two live, at once.
+//   3. An accusation that is set aside may still be true, and nobody repeats it. So the member is
+//      rechecked: Sweep probes it, and we accuse it ourselves if it is silent. A newer presence or
+//      a datagram on a link cancels that. A recheck is due
+//      - kRecheckAfter after the accusation of a refuted accuser: a live member refutes that too;
+//      - when we may accuse again, if we had to hold ours back for kAccuseAgainAfter;
+//      - when a presence has refuted ours, since it may have been signed before the member died.
+//        Only once, as the member may just be unreachable from here.
+//      The last two hold for silent links, not for the probes of a sweep: accusations begin sweeps,
+//      so a member that many cannot reach would be accused for ever.
 class Accusations {
 public:
     static constexpr Duration kConfirmedAfter = std::chrono::milliseconds(500);
     static constexpr Duration kUnconfirmedAfter = std::chrono::seconds(3);
     static constexpr Duration kAccuseAgainAfter = std::chrono::seconds(10);
     static constexpr Duration kNotBelievedFor = std::chrono::minutes(1);
+    // Up to three times as long, at random: the first to accuse spares most others the need.
+    static constexpr Duration kRecheckAfter = std::chrono::milliseconds(500);
     static constexpr std::size_t kAccusersMax = 4;
     // With more than so many suspects at once one accuser of each has to do, and further ones are
     // not passed on: a mass failure costs every node less than half the traffic and memory, and
@@ -84,16 +95,21 @@ public:
     // more than kManySuspects when we have passed on that somebody else accuses the same member.
     bool is_superfluous(const Member& member, const Suspect& suspect) const;
     // Silent where it should have answered: says so to everybody.
-    void accuse(Member& member, std::size_t alive, Instant now);
+    void accuse(Member& member, Silence silence, std::size_t alive, Instant now);
     // Those that waited while we heard the member ourselves.
     void act_on(Member& member, std::size_t alive, Instant now);
 
     static bool does_refute(const Member& member, const Record& presence);
-    void note_refuted(Member& member, Instant now);
+    // Forgives, and remembers who was refuted.
+    void accept_refutation(Member& member, Instant now);
     void forgive(Member& member);
     void drop(Member& member);
     // Before the member is forgotten.
-    void forget(Member& member) { set_fail_at(member, std::nullopt); }
+    void forget(Member& member) { drop(member); }
+
+    // The next member whose recheck is due, or null.
+    const Member* take_recheck(Instant now);
+    std::optional<Instant> next_recheck() const;
 
     // The next member whose time to answer is over, or null.
     Member* next_failed(std::size_t alive, Instant now);
@@ -112,12 +128,16 @@ private:
     bool is_accused_by_us(const Member& member) const;
     bool is_heard(const Member& member, Instant now) const;
     void set_fail_at(Member& member, std::optional<Instant> at);
+    // Not before `from`. One that is already planned stays.
+    void plan_recheck(Member& member, Instant from);
+    void cancel_recheck(Member& member);
 
     Core& core_;
     Members& members_;
     Publications& publications_;
     Accusers accusers_;
     std::set<std::pair<Instant, crypto::NodeId>> failing_;  // who fails, and when
+    std::set<std::pair<Instant, crypto::NodeId>> rechecks_;
     std::deque<crypto::NodeId> accusing_;                   // in turn, Accusers::kPause apart
     Instant accuse_next_at_;
     std::uint64_t count_ = 0;  // numbers what we publish

@@ -9,6 +9,9 @@
 
 namespace hearsay::gossip {
 
+// Where this node has found a member silent.
+enum class Silence { link, probe, recheck };
+
 // What others and we ourselves say against a member: see Accusations.
 struct Suspicion {
     struct Accusation {
@@ -20,6 +23,8 @@ struct Suspicion {
     std::vector<Accusation> accusations;
     std::vector<Accusation> refuted;  // whom it has answered and when; as many at most
     std::optional<Instant> fail_at;
+    std::optional<Instant> recheck_at;  // see Accusations, rule 3
+    bool is_recheck_owed = false;       // its link went silent, and there was none since
     Instant accuse_again_at;
     std::uint64_t version = 0;  // newest accused, if its presence has not come here yet
 };

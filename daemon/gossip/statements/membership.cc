@@ -76,10 +76,7 @@ bool Membership::accept_presence(const Record& record, Now now) {
     member->spoken = records_.put(std::move(kept));
     const bool is_back = refutes && (!was_known || member->state == MemberState::failed ||
                                      member->state == MemberState::left);
-    if (refutes) {
-        accusations_.note_refuted(*member, now.monotonic);
-        accusations_.forgive(*member);
-    }
+    if (refutes) accusations_.accept_refutation(*member, now.monotonic);
     set_state(*member, refutes ? MemberState::alive : member->state, now.monotonic);
     if (is_back || is_changed) news_.push_back(id);
     if (is_back && has_returned) own_.answer_return(now.monotonic);
@@ -223,7 +220,7 @@ void Membership::handle_link_down(const crypto::NodeId& id, std::size_t slot, bo
         std::max(member.lapse_at, now + OwnPresence::kRefreshesMissed * own_.refresh_interval());
     sweep_at_ = std::min(sweep_at_, lapse_of(member));
     const bool is_slept_through = now < awake_at_ && now < judge_at_;
-    if (is_silent && !is_slept_through) accuse(id, now);
+    if (is_silent && !is_slept_through) accuse(id, now, Silence::link);
     accusations_.act_on(member, alive_count(), now);
 }
 
@@ -231,7 +228,9 @@ void Membership::note_heard(std::size_t slot, Instant now) {
     Member* const member = neighbours_[slot];
     if (member == nullptr) return;
     member->heard = now;
-    if (member->state == MemberState::alive && member->is_accused()) accusations_.forgive(*member);
+    const bool is_in_doubt =
+        member->is_accused() || (member->suspicion != nullptr && member->suspicion->recheck_at);
+    if (member->state == MemberState::alive && is_in_doubt) accusations_.forgive(*member);
 }
 
 void Membership::note_presence(const crypto::NodeId& id, std::uint8_t hops, Instant now) {
@@ -248,11 +247,11 @@ bool Membership::forget(const crypto::NodeId& id) {
     return true;
 }
 
-void Membership::accuse(const crypto::NodeId& id, Instant now) {
+void Membership::accuse(const crypto::NodeId& id, Instant now, Silence silence) {
     const auto found = members_.find(id);
     if (found == members_.end()) return;
     found->second.is_watched = false;
-    if (!own_.has_left()) accusations_.accuse(found->second, alive_count(), now);
+    if (!own_.has_left()) accusations_.accuse(found->second, silence, alive_count(), now);
 }
 
 void Membership::note_slept(Duration length, Instant now) {

@@ -52,10 +52,13 @@ public:
                         Instant now);
     void handle_link_down(const crypto::NodeId& id, std::size_t slot, bool is_silent, Instant now);
     void note_heard(std::size_t slot, Instant now);
-    // Silent where it should have answered: says so to everybody.
     // False: it is alive, or not known.
     bool forget(const crypto::NodeId& id);
-    void accuse(const crypto::NodeId& id, Instant now);
+    // Silent where it should have answered: says so to everybody.
+    void accuse(const crypto::NodeId& id, Instant now, Silence silence = Silence::probe);
+    // For Sweep: see Accusations, rule 3.
+    const Member* take_recheck(Instant now) { return accusations_.take_recheck(now); }
+    std::optional<Instant> next_recheck() const { return accusations_.next_recheck(); }
     // How a presence that was accepted came here.
     void note_presence(const crypto::NodeId& id, std::uint8_t hops, Instant now);
 

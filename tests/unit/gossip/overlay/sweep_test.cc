@@ -21,16 +21,20 @@ struct Scene {
           handshakes(ground.core, desk),
           membership(ground.core, records, kStart),
           sweep(ground.core, membership, handshakes) {
-        for (unsigned i = 2; i <= last; ++i) {
-            Presence presence;
-            presence.name = "node" + std::to_string(i);
-            presence.addresses = {place(i)};
-            const auto batch = Author(i).presence(kEpoch, 1, presence);
-            REQUIRE(membership.accept({batch.header, batch.uid, batch.signature, batch.built.root,
-                                       batch.built.body},
-                                      after(0s)));
-        }
+        for (unsigned i = 2; i <= last; ++i) announce(i, 1);
         ground.take();
+    }
+    void accept(const ground::Batch& batch) {
+        REQUIRE(membership.accept(
+            {batch.header, batch.uid, batch.signature, batch.built.root, batch.built.body},
+            after(now)));
+        membership.check_invariants();
+    }
+    void announce(unsigned number, std::uint64_t version) {
+        Presence presence;
+        presence.name = "node" + std::to_string(number);
+        presence.addresses = {place(number)};
+        accept(Author(number).presence(kEpoch, version, presence));
     }
     void begin() {
         sweep.handle_suspicion(kStart + now);
@@ -98,6 +102,55 @@ TEST_CASE("who has just come asks everybody, once", "[sweep]") {
     }
     scene.sweep.handle_link_up(kStart + scene.now);
     CHECK(scene.sweep.next_deadline() == std::nullopt);
+}
+
+TEST_CASE("a refuted accuser gets the member probed, unless it refutes again", "[sweep]") {
+    Scene scene;
+    for (const unsigned member : {2U, 4U}) {
+        scene.accept(Author(3).suspect(member, {node_of(member), kEpoch, 1}));
+        scene.announce(member, 2);
+        scene.accept(Author(3).suspect(10 + member, {node_of(member), kEpoch, 2}));
+    }
+    scene.announce(4, 3);
+    scene.run_for(Sweep::kTries * Sweep::kTryPause);
+    CHECK_FALSE(scene.is_accused(2));
+    scene.run_for(3 * Accusations::kRecheckAfter);
+    CHECK(scene.is_accused(2));
+    CHECK(scene.hellos == std::map<Endpoint, unsigned>{{place(2), Sweep::kTries}});
+}
+
+TEST_CASE("a member that refutes our accusation is rechecked once", "[sweep]") {
+    Scene scene;
+    scene.membership.accuse(node_of(2), kStart, Silence::link);
+    scene.announce(2, 2);
+    scene.run_for(Accusations::kAccuseAgainAfter);
+    CHECK(scene.hellos.empty());
+    scene.run_for(3s);
+    CHECK(scene.is_accused(2));
+    scene.announce(2, 3);
+    CHECK(scene.sweep.next_deadline() == std::nullopt);
+}
+
+TEST_CASE("a datagram on a link cancels a recheck", "[sweep]") {
+    Scene scene;
+    scene.accept(Author(3).suspect(1, {node_of(2), kEpoch, 1}));
+    scene.announce(2, 2);
+    scene.membership.handle_link_up(node_of(2), 2, place(2), kStart);
+    scene.accept(Author(3).suspect(2, {node_of(2), kEpoch, 2}));
+    CHECK(scene.sweep.next_deadline().has_value());
+    scene.membership.note_heard(2, kStart);
+    CHECK(scene.sweep.next_deadline() == std::nullopt);
+}
+
+TEST_CASE("a recheck begins again when this node has stalled", "[sweep]") {
+    Scene scene;
+    scene.membership.accuse(node_of(2), kStart, Silence::link);
+    scene.announce(2, 2);
+    for (int i = 0; i < 200 && scene.hellos.empty(); ++i) scene.run_for(100ms);
+    scene.sweep.forget_asked();
+    scene.run_for(5s);
+    CHECK(scene.is_accused(2));
+    CHECK(scene.hellos[place(2)] == 1 + Sweep::kTries);
 }
 
 TEST_CASE("neighbours are not asked: their links tell", "[sweep]") {
