@@ -101,7 +101,7 @@ void write_keeper(JsonWriter& json, const KeepingSnapshot& keeping) {
 void write_rules(JsonWriter& json, const KeepingSnapshot& keeping) {
     write_keeper(json, keeping);
     json.key("closed").flag(keeping.is_closed).key("own").text(name_of(keeping.own));
-    json.key("compared").flag(true);
+    json.key("compared").flag(keeping.has_compared);
     json.key("hosts").begin_array();
     for (const auto& host : keeping.hosts) write_host(json, host);
     json.end_array().key("topics").begin_array();
