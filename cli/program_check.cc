@@ -8,6 +8,7 @@
 
 #include "base/installation.h"
 #include "cli/shared/text.h"
+#include "config/file_writers.h"
 #include "config/text/hint.h"
 #include "os/process/program.h"
 
@@ -69,6 +70,10 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
         add("the program gets " + word + " as it stands; with a shell: " + command.key +
                 R"( = ["/bin/sh", "-c", "..."])",
             "man hearsay-" + command.kind + "s");
+    const bool is_privileged = config::is_privileged_user(command.user) && !path.empty();
+    if (is_privileged)
+        for (const std::string& writer : config::other_writers_of(path))
+            add(writer, "namei -l " + shell_word(path));
     struct stat about {};
     if (stat(path.c_str(), &about) != 0) {
         std::string text =
@@ -85,7 +90,7 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
     if (user != nullptr && !may_run(*user, about))
         add(command.user + " may not run " + path,
             config::hint::sudo() + "chmod a+x " + shell_word(path));
-    if ((about.st_mode & S_IWOTH) != 0)
+    if (!is_privileged && (about.st_mode & S_IWOTH) != 0)
         add("everybody may write " + path, config::hint::sudo() + "chmod o-w " + shell_word(path));
     return found;
 }

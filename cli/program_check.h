@@ -7,7 +7,7 @@
 namespace hearsay::client {
 
 // What keeps a configured command from running though its file is valid: no such user, no such
-// program, one that this user may not run, or one that everybody may write.
+// program, one that this user may not run, or one that others may write.
 std::vector<Finding> problems_of_host(const config::Handler& handler);
 std::vector<Finding> problems_of_host(const config::ServiceFile& file);
 

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <set>
 
+#include "config/file_writers.h"
 #include "config/read_files.h"
 #include "os/atomic_file.h"
 #include "os/service_log.h"
@@ -47,7 +48,8 @@ ConfigFolder::ConfigFolder(std::string path, const std::string& state, Parser pa
         if (copy.path == copies_) continue;  // it cannot be listed
         // Also one that is of no use, so that it is removed with its file.
         Version& version = versions_[file_name_of(copy)];
-        if (copy.errors.empty()) version = {copy.text, copy.defects.size(), 0, 0, std::nullopt};
+        if (copy.errors.empty())
+            version = {copy.text, copy.defects.size(), 0, 0, {}, copy.privileged_programs};
     }
 }
 
@@ -81,7 +83,9 @@ bool ConfigFolder::refresh() {
     const std::vector<config::Problem> known = problems_;
     // A read error may pass without any change to the file.
     if (before != fingerprint_ || has_unread_) read(!before);
-    const bool has_changed = before != fingerprint_ || problems_ != known;
+    const std::vector<std::string> warned = std::exchange(warnings_, content_warnings_);
+    add_writer_warnings();
+    const bool has_changed = before != fingerprint_ || problems_ != known || warnings_ != warned;
     if (has_changed) {
         for (const config::Problem& problem : problems_) os::log_warning(config::to_text(problem));
         for (const std::string& warning : warnings_) os::log_warning(warning);
@@ -94,10 +98,22 @@ bool ConfigFolder::refresh() {
     return has_changed || gone > 0;
 }
 
+// Each time, as the fingerprint covers neither the directories above nor the programs.
+void ConfigFolder::add_writer_warnings() {
+    std::set<std::string> paths{path_};
+    for (const auto& [name, version] : versions_) {
+        paths.insert(std::filesystem::path(path_) / name);
+        paths.insert(version.privileged_programs.begin(), version.privileged_programs.end());
+    }
+    for (const std::string& path : paths)
+        for (const std::string& warning : config::other_writers_of(path))
+            if (std::ranges::count(warnings_, warning) == 0) warnings_.push_back(warning);
+}
+
 void ConfigFolder::read(bool is_first) {
     problems_.clear();
     has_unread_ = false;
-    warnings_ = config::unread_files_in(path_);
+    content_warnings_ = config::unread_files_in(path_);
     std::set<std::string> present;
     std::set<std::string> new_texts;
     for (const File& file : parser_(path_)) {
@@ -125,14 +141,15 @@ void ConfigFolder::take(const File& file, Version& version) {
     if (version.edited_ms == 0) version.edited_ms = written_ms(file.path);
     const bool has_good = !version.text.empty();
     if (!file.errors.empty() || (has_good && file.defects.size() > version.defects)) {
-        warnings_.push_back(file.path +
-                            (has_good ? ": its last good version goes on" : ": left out") +
-                            " until it is fixed");
+        content_warnings_.push_back(file.path +
+                                    (has_good ? ": its last good version goes on" : ": left out") +
+                                    " until it is fixed");
         return;
     }
     const std::uint64_t edited_ms = std::exchange(version.edited_ms, 0);
     if (file.text != version.text)
         version = {file.text, file.defects.size(), edited_ms, 0, std::nullopt};
+    version.privileged_programs = file.privileged_programs;
 }
 
 void ConfigFolder::save() {

@@ -25,6 +25,7 @@ public:
         // The rest of the file works. But it does not replace a version that has fewer.
         std::vector<config::Problem> defects;
         bool is_empty;  // but for comments
+        std::vector<std::string> privileged_programs = {};  // the paths of what it runs as root
     };
     // A folder that cannot be listed is reported as a file with that error.
     using Parser = std::function<std::vector<File>(const std::string& folder)>;
@@ -36,6 +37,7 @@ public:
         std::uint64_t since_ms = 0;
         std::uint64_t edited_ms = 0;               // of the first edit after it
         std::optional<Clock::time_point> gone_at;  // set while its file is missing
+        std::vector<std::string> privileged_programs = {};
     };
 
     // The copies are in `state`/good. Empty: none are kept.
@@ -60,6 +62,7 @@ public:
 private:
     std::string fingerprint() const;
     void read(bool is_first);
+    void add_writer_warnings();
     void take(const File& file, Version& version);
     void remove_copy(const std::string& name) const;
 
@@ -72,6 +75,7 @@ private:
     std::map<std::string, Version> versions_;
     std::vector<config::Problem> problems_;
     std::vector<std::string> warnings_;
+    std::vector<std::string> content_warnings_;  // those that only read() changes
     bool has_unread_ = false;
     bool is_first_use_ = false;
 };

@@ -2,13 +2,19 @@
 
 #include <algorithm>
 
+#include "config/file_writers.h"
+
 namespace hearsay::handlers {
 namespace {
 
 std::vector<platform::ConfigFolder::File> parse_folder(const std::string& folder) {
     std::vector<platform::ConfigFolder::File> files;
-    for (const config::HandlerFile& file : config::load_handlers(folder))
+    for (const config::HandlerFile& file : config::load_handlers(folder)) {
         files.push_back({file.file, file.text, file.problems, file.dead_words, file.says_nothing});
+        for (const config::Handler& handler : file.handlers)
+            if (!handler.run.empty() && config::is_privileged_user(handler.user))
+                files.back().privileged_programs.push_back(handler.run[0]);
+    }
     return files;
 }
 

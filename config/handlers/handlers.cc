@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "config/file_writers.h"
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
@@ -19,8 +20,8 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 9> kHandlerKeys{
-    "topic", "from", "run", "user", "timeout", "answer", "again", "once", "file"};
+constexpr std::array<std::string_view, 10> kHandlerKeys{
+    "topic", "from", "run", "user", "timeout", "answer", "again", "once", "file", "sealed"};
 constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
@@ -133,11 +134,11 @@ private:
         for (const Value& value : table.items)
             if (value.name == "from")
                 take_proven(value, handler.from);
-            else if (value.name == "user" || value.name == "timeout")
+            else if (value.name == "user" || value.name == "timeout" || value.name == "sealed")
                 take(value, handler);
             else
                 report(value.line, value.column, "run." + shown(value.name),
-                       "unknown key; [[run]] has from, user, timeout");
+                       "unknown key; [[run]] has from, user, timeout, sealed");
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;
         if (handler.from.empty())
@@ -217,6 +218,8 @@ private:
             take_flag(value, handler.again);
         } else if (key == "once") {
             take_flag(value, handler.once);
+        } else if (key == "sealed") {
+            take_flag(value, handler.sealed);
         } else {
             std::string known;
             for (const std::string_view name : kHandlerKeys)
@@ -305,7 +308,7 @@ HandlerFile read_handlers(std::string_view text, const std::string& file) {
 
 namespace {
 
-HandlerFile judge(const FileText& file) {
+HandlerFile judge(const FileText& file, std::set<std::string>& told) {
     if (!file.error.empty()) return {file.name, {}, {{file.name, 0, 0, "", file.error}}};
     HandlerFile result = read_handlers(file.text, file.name);
     result.text = file.text;
@@ -315,6 +318,8 @@ HandlerFile judge(const FileText& file) {
         result.problems.push_back({file.name, 0, 0, "",
                                    "everybody may write it, and so run commands as others: `" +
                                        hint::sudo() + "chmod o-w " + file.name + "`"});
+    else
+        add_writer_doubts(file.name, told, result.doubts);
     return result;
 }
 
@@ -322,10 +327,14 @@ HandlerFile judge(const FileText& file) {
 
 std::vector<HandlerFile> load_handlers(const std::string& folder) {
     std::vector<HandlerFile> files;
-    for (const FileText& file : read_folder(folder)) files.push_back(judge(file));
+    std::set<std::string> told;
+    for (const FileText& file : read_folder(folder)) files.push_back(judge(file, told));
     return files;
 }
 
-HandlerFile load_handler_file(const std::string& file) { return judge(read_file(file)); }
+HandlerFile load_handler_file(const std::string& file) {
+    std::set<std::string> told;
+    return judge(read_file(file), told);
+}
 
 }  // namespace hearsay::config

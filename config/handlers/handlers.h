@@ -24,6 +24,7 @@ struct Handler {
     bool takes_orders = false;  // [[run]]: the command is what `hearsay run` says
     bool once = false;          // of all hosts that have this handler, one runs it for a message
     std::string file = {};      // a pattern: it runs for shared files of such names, when whole
+    bool sealed = false;        // it refuses what was sent in plain text
 
     bool operator==(const Handler&) const = default;
 };
@@ -45,7 +46,7 @@ struct HandlerFile {
 // Whether it can be the key of a host, or as much of one as `hearsay members` shows, or more.
 bool is_key_word(std::string_view word);
 
-// Every file by name. One that everybody may write has a problem.
+// Every file by name. One that everybody may write has a problem; other writers give a doubt.
 std::vector<HandlerFile> load_handlers(const std::string& folder);
 HandlerFile load_handler_file(const std::string& file);
 // As if the text were in `file`.

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "config/file_writers.h"
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
@@ -131,10 +132,12 @@ std::string why_unusable(const FileText& file) {
            "chmod o-w " + file.name + "`";
 }
 
-ServiceFile read_service(const FileText& file) {
+ServiceFile read_service(const FileText& file, std::set<std::string>& told) {
     const std::string why = why_unusable(file);
     if (!why.empty()) return {file.name, {}, {{file.name, 0, 0, "", why}}};
-    return read_service_text(file.text, file.name);
+    ServiceFile result = read_service_text(file.text, file.name);
+    add_writer_doubts(file.name, told, result.doubts);
+    return result;
 }
 
 }  // namespace
@@ -167,8 +170,9 @@ bool is_service_name(std::string_view name) {
 std::vector<ServiceFile> load_services(const std::string& folder) {
     std::vector<ServiceFile> files;
     std::map<std::string, std::string> file_of;
+    std::set<std::string> told;
     for (const FileText& text : read_folder(folder)) {
-        ServiceFile& file = files.emplace_back(read_service(text));
+        ServiceFile& file = files.emplace_back(read_service(text, told));
         if (!file.problems.empty()) continue;
         const auto [first, is_new] = file_of.emplace(file.service.name, file.file);
         if (!is_new)
@@ -183,6 +187,9 @@ std::vector<ServiceFile> load_services(const std::string& folder) {
     return files;
 }
 
-ServiceFile load_service_file(const std::string& file) { return read_service(read_file(file)); }
+ServiceFile load_service_file(const std::string& file) {
+    std::set<std::string> told;
+    return read_service(read_file(file), told);
+}
 
 }  // namespace hearsay::config

@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "addons/services/view/offers.h"
+#include "base/installation.h"
+#include "config/file_writers.h"
 #include "config/text/hint.h"
+#include "os/process/program.h"
 #include "os/service_log.h"
 
 namespace hearsay::services {
@@ -17,9 +20,15 @@ constexpr Span kGoneAfter = 500ms;
 std::vector<ConfigFolder::File> parse_folder(const std::string& folder) {
     std::vector<ConfigFolder::File> files;
     // A file of no bytes may be waiting for the output of `generate >file`.
-    for (const config::ServiceFile& file : config::load_services(folder))
+    for (const config::ServiceFile& file : config::load_services(folder)) {
         files.push_back(
             {file.file, file.text, file.problems, {}, file.says_nothing && !file.text.empty()});
+        const std::vector<std::string>& check = file.service.check_command;
+        if (check.empty() || !config::is_privileged_user(file.service.user)) continue;
+        const char* const search = Installation::current().is_of_user ? nullptr : os::kSystemPath;
+        if (const std::string path = os::find_program(check[0], search); !path.empty())
+            files.back().privileged_programs.push_back(path);
+    }
     return files;
 }
 

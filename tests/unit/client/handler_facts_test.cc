@@ -27,7 +27,8 @@ TEST_CASE("the doctor finds what keeps a handler from running") {
     CHECK(write("root", program, 0755) == "");
     CHECK(write("root", program, 0644) == "deploy.toml: root may not run " + program + "\n");
     CHECK(write("nobody", program, 0700) == "deploy.toml: nobody may not run " + program + "\n");
-    CHECK(write("root", program, 0757) == "deploy.toml: everybody may write " + program + "\n");
+    CHECK(write("nobody", program, 0757) == "deploy.toml: everybody may write " + program + "\n");
+    CHECK_THAT(write("root", program, 0757), Catch::Contains("chmod go-w " + program));
     CHECK(write("nobody", program + "y", 0755) ==
           "deploy.toml: there is no program " + program + "y\n");
     CHECK_THAT(write("no such user", program, 0755), Catch::Contains("no user no such user"));

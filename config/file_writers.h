@@ -1,0 +1,24 @@
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "config/text/problem.h"
+
+// Who else can decide what a privileged service reads or runs.
+namespace hearsay::config {
+
+// A sentence, with the command that fixes it, for each way in which another account than root can
+// write or replace `path`: by its owner, group or mode, or those of a directory or symbolic link on
+// the way to it. Outside the system's configuration the account of this process counts as root.
+// A path that does not exist is judged as far as it does.
+std::vector<std::string> other_writers_of(const std::string& path);
+// The same for a file and its directory, but for what is in `told` already.
+void add_writer_doubts(const std::string& file, std::set<std::string>& told,
+                       std::vector<Problem>& doubts);
+
+// Whether a command of this `user` has all the rights of the service that starts it.
+bool is_privileged_user(const std::string& user);
+
+}  // namespace hearsay::config
