@@ -45,6 +45,19 @@ std::string last_text(const Json& handler) {
            (last.value("killed_leftovers", false) ? ", background processes killed" : "");
 }
 
+// Not columns: scripts read the table, and these need their cause.
+void print_permissions(const Json& handler) {
+    const std::string name = printable(handler["name"].get<std::string>());
+    for (const Json& undecided : handler.value("undecided", Json::array()))
+        std::fprintf(stderr, "%s: %s waiting for permission: %s\n", name.c_str(),
+                     undecided["count"].dump().c_str(),
+                     printable(undecided.value("why", "")).c_str());
+    if (handler.value("denied", std::uint64_t{0}) > 0)
+        std::fprintf(stderr, "%s: %s denied, the last from %s\n", name.c_str(),
+                     handler["denied"].dump().c_str(),
+                     printable(handler.value("last_denial", "")).c_str());
+}
+
 void print_handlers(const Json& status, const Painter& paint) {
     Table table(
         {"HANDLER", "TOPIC", "USER", "RUNS", "FAILED", "WAITING", "DROPPED", "CUT OFF", "LAST"});
@@ -64,6 +77,8 @@ void print_handlers(const Json& status, const Painter& paint) {
         std::printf("There are no handlers; hearsay-handlers(8) says how one is written.\n");
     else
         std::fputs(table.text(paint).c_str(), stdout);
+    std::fflush(stdout);
+    for (const Json& handler : status["handlers"]) print_permissions(handler);
     for (const Json& problem : status["problems"])
         std::fprintf(stderr, "%s\n", problem.get<std::string>().c_str());
     for (const Json& warning : status.value("warnings", Json::array()))

@@ -55,12 +55,14 @@ void NetworkState::take_rules(std::string_view reply) {
     roles_of_host_.clear();
     roles_for_pattern_.clear();
     outsiders_.clear();
+    banned_.clear();
     distrust_ = text_at(reply, "untrusted");
     for (const std::string_view listed : list_at(reply, "hosts")) {
         const std::string id = text_at(listed, "id");
         const bool is_in = text_at(listed, "standing") == "in";
         roles_of_host_[id] = is_in ? texts_at(listed, "roles") : std::vector<std::string>();
         if (!is_in) outsiders_.insert(id);
+        if (text_at(listed, "standing") == "out") banned_.insert(id);
     }
     for (const std::string_view rule : list_at(reply, "topics"))
         roles_for_pattern_[text_at(rule, "topic")] = texts_at(rule, "roles");

@@ -59,6 +59,7 @@ public:
     const std::vector<std::string>* roles_of(const std::string& id) const;
     // It is banned, or waits to be admitted.
     bool is_outsider(const std::string& id) const { return outsiders_.contains(id); }
+    bool is_banned(const std::string& id) const { return banned_.contains(id); }
     bool has_rules() const { return !roles_of_host_.empty(); }
     bool is_role(const std::string& word) const;
     // It is both a role that a host has and the name of a host.
@@ -92,6 +93,7 @@ private:
     std::map<std::string, SaidByHost> values_;
     RolesBy roles_of_host_;
     std::set<std::string> outsiders_;
+    std::set<std::string> banned_;
     RolesBy roles_for_pattern_;
 };
 

@@ -17,8 +17,18 @@ namespace {
 
 constexpr std::size_t kLinesMin = 4096;  // below that it is not worth writing anew
 
-std::string line_of(const std::string& key, std::uint64_t expires_ms, bool has_ended) {
-    return (has_ended ? "end " : "begin ") + std::to_string(expires_ms) + " " + key + "\n";
+std::string lines_of(const std::string& key, std::uint64_t expires_ms, Journal::State state) {
+    const std::string rest = " " + std::to_string(expires_ms) + " " + key + "\n";
+    if (state == Journal::State::refused) return "end" + rest + "refused" + rest;
+    if (state == Journal::State::inherited) return "end" + rest + "inherited" + rest;
+    return (state == Journal::State::ended ? "end" : "begin") + rest;
+}
+
+Journal::State state_of(const std::string& word) {
+    if (word == "begin") return Journal::State::begun;
+    if (word == "end") return Journal::State::ended;
+    if (word == "refused") return Journal::State::refused;
+    return word == "inherited" ? Journal::State::inherited : Journal::State::unknown;
 }
 
 bool write_whole(int fd, const std::string& text) {
@@ -47,76 +57,107 @@ void Journal::read() {
         Key key;
         if (!(words >> what >> expires_ms) || words.get() != ' ' || !std::getline(words, key))
             continue;
-        if (what == "begin" || what == "end") note(key, {expires_ms, what == "end"});
+        if (const State state = state_of(what); state != State::unknown)
+            runs_.insert_or_assign(key, Run{expires_ms, state});
     }
+    for (const auto& [key, run] : std::exchange(runs_, {})) note(key, run);
 }
 
 Journal::State Journal::find(const std::string& id, const std::string& handler) const {
     const auto found = runs_.find(id + " " + handler);
     if (found == runs_.end()) return State::unknown;
-    return found->second.has_ended ? State::ended : State::begun;
+    return found->second.state;
 }
 
 void Journal::begin(const std::string& id, const std::string& handler, std::uint64_t now_ms,
                     std::uint64_t lifetime_ms) {
     forget_expired(now_ms);
     const Key key = id + " " + handler;
-    note(key, {now_ms + lifetime_ms, false});
-    append(key, runs_[key]);
+    const Run run{now_ms + lifetime_ms, State::begun};
+    note(key, run);
+    append(key, run);
+}
+
+void Journal::refuse(const std::string& id, const std::string& handler, std::uint64_t now_ms,
+                     std::uint64_t lifetime_ms) {
+    forget_expired(now_ms);
+    const Key key = id + " " + handler;
+    const Run run{now_ms + lifetime_ms, State::refused};
+    note(key, run);
+    append(key, run);
+}
+
+void Journal::inherit(const std::string& handler) {
+    for (auto& [key, run] : runs_)
+        if (run.state != State::refused && key.substr(key.find(' ') + 1) == handler)
+            run.state = State::inherited;
+    write_anew();
 }
 
 void Journal::begin_surely(const std::string& id, const std::string& handler, std::uint64_t now_ms,
                            std::uint64_t lifetime_ms) {
     begin(id, handler, now_ms, lifetime_ms);
+    sync();
+}
+
+void Journal::sync() {
     if (problem_.empty() && fdatasync(fd_) != 0)
         problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
 }
 
 void Journal::end(const std::string& id, const std::string& handler) {
     const auto found = runs_.find(id + " " + handler);
-    if (found == runs_.end()) return;
-    found->second.has_ended = true;
+    if (found == runs_.end() || found->second.state != State::begun) return;
+    found->second.state = State::ended;
     append(found->first, found->second);
 }
 
 std::vector<std::string> Journal::take_lost(std::uint64_t now_ms) {
     std::vector<std::string> lost;
     for (auto& [key, run] : runs_) {
-        if (run.has_ended || run.expires_ms >= now_ms) continue;
-        run.has_ended = true;
+        if (run.state != State::begun || run.expires_ms >= now_ms) continue;
+        run.state = State::ended;
         lost.push_back(key);
     }
     if (!lost.empty()) write_anew();
     return lost;
 }
 
+Journal::ByExpiry& Journal::index_of(const Run& run) {
+    return run.state == State::refused ? refused_by_expiry_ : by_expiry_;
+}
+
+void Journal::forget_first(ByExpiry& index) {
+    runs_.erase(index.begin()->second);
+    index.erase(index.begin());
+}
+
 void Journal::note(const Key& key, Run run) {
-    const auto [place, is_new] = runs_.insert_or_assign(key, run);
-    if (is_new) by_expiry_.emplace(run.expires_ms, key);
-    while (runs_.size() > kCountMax) {
-        runs_.erase(by_expiry_.begin()->second);
-        by_expiry_.erase(by_expiry_.begin());
-    }
+    if (const auto old = runs_.find(key); old != runs_.end())
+        index_of(old->second).erase({old->second.expires_ms, key});
+    runs_.insert_or_assign(key, run);
+    index_of(run).emplace(run.expires_ms, key);
+    if (by_expiry_.size() > kCountMax) forget_first(by_expiry_);
+    if (refused_by_expiry_.size() > kRefusedMax) forget_first(refused_by_expiry_);
 }
 
 void Journal::append(const Key& key, const Run& run) {
     if (lines_ > kLinesMin + 4 * runs_.size()) return write_anew();
     ++lines_;
-    const bool is_good = fd_ >= 0 && write_whole(fd_, line_of(key, run.expires_ms, run.has_ended));
+    const bool is_good = fd_ >= 0 && write_whole(fd_, lines_of(key, run.expires_ms, run.state));
     problem_ = is_good ? "" : "cannot write " + file_ + ": " + std::strerror(errno);
     if (!is_good) lines_ = SIZE_MAX / 2;  // written anew as soon as that can be done
 }
 
 void Journal::forget_expired(std::uint64_t now_ms) {
-    while (!by_expiry_.empty() && by_expiry_.begin()->first + kClocksApartMs < now_ms) {
-        runs_.erase(by_expiry_.begin()->second);
-        by_expiry_.erase(by_expiry_.begin());
-    }
+    for (ByExpiry* const index : {&by_expiry_, &refused_by_expiry_})
+        while (!index->empty() && index->begin()->first + kClocksApartMs < now_ms)
+            forget_first(*index);
 }
 
 void Journal::write_anew() {
     std::string text;
-    for (const auto& [key, run] : runs_) text += line_of(key, run.expires_ms, run.has_ended);
+    for (const auto& [key, run] : runs_) text += lines_of(key, run.expires_ms, run.state);
     const auto error = os::replace_file(file_, text, 0600, os::Durability::synced);
     const int fd = error ? -1 : open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
     if (fd < 0) {

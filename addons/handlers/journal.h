@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,11 +14,15 @@ namespace hearsay::handlers {
 // A file of lines, "begin EXPIRES ID HANDLER" and "end EXPIRES ID HANDLER" with the time in
 // milliseconds since 1970, to which is only appended; written anew when most of it is of no use.
 // What a crash of this program leaves is whole; one of the host may cost the last seconds.
+// A "refused" or "inherited" line follows an "end" line for the same run, so that releases that
+// skip it do not start the run either.
 //
-// Bound: kCountMax runs, of which the first to expire leave.
+// Bound: kCountMax runs and kRefusedMax refusals, of which the first to expire leave. Refusals are
+// counted apart because any member can cause them, and must not push out a run.
 class Journal {
 public:
     static constexpr std::size_t kCountMax = 100'000;
+    static constexpr std::size_t kRefusedMax = 20'000;
     // A message expires by its publisher's clock, which may be ahead by the most that
     // `limits.clock_skew_max` may be.
     static constexpr std::uint64_t kClocksApartMs = 3'600'000;
@@ -28,7 +33,8 @@ public:
     Journal(const Journal&) = delete;
     Journal& operator=(const Journal&) = delete;
 
-    enum class State { unknown, begun, ended };
+    // `inherited`: begun while this host had another key, as in the original of a clone.
+    enum class State { unknown, begun, ended, refused, inherited };
     State find(const std::string& id, const std::string& handler) const;
     // `lifetime_ms` is that of the message.
     void begin(const std::string& id, const std::string& handler, std::uint64_t now_ms,
@@ -37,6 +43,13 @@ public:
     void begin_surely(const std::string& id, const std::string& handler, std::uint64_t now_ms,
                       std::uint64_t lifetime_ms);
     void end(const std::string& id, const std::string& handler);
+    // It must never begin.
+    void refuse(const std::string& id, const std::string& handler, std::uint64_t now_ms,
+                std::uint64_t lifetime_ms);
+    // Marks all runs of this handler as inherited.
+    void inherit(const std::string& handler);
+    // Puts all on disk, unless problem() says why not.
+    void sync();
     // "ID HANDLER" of each run that was cut off, and whose message will not come again. Once.
     std::vector<std::string> take_lost(std::uint64_t now_ms);
     // Why it could not be written, the last time; empty: it could.
@@ -46,10 +59,13 @@ public:
 private:
     struct Run {
         std::uint64_t expires_ms = 0;
-        bool has_ended = false;
+        State state = State::begun;
     };
     using Key = std::string;  // "ID HANDLER"
+    using ByExpiry = std::set<std::pair<std::uint64_t, Key>>;
 
+    ByExpiry& index_of(const Run& run);
+    void forget_first(ByExpiry& index);
     void read();
     void note(const Key& key, Run run);
     void append(const Key& key, const Run& run);
@@ -60,7 +76,8 @@ private:
     int fd_ = -1;
     std::size_t lines_ = 0;  // in the file
     std::map<Key, Run> runs_;
-    std::multimap<std::uint64_t, Key> by_expiry_;
+    ByExpiry by_expiry_;
+    ByExpiry refused_by_expiry_;
     std::string problem_;
 };
 

@@ -1,5 +1,9 @@
+#include <fcntl.h>
+#include <sys/file.h>
+
 #include "addons/handlers/service.h"
 #include "config/for_user.h"
+#include "os/file_descriptor.h"
 #include "os/service_log.h"
 #include "os/service_main.h"
 
@@ -27,6 +31,9 @@ void serve(const Arguments& arguments) try {
     if (own.is_of_user)
         for (const std::string& folder : {places.state, places.run})
             config::make_private_folder(folder);
+    // Tells a tool that clears the state that it is in use. A missing directory is reported later.
+    const os::FileDescriptor state(open(places.state.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    flock(state.get(), LOCK_EX | LOCK_NB);
     Service(places).run();
 } catch (const os::JobPool::Terminated&) {
     return;  // a signal has asked for it

@@ -14,6 +14,12 @@ constexpr std::size_t kLineMax = 4096;
 }  // namespace
 
 void Output::finish() {
+    if (is_sealed_) {
+        if (left_out_ > 0 && !is_answer_)
+            os::log_info(name_ + ": printed " + std::to_string(left_out_) +
+                         " bytes for a sealed message, which are not logged");
+        return;
+    }
     if (is_answer_) {
         const std::string_view text =
             std::string_view(answer_).substr(0, answer_.find_last_not_of('\n') + 1);
@@ -32,6 +38,10 @@ void Output::keep(std::string_view text) {
 }
 
 void Output::show(std::string_view text) {
+    if (is_sealed_) {
+        left_out_ += text.size();
+        return;
+    }
     for (const char c : text) {
         if (shown_ >= kShownMax) ++left_out_;
         if (shown_ >= kShownMax) continue;

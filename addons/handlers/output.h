@@ -9,13 +9,15 @@ namespace hearsay::handlers {
 
 // What one command prints, as lines of our own log: kShownMax bytes are shown, with what begins
 // their lines; the rest is counted. What answers a question is kept instead, up to kAnswerMax.
+// Output for a sealed event may repeat its text, so none of that is shown.
 class Output {
 public:
     static constexpr std::size_t kShownMax = std::size_t{64} << 10;
     static constexpr std::size_t kAnswerMax = std::size_t{1} << 20;  // what a message may have
 
     // `name` begins each line.
-    Output(std::string name, bool is_answer) : name_(std::move(name)), is_answer_(is_answer) {}
+    Output(std::string name, bool is_answer, bool is_sealed)
+        : name_(std::move(name)), is_answer_(is_answer), is_sealed_(is_sealed) {}
 
     void take(std::string_view text) { is_answer_ ? keep(text) : show(text); }
     // The command has ended.
@@ -32,6 +34,7 @@ private:
 
     std::string name_;
     bool is_answer_;
+    bool is_sealed_;
     std::string answer_;
     std::string line_;
     std::string last_line_;

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "addons/duties/duty.h"
-#include "addons/handlers/clock.h"
+#include "addons/files/local/line.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
-#include "config/text/host_selector.h"
 #include "config/text/timestamp.h"
+#include "platform/fields.h"
 #include "platform/message_job.h"
 
 namespace hearsay::handlers {
@@ -18,15 +18,25 @@ Event::Event(const hearsay_item& item)
       publisher(item.publisher),
       name(item.name),
       label(item.label),
+      user(platform::text_at(item.line, "user")),
       created_ms(config::parse_timestamp(item.created).value_or(0)),
       lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
       is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
       is_question(item.kind == HEARSAY_QUESTION),
+      is_sealed(platform::flag_at(item.line, "sealed")),
       job(platform::job_for_message(item)) {}
 
 std::uint64_t Event::remembered_ms() const {
     constexpr std::uint64_t kWeekMs = 7 * 86'400'000ULL;
     return created_ms - std::min(created_ms, unix_ms()) + lifetime_ms + kWeekMs;
+}
+
+std::string Event::acl_topic() const { return file.empty() ? topic : files::kOffersTopic; }
+
+std::string Event::sender_text() const {
+    return (label.empty() ? "an unnamed host" : config::printable(label)) + " (" +
+           config::printable(publisher) +
+           (user.empty() ? "" : ", user " + config::in_quotes(user)) + ")";
 }
 
 os::ChildOptions child_for(const config::Handler& handler, const std::vector<std::string>& words) {
@@ -46,14 +56,8 @@ bool is_for(const config::Handler& handler, const Event& event) {
     // Its own bids would call for more bids.
     if (handler.once && event.topic.starts_with(duties::kDutyPrefix)) return false;
     if (handler.file.empty() != event.file.empty()) return false;
-    if (!config::glob_matches(handler.file, event.file)) return false;
-    const config::SelectorPolicy& policy =
-        handler.takes_orders ? config::selectors::kRunFrom : config::selectors::kHandlerFrom;
-    const config::HostFacts publisher{event.publisher, event.name, event.label, event.roles};
-    return config::glob_matches(handler.topic, event.topic) &&
-           std::any_of(handler.from.begin(), handler.from.end(), [&](const std::string& word) {
-               return config::selects(policy, word, publisher);
-           });
+    return config::glob_matches(handler.file, event.file) &&
+           config::glob_matches(handler.topic, event.topic);
 }
 
 }  // namespace hearsay::handlers

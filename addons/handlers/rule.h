@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "addons/duties/bids.h"
+#include "addons/handlers/clock.h"
 #include "addons/handlers/loop_watch.h"
 #include "client/hearsay.hpp"
 #include "config/handlers/handlers.h"
@@ -26,20 +27,27 @@ struct Event {
     bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
     // From now, for what must not run twice though this host's clock is days off.
     std::uint64_t remembered_ms() const;
+    // The topic on which its sender has published it.
+    std::string acl_topic() const;
+    // For the log: the host, its key, and the user that it claims.
+    std::string sender_text() const;
 
     std::string id;
     std::string topic;
     std::string publisher;  // its key
     std::string name;       // what that host calls itself
     std::string label;
+    std::string user;  // on that host, by its own account: never a ground for permission
     std::string file;  // its name, if this says that a shared file is whole
     std::uint64_t created_ms;  // Unix time, by its publisher's clock
     std::uint64_t lifetime_ms;
     bool is_own;  // this host has published it
     bool is_question;
+    bool is_sealed;
+    Clock::time_point arrived = Clock::now();
     os::Job job;                     // what each command for it is given: `input` is the payload
-    std::vector<std::string> roles;  // of the publisher, where a handler asks for some
     std::set<const Rule*> owed;      // where it waits or runs
+    bool is_open_order = false;      // likewise for an order, which may move between rules
     bool is_echo = false;            // see LoopWatch
     bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
 };
@@ -81,6 +89,9 @@ struct Rule {
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;  // there was no room for them
     std::uint64_t cut_off = 0;  // by an end of this program or of the host
+    std::uint64_t denied = 0;
+    std::string last_denial;
+    std::string unavailable;  // why permission for the next one cannot be checked; empty: it can
     LastRun last;
     std::set<std::string> warned_words;  // of `from`, for being ambiguous
 
@@ -90,7 +101,7 @@ struct Rule {
 // For people: what it means that `loop` has found one.
 std::string loop_text(const Rule& rule);
 
-// Whether the handler is for messages of this topic and host.
+// Whether the handler is for this topic or file. AccessView decides about the sender.
 bool is_for(const config::Handler& handler, const Event& event);
 
 }  // namespace hearsay::handlers

@@ -5,17 +5,18 @@
 #include "addons/handlers/whole_file.h"
 #include "client/json_scan.h"
 #include "config/text/escape.h"
-#include "config/text/glob.h"
 #include "os/service_log.h"
+#include "platform/connection.h"
 
 namespace hearsay::handlers {
 namespace {
 
 using namespace std::chrono_literals;
 
-// For the name of a publisher to be known; a member says it when it is met.
-constexpr auto kNamePatience = 10s;
-constexpr auto kNamePause = 100ms;
+constexpr const char* kNoAnswer = "hearsayd does not answer";
+constexpr auto kRetryPause = 100ms;  // while the daemon does not say
+// Few, because `from` may simply be what sorts the messages of a topic.
+constexpr std::size_t kDenialLinesMax = 3;
 // Between searches for ambiguous words, which ask for lists of all hosts.
 constexpr auto kWordCheckPause = 10s;
 
@@ -41,14 +42,28 @@ os::Job job_for(const config::Handler& handler, const Event& event) {
     return job;
 }
 
+// As Undecided::Entry has it.
+Rule* holder_of(Rule& rule, const Event& event) {
+    return event.is_question || rule.handler.takes_orders ? nullptr : &rule;
+}
+
+bool is_run_question(const Event& event) {
+    return event.is_question && event.topic == client::kRunTopic;
+}
+
 }  // namespace
 
-Runner::Runner(client::Client& client, Journal& journal, const std::string& state)
+Runner::Runner(client::Client& client, Journal& journal, const std::string& state,
+               const std::string& socket)
     : client_(client),
       journal_(journal),
-      roles_(client),
+      authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
+      denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
-      orders_(client, journal, pool_, state) {}
+      orders_(client, journal, pool_, state, [this](const std::string& id) {
+          const auto found = open_.find(id);
+          return found != open_.end() && found->second->is_open_order;
+      }) {}
 
 void Runner::set_handlers(const std::vector<Listed>& handlers) {
     // Lists of one or none: a rule stays where it is in memory.
@@ -75,10 +90,10 @@ void Runner::set_handlers(const std::vector<Listed>& handlers) {
 }
 
 void Runner::update(Rule& rule, const Listed& listed) {
-    const bool takes_others = std::exchange(rule.is_removed, false) ||
-                              rule.handler.topic != listed.handler.topic ||
-                              rule.handler.file != listed.handler.file ||
-                              rule.handler.from != listed.handler.from;
+    const bool takes_others =
+        std::exchange(rule.is_removed, false) || rule.handler.topic != listed.handler.topic ||
+        rule.handler.file != listed.handler.file || rule.handler.from != listed.handler.from ||
+        rule.handler.sealed != listed.handler.sealed;
     rule.handler = listed.handler;
     rule.is_held = listed.is_missing;
     if (!takes_others) return;
@@ -89,16 +104,20 @@ void Runner::update(Rule& rule, const Listed& listed) {
     weed(rule);
 }
 
-// Takes out what waits and is not for it any more.
+// Takes out what waits and is not for it any more. The rest is judged anew.
 void Runner::weed(Rule& rule) {
-    const auto count = std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
-        if (!rule.is_removed && !is_for(rule.handler, *event)) knows_publisher(*event);
-        if (!rule.is_removed && is_for(rule.handler, *event)) return false;
-        rule.waiting_bytes -= event->job.input.size();
-        event->is_question ? answer(*event, "its handler was taken away", true)
-                           : finish(*event, &rule);
-        return true;
-    });
+    std::vector<Undecided::Entry> entries = undecided_.take_all(Clock::now());
+    while (const std::shared_ptr<Event> event = take_next(rule))
+        entries.push_back({event, holder_of(rule, *event), true});
+    std::size_t count = 0;
+    for (Undecided::Entry& entry : entries) {
+        if (entry.rule != &rule || (!rule.is_removed && is_for(rule.handler, *entry.event))) {
+            undecided_.add(std::move(entry));
+        } else {
+            ++count;
+            finish(*entry.event, &rule);
+        }
+    }
     if (count > 0)
         os::log_warning(rule.handler.name + (rule.is_removed ? ": removed; " : ": changed; ") +
                         std::to_string(count) + " messages that waited do not run");
@@ -120,64 +139,7 @@ void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
     read_whole_file(client_, *event);
     if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
     event->is_followed |= since_ms == 0;
-    const bool is_behind_another =
-        !event->is_question && std::ranges::any_of(unnamed_, [&](const Unnamed& one) {
-            return one.event->publisher == event->publisher && one.event->topic == event->topic;
-        });
-    if (!is_behind_another && knows_publisher(*event))
-        hand_out(event, since_ms);
-    else
-        unnamed_.push_back({event, Clock::now() + kNamePatience, since_ms});
-}
-
-// Whether a handler may be for it and only a name or a role can tell.
-bool Runner::is_unclear(const Event& event) const {
-    return std::any_of(rules_.begin(), rules_.end(), [&](const Rule& rule) {
-        return config::glob_matches(rule.handler.topic, event.topic) &&
-               !is_for(rule.handler, event);
-    });
-}
-
-// As far as it matters.
-bool Runner::knows_publisher(Event& event) {
-    if (!is_unclear(event)) return true;
-    const auto roles = roles_.of(event.publisher);
-    event.roles = roles.value_or(std::vector<std::string>());
-    // A host that comes back may get what was kept before it hears who was given a role meanwhile.
-    if (event.is_kept() &&
-        std::ranges::none_of(rules_, [&](const Rule& rule) { return is_for(rule.handler, event); }))
-        return false;
-    return roles && (!event.name.empty() || !is_unclear(event));
-}
-
-void Runner::ask_for_names() {
-    if (unnamed_.empty() || Clock::now() < next_ask_) return;
-    next_ask_ = Clock::now() + kNamePause;
-    platform::NetworkState network;
-    try {
-        network.ask_members(client_);
-    } catch (const client::Error&) {  // a daemon that ends: the next one is asked
-        for (Unnamed& one : unnamed_) one.until = Clock::now() + kNamePatience;
-        return;
-    }
-    for (Unnamed& one : unnamed_) {
-        const platform::Host& host = network.host(one.event->publisher);
-        if (!one.event->name.empty() || host.name.empty()) continue;
-        one.event->name = host.name;
-        one.event->label = host.label.empty() ? host.name : host.label;
-    }
-    for (Unnamed& one : std::exchange(unnamed_, {})) {
-        const bool is_known = knows_publisher(*one.event);
-        if (!is_known && Clock::now() < one.until) {
-            unnamed_.push_back(std::move(one));
-            continue;
-        }
-        if (!is_known && one.event->name.empty())
-            os::log_warning("the name of " + one.event->publisher +
-                            " is unknown: no handler that names " + "hosts in `from` runs for " +
-                            one.event->job.about);
-        hand_out(one.event, one.since_ms);
-    }
+    hand_out(event, since_ms);
 }
 
 void Runner::warn_of_ambiguous_words() {
@@ -186,7 +148,7 @@ void Runner::warn_of_ambiguous_words() {
     for (Rule& rule : rules_)
         for (const std::string& word : rule.handler.from) {
             if (rule.handler.takes_orders || rule.warned_words.contains(word) ||
-                !roles_.is_ambiguous(word))
+                !authorizer_.is_ambiguous(word))
                 continue;
             rule.warned_words.insert(word);
             os::log_warning(rule.handler.name + ": from: " +
@@ -196,37 +158,128 @@ void Runner::warn_of_ambiguous_words() {
 
 void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms) {
     warn_of_ambiguous_words();
-    if (event->is_question) return hand_question(event);
-    for (Rule& rule : rules_)
-        if (!rule.is_removed && (since_ms == 0 || since_ms == rule.since_ms) &&
-            is_for(rule.handler, *event))
-            if (!rule.handler.takes_orders || &rule == rule_for_orders(*event)) add(rule, event);
-    finish(*event, nullptr);
-}
-
-// The first that allows its host; null: none does.
-Rule* Runner::rule_for_orders(const Event& event) {
-    const auto rule = std::ranges::find_if(rules_, [&](const Rule& one) {
-        return !one.is_removed && one.handler.takes_orders && is_for(one.handler, event);
-    });
-    return rule == rules_.end() ? nullptr : &*rule;
-}
-
-void Runner::hand_question(const std::shared_ptr<Event>& event) {
-    if (event->topic == client::kRunTopic) {
-        Rule* const allowing = rule_for_orders(*event);
-        // Who asks tries again for a moment.
-        if (allowing != nullptr && allowing->is_held)
-            return answer(*event, "its file is gone", true);
-        return orders_.answer(*event, allowing);
+    if (is_run_question(*event)) return decide({event}, authorizer_.fresh_for(*event));
+    if (event->is_question) return offer({event});
+    std::vector<Undecided::Entry> entries;
+    for (Rule& rule : rules_) {
+        if (rule.is_removed || (since_ms != 0 && since_ms != rule.since_ms) ||
+            !is_for(rule.handler, *event))
+            continue;
+        if (rule.handler.takes_orders) {
+            if (!std::exchange(event->is_open_order, true)) entries.push_back({event});
+            continue;
+        }
+        // What was denied since the file was edited was judged by its older version.
+        const Journal::State state = journal_.find(event->id, rule.handler.name);
+        if (state == Journal::State::ended || (state == Journal::State::refused && since_ms == 0))
+            continue;
+        if (event->owed.insert(&rule).second) entries.push_back({event, &rule});
     }
-    const auto rule = std::ranges::find_if(rules_, [&](const Rule& one) {
-        return !one.is_removed && one.handler.answer && is_for(one.handler, *event);
-    });
-    if (rule == rules_.end())
-        answer(*event, "no handler of this host answers " + event->label, true);
-    else if (!wait_in(*rule, event))
-        answer(*event, "busy", true);
+    if (entries.empty()) finish(*event, nullptr);
+    for (Undecided::Entry& entry : entries) offer(std::move(entry));
+}
+
+void Runner::offer(Undecided::Entry entry) {
+    if (!undecided_.has(entry.rule, entry.event->publisher)) {
+        const Choice choice = authorizer_.cached().choose(rules_, *entry.event, entry.rule);
+        if (choice.verdict.is_allowed()) return allow(entry, *choice.rule);
+    }
+    undecided_.add(std::move(entry));
+}
+
+void Runner::decide_undecided() {
+    if (const auto due = undecided_.due_at(); !due || Clock::now() < *due) return;
+    std::vector<Undecided::Entry> entries = undecided_.take_all(Clock::now());
+    const bool lacks_names = std::ranges::any_of(
+        entries, [](const Undecided::Entry& entry) { return entry.event->name.empty(); });
+    const AccessView& view = authorizer_.fresh(lacks_names);
+    for (Undecided::Entry& entry : entries) {
+        Event& event = *entry.event;
+        if (const platform::Host& host = view.network().host(event.publisher);
+            event.name.empty() && !host.name.empty()) {
+            event.name = host.name;
+            event.label = host.label.empty() ? host.name : host.label;
+        }
+        if (event.is_question && Clock::now() >= event.job.until) {
+            has_news_ = true;
+            continue;
+        }
+        // Such a question starts its command at once, and those before it have taken time.
+        const bool asks_again = is_run_question(event) && view.is_available();
+        decide(std::move(entry), asks_again ? authorizer_.fresh_for(event) : view);
+    }
+    for (const Undecided::Entry& entry : undecided_.take_overdue(Clock::now())) give_up(entry);
+}
+
+// `view` is fresh.
+void Runner::decide(Undecided::Entry entry, const AccessView& view) {
+    Choice choice = view.choose(rules_, *entry.event, entry.rule);
+    has_news_ |= !entry.verdict || entry.verdict->why != choice.verdict.why;
+    if (choice.verdict.is_allowed()) return allow(entry, *choice.rule);
+    if (choice.verdict.is_denied()) {
+        if (deny(entry, choice)) return;
+        choice.verdict = {Verdict::Kind::unavailable, kNoAnswer};
+    }
+    entry.verdict = std::move(choice.verdict);
+    undecided_.add(std::move(entry));
+}
+
+void Runner::allow(const Undecided::Entry& entry, Rule& rule) {
+    Event& event = *entry.event;
+    if (is_run_question(event)) {
+        // Who asks tries again for a moment.
+        return rule.is_held ? answer(event, "its file is gone", true) : orders_.answer(event, rule);
+    }
+    has_news_ = true;
+    const bool is_first_offer = entry.rule != nullptr && !entry.was_queued;
+    if ((!is_first_offer || is_ready_to_run(rule, event)) && wait_in(rule, entry.event)) return;
+    if (event.is_question) return answer(event, "busy", true);
+    entry.rule == nullptr ? finish_order(event) : finish(event, &rule);
+}
+
+// False: not now, because the daemon does not say whether this order has run before.
+bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
+    Event& event = *entry.event;
+    const std::string& why = choice.verdict.why;
+    if (is_run_question(event)) {
+        orders_.refuse(event, why);
+    } else if (entry.rule == nullptr && !event.is_question) {
+        if (!orders_.recall(event)) return false;
+        const auto on_told = [this, order = entry.event] { finish_order(*order); };
+        if (!orders_.refuse_kept(event, why, on_told)) return true;
+    } else if (event.is_question) {
+        const bool has_cause = choice.verdict.kind == Verdict::Kind::denied ||
+                               (choice.rule != nullptr && why == distrust());
+        answer(event,
+               "no handler of this host answers " + event.label + (has_cause ? ": " + why : ""),
+               true);
+    } else {
+        journal_.refuse(event.id, entry.rule->handler.name, unix_ms(),
+                        event.is_kept() ? event.remembered_ms() : event.lifetime_ms);
+        finish(event, entry.rule);
+    }
+    if (choice.rule == nullptr) return true;
+    Rule& rule = *choice.rule;
+    ++rule.denied;
+    rule.last_denial = event.sender_text() + ": " + why;
+    has_news_ = true;
+    if (!rule.handler.takes_orders)
+        denials_.add(event.publisher,
+                     rule.handler.name + ": denied " + event.job.about + " of " + rule.last_denial,
+                     Clock::now());
+    return true;
+}
+
+// Its sender has stayed unknown.
+void Runner::give_up(const Undecided::Entry& entry) {
+    Event& event = *entry.event;
+    has_news_ = true;
+    if (entry.rule != nullptr) ++entry.rule->dropped;
+    denials_.add(event.publisher,
+                 "dropped " + event.job.about + " of " + event.sender_text() + ": " +
+                     entry.verdict.value_or(Verdict{}).why,
+                 Clock::now());
+    entry.rule == nullptr ? finish_order(event) : finish(event, entry.rule);
 }
 
 // One that prints without end has failed before it has ended.
@@ -248,20 +301,20 @@ void Runner::answer(const Event& event, const std::string& text, bool has_failed
     }
 }
 
-void Runner::add(Rule& rule, const std::shared_ptr<Event>& event) {
-    const Journal::State state = journal_.find(event->id, rule.handler.name);
-    if (state == Journal::State::ended || event->owed.contains(&rule)) return;
-    has_news_ = true;
+// Once for each message that a handler allows. False: its run was cut off, and stays so.
+bool Runner::is_ready_to_run(Rule& rule, Event& event) {
+    const Journal::State state = journal_.find(event.id, rule.handler.name);
     if (state == Journal::State::begun && !rule.handler.again) {
         ++rule.cut_off;
-        os::log_warning(rule.handler.name + ": the run for " + event->job.about +
+        os::log_warning(rule.handler.name + ": the run for " + event.job.about +
                         " was cut off, and does not run again: `again = true` would let it");
-        return journal_.end(event->id, rule.handler.name);
+        journal_.end(event.id, rule.handler.name);
+        return false;
     }
     const bool was_loop = rule.loop.is_loop();
-    if (event->is_own) event->is_echo |= rule.loop.note_own(event->created_ms);
+    if (event.is_own) event.is_echo |= rule.loop.note_own(event.created_ms);
     if (rule.loop.is_loop() && !was_loop) os::log_warning(loop_text(rule));
-    if (wait_in(rule, event)) event->owed.insert(&rule);
+    return true;
 }
 
 // False: there is no room.
@@ -275,7 +328,9 @@ bool Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
         return false;
     }
     rule.waiting_bytes += event->job.input.size();
-    rule.waiting.push_back(event);
+    // One that was undecided gets its place back.
+    rule.waiting.insert(std::ranges::upper_bound(rule.waiting, event->arrived, {}, &Event::arrived),
+                        event);
     return true;
 }
 
@@ -312,7 +367,7 @@ bool Runner::drop_stale(Rule& rule) {
             if (client::json_member(reply, "kept") != "[]") break;
             os::log_warning(rule.handler.name + ": " + event->job.about +
                             " is kept no more, and does not run");
-            finish(*event, &rule);
+            rule.handler.takes_orders ? finish_order(*event) : finish(*event, &rule);
         } else if (Clock::now() < event->job.until) {
             break;
         }
@@ -322,18 +377,54 @@ bool Runner::drop_stale(Rule& rule) {
     return true;
 }
 
+// Otherwise all that waits of its sender is judged anew, and others go first.
+bool Runner::is_next_allowed(Rule& rule, const AccessView& view) {
+    const std::shared_ptr<Event> next = rule.waiting.front();
+    const Choice choice = view.choose(rules_, *next, holder_of(rule, *next));
+    const bool is_unavailable = choice.verdict.kind == Verdict::Kind::unavailable;
+    set_unavailable(rule, is_unavailable ? choice.verdict.why : "");
+    if (is_unavailable) return false;
+    if (choice.verdict.is_allowed() && choice.rule == &rule) return true;
+    std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
+        if (event->publisher != next->publisher) return false;
+        rule.waiting_bytes -= event->job.input.size();
+        undecided_.add({event, holder_of(rule, *event), true});
+        return true;
+    });
+    retry_in(0ms);
+    return false;
+}
+
+void Runner::set_unavailable(Rule& rule, const std::string& why) {
+    has_news_ |= std::exchange(rule.unavailable, why) != why;
+    if (!why.empty()) retry_in(kRetryPause);
+}
+
+void Runner::retry_in(std::chrono::milliseconds pause) {
+    next_start_ = std::min(pause, next_start_.value_or(pause));
+}
+
+void Runner::try_start(Rule& rule) {
+    if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
+        return retry_in(pause);
+    if (!drop_stale(rule)) return set_unavailable(rule, kNoAnswer);
+    if (rule.waiting.empty()) return;
+    // Also before the claim: what this host takes, no other runs.
+    if (rule.bids && (!is_next_allowed(rule, authorizer_.cached()) || !is_next_ours(rule))) return;
+    const Event& next = *rule.waiting.front();
+    if (!is_next_allowed(rule, authorizer_.fresh_for(next))) return;
+    if (rule.handler.takes_orders && !orders_.recall(next)) return set_unavailable(rule, kNoAnswer);
+    start(rule);
+}
+
 void Runner::start(Rule& rule) {
     const std::shared_ptr<Event> event = take_next(rule);
-    if (event == nullptr) return;
-    rule.is_running = true;
     has_news_ = true;
-    if (rule.handler.takes_orders)
-        return orders_.begin_kept(*event, rule, [this, &rule, event] {
-            rule.is_running = false;
-            next_start_ = 0ms;
-            has_news_ = true;
-            finish(*event, &rule);
-        });
+    if (rule.handler.takes_orders) {
+        retry_in(0ms);  // it may be over at once
+        return orders_.begin_kept(*event, rule, [this, event] { finish_order(*event); });
+    }
+    rule.is_running = true;
     if (event->is_kept())
         journal_.begin_surely(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
     else if (!event->is_question)
@@ -377,10 +468,15 @@ void Runner::end(Run& run, const os::JobEnd& how) {
 // One handler less.
 void Runner::finish(Event& event, const Rule* rule) {
     event.owed.erase(rule);
-    if (!event.owed.empty()) return;
+    if (!event.owed.empty() || event.is_open_order) return;
     // It fails while the connection is made anew: then the message comes again, and is known.
     if (event.is_followed) hearsay_confirm(client_.get(), event.id.c_str());
     open_.erase(event.id);
+}
+
+void Runner::finish_order(Event& event) {
+    event.is_open_order = false;
+    finish(event, nullptr);
 }
 
 void Runner::advance_bids(Rule& rule, bool may_start) {
@@ -399,11 +495,11 @@ void Runner::advance_bids(Rule& rule, bool may_start) {
 
 // Takes it out if another host runs it. A question is answered by each host that is asked.
 bool Runner::is_next_ours(Rule& rule) {
-    using Verdict = duties::Bids::Verdict;
+    using Claim = duties::Bids::Verdict;
     if (!rule.bids || rule.waiting.empty() || rule.waiting.front()->is_question) return true;
     const Event& next = *rule.waiting.front();
-    const Verdict verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
-    if (verdict != Verdict::theirs) return verdict == Verdict::ours;
+    const Claim verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
+    if (verdict != Claim::theirs) return verdict == Claim::ours;
     finish(*take_next(rule), &rule);
     has_news_ = true;
     next_start_ = 0ms;
@@ -412,27 +508,24 @@ bool Runner::is_next_ours(Rule& rule) {
 
 void Runner::advance(bool may_start) {
     pool_.advance();
+    authorizer_.advance();
+    has_news_ |= std::exchange(shown_distrust_, distrust()) != distrust();
+    denials_.advance(Clock::now());
+    decide_undecided();
     orders_.advance();
     has_news_ |= orders_.take_news();
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     next_start_.reset();
     for (Rule& rule : rules_) advance_bids(rule, may_start);
-    ask_for_names();
     if (!may_start) return;
-    for (Rule& rule : rules_) {
-        if (rule.is_running || rule.is_held || rule.waiting.empty() || !pool_.has_room()) continue;
-        std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms()));
-        if (pause == 0ms && !drop_stale(rule)) pause = kNamePause;
-        if (pause == 0ms && !is_next_ours(rule)) continue;
-        if (pause == 0ms)
-            start(rule);
-        else
-            next_start_ = std::min(pause, next_start_.value_or(pause));
-    }
+    for (Rule& rule : rules_)
+        if (!rule.is_running && !rule.is_held && !rule.waiting.empty() && pool_.has_room())
+            try_start(rule);
 }
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
+    descriptors.push_back({authorizer_.fd(), POLLIN, 0});
     for (const Rule& rule : rules_)
         if (rule.bids) descriptors.push_back({rule.bids->lookout().fd(), POLLIN, 0});
 }
@@ -443,8 +536,12 @@ int Runner::wait_ms() const {
         if (rule.bids) most = std::min(most, std::chrono::milliseconds(rule.bids->wait_ms()));
     if (const int pool_ms = pool_.wait_ms(); pool_ms >= 0)
         most = std::min(most, std::chrono::milliseconds(pool_ms));
-    if (!unnamed_.empty() || orders_.has_waiting())
-        most = std::min<std::chrono::milliseconds>(most, kNamePause);
+    if (orders_.has_waiting()) most = std::min(most, kRetryPause);
+    if (authorizer_.fd() < 0)
+        most = std::min(most, std::chrono::milliseconds(platform::kReconnectMs));
+    if (const auto due = undecided_.due_at())
+        most = std::clamp(std::chrono::ceil<std::chrono::milliseconds>(*due - Clock::now()), 0ms,
+                          most);
     return most == most.max() ? -1 : static_cast<int>(most.count());
 }
 

@@ -7,12 +7,14 @@
 #include <memory>
 #include <vector>
 
+#include "addons/handlers/authorizer.h"
 #include "addons/handlers/folder.h"
 #include "addons/handlers/journal.h"
 #include "addons/handlers/orders.h"
 #include "addons/handlers/output.h"
-#include "addons/handlers/roles.h"
+#include "addons/handlers/refusal_log.h"
 #include "addons/handlers/rule.h"
+#include "addons/handlers/undecided.h"
 #include "client/hearsay.hpp"
 #include "os/process/job_pool.h"
 
@@ -27,13 +29,18 @@ namespace hearsay::handlers {
 //
 // A question is for the first handler that answers its topic and its host. It waits in the same
 // queue, and no longer than the one who asked.
+//
+// Permission is checked twice: with a cached view when an event enters a queue, and with a fresh
+// one just before its command starts. What fails either check goes to Undecided, from where a fresh
+// view denies it for good or lets it back in.
 class Runner {
 public:
     static constexpr std::size_t kWaitingMax = 6144;
     static constexpr std::size_t kWaitingBytesMax = std::size_t{12} << 20;
     static constexpr std::size_t kJobsMax = 64;  // at once
 
-    Runner(client::Client& client, Journal& journal, const std::string& state);
+    Runner(client::Client& client, Journal& journal, const std::string& state,
+           const std::string& socket);
 
     // What waits for a handler that was edited gets the new command, behind the one that runs. What
     // waits for one that is there no more does not run.
@@ -51,6 +58,8 @@ public:
     int wait_ms() const;
     bool is_running() const { return !pool_.is_idle(); }
     const std::list<Rule>& rules() const { return rules_; }
+    const Undecided& undecided() const { return undecided_; }
+    const std::string& distrust() const { return authorizer_.distrust(); }
     // Whether something has changed since it was last taken.
     bool has_news() const { return has_news_; }
     bool take_news() { return std::exchange(has_news_, false); }
@@ -61,7 +70,7 @@ private:
             : rule(its_rule),
               event(std::move(its_event)),
               name(rule.handler.name),
-              output(name, event->is_question) {}
+              output(name, event->is_question, event->is_sealed) {}
 
         Rule& rule;
         std::shared_ptr<Event> event;
@@ -71,44 +80,44 @@ private:
         bool is_answered = false;
     };
 
-    // One whose publisher's name or roles are not known yet, as around a start of the daemon.
-    struct Unnamed {
-        std::shared_ptr<Event> event;
-        Clock::time_point until;
-        std::uint64_t since_ms;  // not 0: it is for those handlers alone
-    };
-
     void update(Rule& rule, const Listed& listed);
     void weed(Rule& rule);
-    bool is_unclear(const Event& event) const;
-    bool knows_publisher(Event& event);
-    void ask_for_names();
     void warn_of_ambiguous_words();
     void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
-    Rule* rule_for_orders(const Event& event);
-    void hand_question(const std::shared_ptr<Event>& event);
+    void offer(Undecided::Entry entry);
+    void decide_undecided();
+    void decide(Undecided::Entry entry, const AccessView& view);
+    void allow(const Undecided::Entry& entry, Rule& rule);
+    bool deny(const Undecided::Entry& entry, const Choice& choice);
+    void give_up(const Undecided::Entry& entry);
+    bool is_next_allowed(Rule& rule, const AccessView& view);
+    void set_unavailable(Rule& rule, const std::string& why);
     void answer(Run& run, const std::string& failure);
     void answer(const Event& event, const std::string& text, bool has_failed);
-    void add(Rule& rule, const std::shared_ptr<Event>& event);
+    bool is_ready_to_run(Rule& rule, Event& event);
     bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
     bool drop_stale(Rule& rule);
     void advance_bids(Rule& rule, bool may_start);
     bool is_next_ours(Rule& rule);
+    void try_start(Rule& rule);
+    void retry_in(std::chrono::milliseconds pause);
     void start(Rule& rule);
     void end(Run& run, const os::JobEnd& how);
     void finish(Event& event, const Rule* rule);
+    void finish_order(Event& event);
     void drop(Rule& rule);
 
     client::Client& client_;
     Journal& journal_;
-    Roles roles_;
+    Authorizer authorizer_;
     std::list<Rule> rules_;
     // The messages that are not finished, by id: one may come twice, on two connections.
     std::map<std::string, std::shared_ptr<Event>> open_;
-    std::vector<Unnamed> unnamed_;  // bounded by what the daemon sends without a confirmation
-    Clock::time_point next_ask_{};
+    Undecided undecided_;
+    RefusalLog denials_;
+    std::string shown_distrust_;
     Clock::time_point next_word_check_{};
     std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
     os::JobPool pool_;

@@ -71,7 +71,7 @@ Service::Service(const Places& places)
     : places_(places),
       folder_(places.handlers, places.state),
       journal_(places.state + "/runs", unix_ms()),
-      runner_(client_, journal_, places.state) {}
+      runner_(client_, journal_, places.state, places.socket) {}
 
 void Service::run() {
     for (const std::string& run : journal_.take_lost(unix_ms()))
@@ -197,7 +197,7 @@ void Service::write_news() {
     if (Clock::now() < next_news_ || !runner_.take_news()) return;
     next_news_ = Clock::now() + kNewsInterval;
     const std::string file = places_.run + "/status";
-    const std::error_code error = write_status(file, runner_.rules(), folder_);
+    const std::error_code error = write_status(file, runner_, folder_);
     if (std::exchange(status_error_, error) != error && error)
         os::log_warning("cannot write " + file + ": " + error.message());
 }

@@ -48,12 +48,16 @@ void read_whole_file(client::Client& daemon, Event& event) try {
     event.name = event.label.substr(0, event.label.find('#'));
     event.file = record.at("name");
     event.is_own = false;
-    job.about = config::printable(event.file);
+    event.is_sealed = record.value("sealed", false);
+    event.user = record.value("user", "");
+    job.about = event.is_sealed ? "a sealed file" : config::printable(event.file);
     job.input = folder + "/" + event.file + "\n";
     job.environment = {{"HEARSAY_KIND", "file"},
                        {"HEARSAY_FILE", folder + "/" + event.file},
                        {"HEARSAY_ID", record.value("message", "")},
                        {"HEARSAY_PUBLISHER", event.publisher},
+                       {"HEARSAY_USER", config::printable(event.user)},
+                       {"HEARSAY_SEALED", event.is_sealed ? "1" : "0"},
                        {"HEARSAY_CREATED", record.value("created", "")}};
 } catch (const std::exception& error) {
     os::log_warning(std::string("no handler runs for a file that has come: ") + error.what());

@@ -71,9 +71,18 @@ class Handlers:
     def lines(self):
         return self.ran.read_text().splitlines() if self.ran.exists() else []
 
+    def shown(self, *words):
+        """What `hearsay handlers WORDS` does."""
+        return self.daemon.command("handlers", *words, "--file", str(self.daemon.folder / "run/status"))
+
     def status(self):
-        shown = self.daemon.command("handlers", "--json", "--file", str(self.daemon.folder / "run/status"))
-        return {one["name"]: one for one in json.loads(shown.stdout)["handlers"]}
+        return {one["name"]: one for one in json.loads(self.shown("--json").stdout)["handlers"]}
+
+    def has_count(self, name, key, count):
+        """False also until the service has written its status."""
+        shown = self.shown("--json").stdout
+        return bool(shown) and any(one["name"] == f"{name}.toml" and one.get(key) == count
+                                   for one in json.loads(shown)["handlers"])
 
 
 class HandlersCase(Case):
@@ -86,6 +95,15 @@ class HandlersCase(Case):
         a = self.daemon("alpha").start()
         a.call("network.create", name="office")
         return a, self.handlers_at(a)
+
+
+def set_role(keeper, member, role, *seen_by, on=True):
+    """Gives or revokes it, and waits until those daemons know."""
+    keeper.call("network.role", member=member, name=role, on=on)
+    for daemon in seen_by:
+        eventually(lambda d=daemon: on == any(host["name"] == member and role in host["roles"]
+                                              for host in d.call("network.rules")["hosts"]),
+                   f"{daemon.name} to hear of the role")
 
 
 def sleeping(seconds):

@@ -21,9 +21,9 @@ class RunCase(HandlersCase):
         eventually(lambda: all(self.a.members()[name]["tags"] for name in names), "the tags")
         return others
 
-    def allow(self, host, whom="@ops"):
+    def allow(self, host, whom="@ops", more=""):
         service = self.services[host.name] = self.handlers_at(host)
-        service.write_file("run", f'[[run]]\nfrom = ["{whom}"]\nuser = "{getpass.getuser()}"\n')
+        service.write_file("run", f'[[run]]\nfrom = ["{whom}"]\nuser = "{getpass.getuser()}"\n{more}')
         return service.start()
 
     def script(self, text):

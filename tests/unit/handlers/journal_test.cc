@@ -83,4 +83,39 @@ TEST_CASE("the file of runs stays small, however many there are") {
     CHECK(about.st_size < 200'000);
 }
 
+TEST_CASE("refusals survive a restart, read as ended to older releases, and push out no run") {
+    const host::TemporaryFolder folder;
+    const std::string file = folder / "runs";
+    {
+        Journal journal(file, 1000);
+        journal.refuse("a/0", "run", 1000, 90'000);
+        journal.end("a/0", "run");
+    }
+    std::string first;
+    std::getline(std::ifstream(file), first);
+    CHECK(first == "end 91000 a/0 run");
+    Journal journal(file, 2000);
+    CHECK(journal.find("a/0", "run") == State::refused);
+    journal.begin("b/0", "run", 2000, 1);
+    for (std::size_t i = 0; i < Journal::kRefusedMax; ++i)
+        journal.refuse(std::to_string(i), "run", 2000, 60'000);
+    CHECK(journal.size() == Journal::kRefusedMax + 1);
+    CHECK(journal.find("b/0", "run") == State::begun);
+    CHECK(journal.find("a/0", "run") == State::refused);
+}
+
+TEST_CASE("the runs of one handler are marked as inherited for good") {
+    const host::TemporaryFolder folder;
+    {
+        Journal journal(folder / "runs", 1000);
+        journal.begin("a/0", "run", 1000, 60'000);
+        journal.begin("a/0", "dry run", 1000, 60'000);
+        journal.inherit("run");
+        journal.end("a/0", "run");
+    }
+    const Journal journal(folder / "runs", 2000);
+    CHECK(journal.find("a/0", "run") == State::inherited);
+    CHECK(journal.find("a/0", "dry run") == State::begun);
+}
+
 }  // namespace hearsay::handlers

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <list>
+#include <string>
+#include <string_view>
+
+#include "addons/handlers/rule.h"
+#include "platform/network_state.h"
+
+namespace hearsay::handlers {
+
+// Whether a handler may run for an event.
+struct Verdict {
+    enum class Kind {
+        allowed,
+        not_selected,     // `from` does not name the sender; another handler's may
+        denied,           // it does, or would, but something else forbids it
+        unknown_sender,   // its name, roles or admission may be on their way
+        unknown_network,  // this host's copy of the keeper's decisions may be outdated
+        unavailable,      // no daemon, or no network
+    };
+
+    Kind kind = Kind::allowed;
+    std::string why;  // for people, also on the sender's host
+
+    bool is_allowed() const { return kind == Kind::allowed; }
+    bool is_denied() const { return kind == Kind::not_selected || kind == Kind::denied; }
+    bool is_unknown() const { return !is_allowed() && !is_denied(); }
+};
+
+struct Choice {
+    Rule* rule = nullptr;  // that the verdict is about; null: there is none for this event
+    Verdict verdict;
+};
+
+// The permission decision, from one reply of the daemon: the sender's standing, `from`, the topic's
+// ACL and `sealed`. A denial is final, so whatever may only be late gives an unknown verdict.
+class AccessView {
+public:
+    // For a daemon that does not say whether it has compared decisions: how long a role may arrive
+    // after a kept message that needs it. The daemon's own limit is Kept::kDecisionsFirst.
+    static constexpr std::chrono::seconds kLateRole{10};
+
+    static AccessView unavailable(std::string why);
+    // For a daemon without `network.rules`: no host has a role, and none is banned.
+    static AccessView without_rules();
+    // `rules`: a reply to `network.rules`. `self`: this host's key. `is_starting`: the daemon may
+    // still be looking for its neighbours.
+    static AccessView of(std::string_view rules, std::string self, bool is_starting);
+
+    Verdict judge(const config::Handler& handler, const Event& event) const;
+    // For `rule`; if that is null, for the first of `rules` that takes this question or order from
+    // its sender. One that may yet take it is waited for.
+    Choice choose(std::list<Rule>& rules, const Event& event, Rule* rule) const;
+
+    platform::NetworkState& network() { return network_; }
+    const platform::NetworkState& network() const { return network_; }
+    bool is_available() const { return unavailable_.empty(); }
+
+private:
+    bool is_listed(const Event& event) const;
+    Verdict judge_unselected(const config::Handler& handler, const Event& event) const;
+
+    platform::NetworkState network_;
+    std::string unavailable_;
+    std::string self_;
+    bool has_rules_ = false;
+    bool is_admitted_ = true;
+    bool reports_comparison_ = false;
+    bool has_compared_ = true;
+    bool expects_neighbour_ = false;
+};
+
+}  // namespace hearsay::handlers

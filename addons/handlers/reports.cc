@@ -1,0 +1,65 @@
+#include "addons/handlers/reports.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "os/atomic_file.h"
+#include "os/service_log.h"
+
+namespace hearsay::handlers {
+
+std::string Reports::file_of(std::string id, bool is_sealed) const {
+    std::ranges::replace(id, '/', '-');
+    return folder_ + id + (is_sealed ? ".sealed" : "");
+}
+
+std::optional<Reports::Entry> Reports::find(const std::string& id) const {
+    if (const auto found = unsaved_.find(id); found != unsaved_.end()) return found->second;
+    for (const bool is_sealed : {true, false}) {
+        std::ifstream file(file_of(id, is_sealed));
+        std::string sealed_to;
+        if (is_sealed && (!std::getline(file, sealed_to) || sealed_to.empty())) continue;
+        std::ostringstream text;
+        text << file.rdbuf();
+        if (const auto report = client::RunReport::read(text.str()))
+            return Entry{*report, sealed_to};
+    }
+    return std::nullopt;
+}
+
+void Reports::save(const std::string& id, const Entry& entry) {
+    const bool is_sealed = !entry.sealed_to.empty();
+    const std::string file = file_of(id, is_sealed);
+    const std::string text = (is_sealed ? entry.sealed_to + "\n" : "") + entry.report.text();
+    mkdir(folder_.c_str(), 0700);
+    make_room_for(file);
+    unsaved_.erase(id);
+    if (const auto failure = os::replace_file(file, text, 0600, os::Durability::synced)) {
+        os::log_warning("the report of run " + id + " is in memory only: " + failure.message());
+        if (unsaved_.size() >= kUnsavedMax) unsaved_.erase(unsaved_.begin());
+        unsaved_[id] = entry;
+    }
+}
+
+void Reports::make_room_for(const std::string& file) const {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    std::multimap<fs::file_time_type, fs::path> files;
+    for (fs::directory_iterator entry(folder_, error), last; !error && entry != last;
+         entry.increment(error))
+        if (entry->path() != file) files.emplace(entry->last_write_time(error), entry->path());
+    while (files.size() >= kCountMax) fs::remove(files.extract(files.begin()).mapped(), error);
+}
+
+void Reports::clear() {
+    unsaved_.clear();
+    std::error_code error;
+    std::filesystem::remove_all(folder_, error);
+    if (error) os::log_warning("cannot remove " + folder_ + ": " + error.message());
+}
+
+}  // namespace hearsay::handlers

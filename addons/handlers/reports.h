@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "client/run_protocol.h"
+
+namespace hearsay::handlers {
+
+// How the last kCountMax runs ended, a file for each. One that cannot be written stays in memory.
+//
+// The file of a sealed run has a name that older releases do not look for, because they would hand
+// it out in plain text. Its first line is the key of the host that may read it.
+class Reports {
+public:
+    static constexpr std::size_t kCountMax = 128;
+    static constexpr std::size_t kUnsavedMax = 16;
+
+    struct Entry {
+        client::RunReport report;
+        std::string sealed_to = {};  // empty: the run was not sealed
+    };
+
+    explicit Reports(const std::string& state) : folder_(state + "/reports/") {}
+
+    std::optional<Entry> find(const std::string& id) const;
+    void save(const std::string& id, const Entry& entry);
+    void clear();
+
+private:
+    std::string file_of(std::string id, bool is_sealed) const;
+    void make_room_for(const std::string& file) const;
+
+    std::string folder_;
+    std::map<std::string, Entry> unsaved_;
+};
+
+}  // namespace hearsay::handlers
