@@ -1,12 +1,15 @@
 // hearsay share, hearsay files.
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <set>
 #include <thread>
 
 #include "addons/files/local/original.h"
 #include "base/utf8.h"
 #include "cli/files/arrival.h"
 #include "cli/files/live_lines.h"
+#include "cli/files/recipients.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/files_desk.h"
 #include "cli/shared/sending.h"
@@ -24,6 +27,7 @@ struct ShareOptions {
     std::string name;
     std::vector<std::string> to;
     std::string lifetime = "7d";
+    bool is_sealed = false;
     bool is_detached = false;
     bool is_json = false;
 };
@@ -58,11 +62,15 @@ std::string last_name_in(const std::string& path) {
     return (full.has_filename() ? full : full.parent_path()).filename();
 }
 
+bool is_sealed(const Json& offer) { return offer.contains("recipients"); }
+
 // The id of the message.
 std::string publish_offer(Visit& visit, const Json& offer, const std::vector<std::string>& to,
                           Milliseconds lifetime) {
     Client& client = visit.client();
     const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime.count()), 0};
+    if (is_sealed(offer))
+        return client.publish_sealed(to, files::kOffersTopic, offer.dump(), options);
     return to.empty() ? client.publish(files::kOffersTopic, offer.dump(), options)
                       : client.publish_to(to, files::kOffersTopic, offer.dump(), options);
 }
@@ -72,7 +80,10 @@ void withdraw_replaced(Visit& visit, const Json& old_id, const Json& new_id) {
     const Json old = visit.ask("kept", {{"message", old_id}}).at("kept");
     const Json fresh = visit.ask("kept", {{"message", new_id}}).at("kept");
     if (old.empty() || fresh.empty() || old[0].at("publisher") != fresh[0].at("publisher")) return;
-    if (fresh[0].at("to").empty() || fresh[0].at("to") == old[0].at("to"))
+    const auto hosts = [](const Json& kept) { return kept.at("to").get<std::set<std::string>>(); };
+    const bool covers_sealed =
+        old[0].value("sealed", false) && std::ranges::includes(hosts(fresh[0]), hosts(old[0]));
+    if (fresh[0].at("to").empty() || fresh[0].at("to") == old[0].at("to") || covers_sealed)
         visit.ask("withdraw", {{"message", old_id}});
 }
 
@@ -112,18 +123,29 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     const files::Original original(options.path);
     FilesDesk desk(visit.client());
     const std::string own_key = visit.ask("key").at("node");
-    Arrival arrival(visit, options.to);
+    const Recipients recipients =
+        options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
+    std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
+    if (options.is_sealed) std::ranges::sort(to);
+    Arrival arrival = options.is_sealed ? Arrival(visit, recipients) : Arrival(visit, to);
     arrival.look();
-    const bool is_held = !options.to.empty() && !arrival.is_meant(own_key);
+    const bool is_held = options.is_sealed ? std::ranges::count(to, own_key) == 0
+                                           : !to.empty() && !arrival.is_meant(own_key);
 
-    desk.ask({{"op", "share"},
-              {"name",
-               typed_file_name(options.name.empty() ? last_name_in(options.path) : options.name)},
-              {"room", original.room()},
-              {"held", is_held},
-              {"to", options.to}});
+    // An operation of its own: an older service would ignore a flag, and store the copy open.
+    const Json begun =
+        desk.ask({{"op", options.is_sealed ? "share.sealed" : "share"},
+                  {"name", typed_file_name(options.name.empty() ? last_name_in(options.path)
+                                                                : options.name)},
+                  {"room", original.room()},
+                  {"held", is_held},
+                  {"to", to},
+                  {"ticket", desk_ticket(visit.client(), own_key)}});
+    if (!begun.empty())
+        throw Stop{
+            kExitRefused,
+            "hearsay-files of this host is too old for sealed files: upgrade and restart it"};
     const Json words = hand_over(desk, original, options.is_json);
-    std::vector<std::string> to = options.to;
     if (is_held) to.push_back(own_key);  // its own service has to hear of it
     std::string message;
     try {
@@ -146,9 +168,11 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                        "; one that comes gets it, unless you type: hearsay withdraw " + message};
     if (!options.is_detached) {
         if (!await_arrival(visit, arrival, options.is_json)) throw Stop{kExitRefused, ""};
-    } else if (options.is_json) {
-        print_json_line(arrival.json());
+        return;
     }
+    if (options.is_json) print_json_line(arrival.json());
+    if (const auto too_old = arrival.too_old(); options.is_sealed && !too_old.empty())
+        throw Stop{kExitRefused, all_of(too_old) + ": " + kTooOldForSealed};
 }
 
 bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
@@ -158,24 +182,31 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
     const Stop unknown{kExitRefused, "no file \"" + printable(name) +
                                          "\" is here; `hearsay files` shows their names"};
     if (name.empty() || name.find('/') != name.npos) throw unknown;
-    const Json words =
-        FilesDesk(visit.client()).ask({{"op", "remove"}, {"name", typed_file_name(name)}});
+    const std::string own_key = visit.ask("key").at("node");
+    FilesDesk desk(visit.client());
+    const Json words = desk.ask({{"op", "remove"},
+                                 {"name", typed_file_name(name)},
+                                 {"host", own_key},
+                                 {"everywhere", options.is_everywhere},
+                                 {"ticket", desk_ticket(visit.client(), own_key)}});
+    const Json& offer = words.at("offer");
     const Json& old = words.at("replaces");
     if (old.is_null() && !options.is_everywhere) throw unknown;
-    if (old.is_null())
+    if (old.is_null() && !is_sealed(offer))
         std::fprintf(stderr,
                      "hearsay: no file \"%s\" is here; other hosts lose only one of exactly that "
                      "name, if they have it\n",
                      printable(name).c_str());
 
-    std::vector<std::string> to;
-    if (!options.is_everywhere) to.push_back(visit.ask("key").at("node"));
-    const std::string message =
-        publish_offer(visit, words.at("offer"), to,
-                      options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
+    const Recipients recipients =
+        is_sealed(offer) ? remaining_recipients(visit, offer.at("recipients")) : Recipients();
+    std::vector<std::string> to = keys_of(recipients);
+    if (!options.is_everywhere) to = {own_key};
+    const std::string message = publish_offer(
+        visit, offer, to, options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
     if (!old.is_null()) withdraw_replaced(visit, old.at("message"), message);
-    Arrival arrival(visit, to);
-    arrival.follow(words.at("offer"), message);
+    Arrival arrival = is_sealed(offer) ? Arrival(visit, recipients) : Arrival(visit, to);
+    arrival.follow(offer, message);
     return await_arrival(visit, arrival, options.is_json);
 }
 
@@ -186,6 +217,7 @@ std::string local_minute(const Json& time) {
 std::string how_far(const Json& file) {
     const std::string state = file.at("state");
     if (state == "refused") return "not taken";
+    if (state == "waiting") return state;
     if (state == "whole") return file.value("held", false) ? "held for others" : state;
     const double part = file.value("bytes_here", 0.0) / std::max(1.0, file.value("bytes", 0.0));
     return (state == "stuck" ? "stuck at " : "") + std::to_string(static_cast<int>(part * 100)) +
@@ -201,11 +233,16 @@ void list_files(Visit& visit, const Globals& globals, bool is_json) {
     for (const Json& file : list.at("files")) {
         const std::string name = printable(file.value("name", ""));
         const std::string problem = printable(file.value("problem", ""));
-        table.row({name, bytes_text(file.at("bytes")), label_of(file), how_far(file),
+        table.row({name, bytes_text(file.at("bytes")), label_of(file),
+                   how_far(file) + (file.value("sealed", false) ? " (sealed)" : ""),
                    local_minute(file.at("until"))},
                   problem.empty() ? Color::none : Color::red, 3);
         if (!problem.empty()) problems += name + ": " + problem + "\n";
     }
+    if (const int hidden = list.value("hidden", 0); hidden > 0)
+        problems += std::to_string(hidden) +
+                    (hidden == 1 ? " sealed file is" : " sealed files are") +
+                    " shown only to root and files.group\n";
     std::printf("%s%s of %s used in %s\n%s",
                 table.empty() ? "no files; " : table.text(globals.paint).c_str(),
                 bytes_text(list.at("used")).c_str(), bytes_text(list.at("room")).c_str(),
@@ -217,12 +254,14 @@ void add_share(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand("share", "Send a file or directory to all hosts, or some");
     verb.add_option("FILE", options->path, "The file or directory")->required();
     add_to_option(verb, options->to);
+    add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--lifetime", options->lifetime,
                  "How long offline hosts can still fetch it (7d)");
     verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
     verb.add_flag("--no-wait", options->is_detached, "End as soon as it is on its way");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {
+        check_recipients(chosen.is_sealed, chosen.to);
         const Milliseconds lifetime = duration_argument("--lifetime", chosen.lifetime);
         if (lifetime < std::chrono::seconds(1) || lifetime > kOfferLifetimeMax)
             throw CLI::ValidationError("--lifetime",

@@ -1,7 +1,9 @@
 #include "addons/files/desk.h"
 
 #include "addons/files/store/draft.h"
+#include "config/text/escape.h"
 #include "os/clock.h"
+#include "os/service_log.h"
 
 namespace hearsay::files {
 namespace {
@@ -10,6 +12,7 @@ namespace {
 constexpr auto kCommandPatience = 1h;
 // For the command to publish the offer, and the daemon to bring it here.
 constexpr auto kDraftKept = 30s;
+constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;  // above kRecipientsMax keys
 
 void reply(Line& line, const Json& json) { line.send(bytes_of(line_for(json))); }
 
@@ -30,11 +33,15 @@ Shape receive_copy(Line& line, Store& store, const std::string& name, const Plac
 }
 
 Json words_for(const Store& store, Offer offer) {
-    const auto before = store.offer_for(offer.name);
+    const auto before = store.offer_for(offer.name, [](const Offer&) { return true; });
     offer.version = std::max(os::unix_ms(), before ? before->version + 1 : 0);
     Json words;
     words["offer"] = offer.payload();
-    words["replaces"] = before && before->shape ? store.shown(before->envelope.id) : Json();
+    words["replaces"] = Json();
+    if (before && before->shape)
+        words["replaces"] = {{"message", before->envelope.id},
+                             {"publisher", before->envelope.publisher},
+                             {"label", before->envelope.label}};
     return words;
 }
 
@@ -54,26 +61,64 @@ Json take_copy(Line& line, Store& store, Offer offer, const Json& request) {
     return words_for(store, offer);
 }
 
-Json answer_for(Line& line, Store& store, const Feeder& feeder) {
-    const Json request = Json::parse(std::string(text_of(line.receive(8192))));
+// Whoever forgets --sealed on an update would give the name and the content to every member.
+void refuse_unsealing(const Store& store, const std::string& name) {
+    if (store.is_sealed(name))
+        throw Trouble(name + " was shared sealed: add --sealed; to share it with that name " +
+                      "unsealed, first type: hearsay files --everywhere --remove " +
+                      config::shell_word(name));
+}
+
+// Even a removal on this host alone is a message that all members relay.
+Json removal_words(const Store& store, Offer offer, const Json& request) {
+    if (auto hosts = store.sealed_hosts(offer.name); !hosts.empty()) {
+        const std::string own_key = request.at("host");
+        if (!request.at("everywhere").get<bool>()) hosts.clear();
+        hosts.insert(own_key);
+        if (hosts.size() > kRecipientsMax + 1)
+            throw Trouble("too many hosts have had it for one removal: remove it on each");
+        offer.seal_for(std::move(hosts));
+    }
+    return words_for(store, offer);
+}
+
+Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets,
+                const Caller& caller) {
+    const Json request = Json::parse(std::string(text_of(line.receive(kRequestSizeMax))));
     const std::string op = request.at("op");
     if (op == "list") {
-        Json list = store.list();
+        const bool reads_sealed = caller.owns_store() || caller.is_in(store.reader_group());
+        Json list =
+            store.list([&](const Offer& offer) { return reads_sealed || !offer.is_sealed(); });
         list["bytes_sent"] = feeder.bytes_sent();
         return list;
     }
+    if (!caller.owns_store() && !tickets.redeem(request.value("ticket", ""))) {
+        os::log_info("refused a request of local uid " + std::to_string(caller.user) +
+                     ", who has not shown the right to publish " + kOffersTopic);
+        throw Trouble(std::string("hearsayd has not confirmed that you may publish ") +
+                      kOffersTopic + ": try again, or use sudo");
+    }
     Offer offer;
     offer.name = landing_name(request.at("name"));
-    return op == "share" ? take_copy(line, store, offer, request) : words_for(store, offer);
+    if (op == "remove") return removal_words(store, offer, request);
+    if (op == "share.sealed")
+        offer.seal_for(request.at("to"));
+    else if (op == "share")
+        refuse_unsealing(store, offer.name);
+    else
+        throw Trouble("the command and hearsay-files are of different versions");
+    return take_copy(line, store, offer, request);
 }
 
 }  // namespace
 
-void serve_desk(Store& store, const Feeder& feeder, FileDescriptor socket) {
+void serve_desk(Store& store, const Feeder& feeder, Tickets& tickets, FileDescriptor socket) {
+    const Caller caller = Caller::at(socket);
     Line line(std::move(socket), kCommandPatience);
     Json answer;
     try {
-        answer = answer_for(line, store, feeder);
+        answer = answer_for(line, store, feeder, tickets, caller);
     } catch (const std::exception& why) {
         answer["error"] = why.what();
     }

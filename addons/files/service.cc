@@ -8,8 +8,14 @@
 #include "os/listen.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
+#include "platform/fields.h"
 
 namespace hearsay::files {
+namespace {
+
+bool is_sealed(const hearsay_item& item) { return platform::flag_at(item.line, "sealed"); }
+
+}  // namespace
 
 Service::Service(std::string socket, const config::Config& config)
     : socket_(std::move(socket)),
@@ -21,8 +27,10 @@ Service::Service(std::string socket, const config::Config& config)
 
 void Service::run() {
     listen_for_peers();
-    open_door(Line::listen_in(first_config_.files.folder), 0, {32, 32},
-              [this](FileDescriptor socket) { serve_desk(store_, feeder_, std::move(socket)); });
+    open_door(Line::listen_in(first_config_.files.folder), 0, {96, 32},
+              [this](FileDescriptor socket) {
+                  serve_desk(store_, feeder_, tickets_, std::move(socket));
+              });
     os::log_info("files land in " + first_config_.files.folder + "; TCP port " +
                  std::to_string(port_));
     while (true) {
@@ -58,6 +66,7 @@ void Service::connect() try {
     questions_.clear();
     daemon_.set_timeout(15'000);
     daemon_.connect(socket_);
+    platform::pin_network(daemon_);
     daemon_.events();
     daemon_.watch({kServiceKey});
     look();
@@ -80,16 +89,16 @@ bool Service::turn() {
         hear(*item);
         next_check_ = {};
     }
-    if (Clock::now() >= next_check_) {
+    // Permission is checked afresh before a file lands and before a transfer starts.
+    const std::vector<Store::Wanted> whole = fetches_.collect();
+    if (Clock::now() >= next_check_ || !whole.empty() || fetches_.has_due()) {
         next_check_ = Clock::now() + kCheckEvery;
         if (view_->is_outdated(daemon_)) next_look_ = {};
     }
     if (Clock::now() >= next_look_) look();
     const config::Config& config = view_->config();
-    fetches_.collect();
-    fetches_.start(store_.settle({view_->own_key(), config.files.room,
-                                  [&](const Offer& offer) { return view_->is_offered(offer); },
-                                  [&](const Offer& offer) { return view_->refusal(offer); }}));
+    for (const Store::Wanted& each : whole) land(each);
+    fetches_.start(store_.settle(terms()));
     answer_questions();
     try {
         store_.tell_landed([&](const std::string& number) {
@@ -106,32 +115,69 @@ bool Service::turn() {
            config.listen.addresses == first_config_.listen.addresses;
 }
 
+Store::Terms Service::terms() const {
+    const View& view = view_.value();
+    return {view.own_key(),
+            view.config().files.room,
+            [&view](const Offer& offer) { return view.is_offered(offer); },
+            [&view](const Offer& offer) { return view.refusal(offer); },
+            [&view](const Offer& offer) { return view.is_undecided(offer); },
+            view.readers()};
+}
+
+void Service::land(const Store::Wanted& whole) try {
+    store_.land(whole, terms());
+} catch (const std::exception& why) {
+    store_.set_problem(whole.id, why.what());
+}
+
 void Service::hear(const hearsay_item& item) {
     const auto payload = [&] {
-        if (item.payload_size == 0 || item.payload_size > kOfferSizeMax) return Json();
-        return Json::parse(std::string(static_cast<const char*>(item.payload), item.payload_size),
-                           nullptr, false);
+        const std::size_t size_max = is_sealed(item) ? kSealedOfferSizeMax : kOfferSizeMax;
+        if (item.payload_size == 0 || item.payload_size > size_max) return Json();
+        // Json copies itself recursively, so deep nesting would overflow the stack.
+        return Json::parse(
+            std::string(static_cast<const char*>(item.payload), item.payload_size),
+            [](int depth, Json::parse_event_t, Json&) { return depth <= 2; }, false);
     };
-    if (item.kind == HEARSAY_QUESTION) {
-        const auto patience = questions_.size() < kQuestionsMax ? kAnswerAfter : 0s;
-        return questions_.push_back({item.id, payload(), Clock::now() + patience});
-    }
+    if (item.kind == HEARSAY_QUESTION) return hear_question(item, payload());
     // Links come and go all day: the cheap check does for them.
     if (item.kind == HEARSAY_EVENT && std::strstr(item.event, "link") != nullptr) return;
     next_look_ = {};
-    if (item.kind != HEARSAY_MESSAGE) return;
+    if (item.kind == HEARSAY_MESSAGE) hear_offer(item, payload());
+}
+
+void Service::hear_question(const hearsay_item& item, Json about) {
+    if (item.publisher == view_->own_key() && about.contains("ticket") &&
+        about.at("ticket").is_string())
+        tickets_.add(about.at("ticket"));
+    const auto patience = questions_.size() < kQuestionsMax ? kAnswerAfter : 0s;
+    questions_.push_back(
+        {item.id, std::move(about), item.publisher, is_sealed(item), Clock::now() + patience});
+}
+
+void Service::hear_offer(const hearsay_item& item, const Json& payload) {
     const std::string label = *item.label != '\0' ? item.label : std::string(item.publisher, 16);
+    Offer offer;
+    offer.envelope = {item.id,      item.publisher, label,
+                      item.created, item.lifetime,  platform::text_at(item.line, "user")};
     try {
-        store_.hear(
-            Offer::read({item.id, item.publisher, label, item.created, item.lifetime}, payload()));
+        offer = Offer::read(offer.envelope, payload);
     } catch (const std::exception&) {
-        complain(label + " has published something on " + kOffersTopic + " that is no offer");
+        return complain(offer.sender_text() + " has published something on " + kOffersTopic +
+                        " that is no offer");
     }
+    // Taken as it claims, a plain one would pass for secret; the reverse would be served to all.
+    if (offer.is_sealed() != is_sealed(item) || !offer.is_visible_to(view_->own_key()))
+        return complain("refused an offer from " + offer.sender_text() +
+                        ": it is not sealed as it claims to be");
+    store_.hear(offer);
 }
 
 void Service::look() {
     view_ = View(daemon_);
     os::log_new_warning(senders_warning_, view_->senders_warning());
+    os::log_new_warning(readers_warning_, view_->readers().problem);
     next_look_ = Clock::now() + kViewKept;
     if (cable_.peers.replace(view_->peers())) fetches_.retry_now();
     cable_.in.set_rate(view_->config().files.rate);
@@ -142,21 +188,27 @@ void Service::look() {
 
 void Service::answer_questions() {
     std::erase_if(questions_, [&](const Question& question) {
-        const Json answer = progress(question.about);
+        const Json answer = progress(question);
         const std::string state = answer.at("state");
-        if ((state == "coming" || state == "unheard") && Clock::now() < question.answer_at)
-            return false;
+        const bool may_change = state == "coming" || state == "unheard" || state == "waiting";
+        if (may_change && Clock::now() < question.answer_at) return false;
         daemon_.reply(question.id, line_for(answer));
         return true;
     });
 }
 
-Json Service::progress(const Json& about) const {
+Json Service::progress(const Question& question) const {
+    const Json& about = question.about;
+    // Relays can read the answer to a plain question.
+    const auto is_visible = [&](const Offer& offer) {
+        return offer.is_visible_to(question.is_sealed ? question.asker : "");
+    };
     Json answer;
+    if (question.is_sealed) answer["sealed"] = true;  // which an older service does not say
     try {
-        const Json shown = store_.shown(about.at("message"));
+        const Json shown = store_.shown(about.at("message"), is_visible);
         if (shown.is_null()) {
-            const auto newest = store_.offer_for(about.at("name"));
+            const auto newest = store_.offer_for(about.at("name"), is_visible);
             const bool is_replaced = newest && newest->version >= about.at("version");
             answer["state"] = is_replaced ? "replaced" : "unheard";
         } else {

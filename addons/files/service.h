@@ -1,5 +1,6 @@
 #pragma once
 
+#include "addons/files/desk_access.h"
 #include "addons/files/transfer/feeder.h"
 #include "addons/files/transfer/fetches.h"
 #include "addons/files/view.h"
@@ -19,6 +20,7 @@ public:
 
 private:
     static constexpr std::size_t kOfferSizeMax = 2048;
+    static constexpr std::size_t kSealedOfferSizeMax = std::size_t{32} << 10;  // it lists keys
     static constexpr std::size_t kQuestionsMax = 32;  // the daemon gives 64 that are unanswered
     // While a file is coming an answer waits so long for its end: few messages, and none late.
     static constexpr auto kAnswerAfter = 1s;
@@ -29,6 +31,8 @@ private:
     struct Question {
         std::string id;
         Json about;
+        std::string asker;
+        bool is_sealed = false;
         Clock::time_point answer_at;
     };
 
@@ -37,15 +41,20 @@ private:
     void disconnect();
     bool turn();
     void hear(const hearsay_item& item);
+    void hear_question(const hearsay_item& item, Json about);
+    void hear_offer(const hearsay_item& item, const Json& payload);
     void look();
+    Store::Terms terms() const;
+    void land(const Store::Wanted& whole);
     void answer_questions();
-    Json progress(const Json& about) const;
+    Json progress(const Question& question) const;
     void complain(const std::string& problem);
 
     const std::string socket_;
     const config::Config first_config_;
     client::Client daemon_;
     Store store_;
+    Tickets tickets_;
     Cable cable_;
     Feeder feeder_;
     Fetches fetches_;
@@ -56,6 +65,7 @@ private:
     std::vector<Question> questions_;
     std::future<void> emptying_;
     std::string senders_warning_;  // that was logged last
+    std::string readers_warning_;
     std::string complaint_;
 };
 

@@ -10,8 +10,7 @@
 namespace hearsay::files {
 namespace {
 
-constexpr std::size_t kShortKeySize = 16;  // as `hearsay members` shows it
-constexpr double kKeptAbove = 3600;        // seconds of lifetime
+constexpr double kKeptAbove = 3600;  // seconds of lifetime
 
 Json ask_daemon(client::Client& daemon, const std::string& op, const std::string& more = "") {
     return Json::parse(daemon.request(R"({"op":")" + op + "\"" + more + "}"));
@@ -21,7 +20,9 @@ std::string terms_text_of(client::Client& daemon) {
     const std::string config = daemon.request(R"({"op":"config.show"})");
     const std::string rules = daemon.request(R"({"op":"network.rules"})");
     return std::string(client::json_member(config, "text"))
-        .append(client::json_member(rules, "hosts"));
+        .append(client::json_member(rules, "hosts"))
+        .append(client::json_member(rules, "untrusted"))
+        .append(client::json_member(rules, "compared"));
 }
 
 void add_address(Peer& peer, const std::string& text) {
@@ -35,8 +36,11 @@ void add_address(Peer& peer, const std::string& text) {
 View::View(client::Client& daemon)
     : terms_text_(terms_text_of(daemon)),
       config_(platform::config_in_force(daemon)),
+      readers_(ReaderGroup::named(config_.files.group)),
       own_key_(ask_daemon(daemon, "key").at("node")) {
-    network_.ask_rules(daemon);
+    const std::string rules = daemon.request(R"({"op":"network.rules"})");
+    network_.take_rules(rules);
+    has_compared_ = client::json_member(rules, "compared") != "false";  // older daemons do not say
     network_.ask_members(daemon);
     read_peers(daemon);
     const Json kept =
@@ -57,11 +61,23 @@ bool View::is_offered(const Offer& offer) const {
 std::string View::refusal(const Offer& offer) const {
     const std::string& key = offer.envelope.publisher;
     if (network_.is_outsider(key)) return "its sender does not belong to the network";
+    if (!has_compared_ && !config_.files.senders.empty())
+        return "hearsayd has not yet compared roles and bans with another host";
     for (const std::string& word : config_.files.senders)
-        if (config::selects(config::selectors::kFileSenders, word, network_.facts_of(key)))
+        if (network_.selects(config::selectors::kFileSenders, word, network_.facts_of(key)))
             return "";
-    return "takes no files from " + offer.envelope.label + ": add its role, or its key \"" +
-           key.substr(0, kShortKeySize) + "\", to files.senders in hearsay.toml";
+    const std::string refused = "takes no files from " + offer.envelope.label;
+    if (!network_.distrust().empty() && !config_.files.senders.empty())
+        return refused + ": " + network_.distrust();
+    return refused + (is_undecided(offer) ? " while its roles are unknown" : "") +
+           ": add its role, or its key \"" + key.substr(0, kShortKeySize) +
+           "\", to files.senders in hearsay.toml";
+}
+
+bool View::is_undecided(const Offer& offer) const {
+    const std::string& key = offer.envelope.publisher;
+    if (network_.is_outsider(key) || config_.files.senders.empty()) return false;
+    return !has_compared_ || (network_.roles_of(key) == nullptr && network_.distrust().empty());
 }
 
 std::string View::senders_warning() const {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "addons/files/store/offer.h"
+#include "addons/files/store/read_access.h"
 #include "addons/files/transfer/peers.h"
 #include "client/hearsay.hpp"
 #include "config/settings/config.h"
@@ -30,6 +31,9 @@ public:
     bool is_offered(const Offer& offer) const;
     // Why files of its publisher are not taken; empty: they are.
     std::string refusal(const Offer& offer) const;
+    // Of one with a refusal: its publisher's roles or standing are not known yet.
+    bool is_undecided(const Offer& offer) const;
+    const ReaderGroup& readers() const { return readers_; }
     // About words of files.senders that are ambiguous; empty: none is.
     std::string senders_warning() const;
 
@@ -38,10 +42,13 @@ private:
 
     std::string terms_text_;
     config::Config config_;
+    ReaderGroup readers_;
     std::string own_key_;
     std::string own_value_;
     Peers::All peers_;
     platform::NetworkState network_;
+    // Until then the daemon has only the decisions from before its start.
+    bool has_compared_ = true;
     std::set<std::string> kept_;  // ids of messages
 };
 

@@ -27,12 +27,24 @@ std::string bar_for(std::uint64_t part, std::uint64_t all) {
 
 }  // namespace
 
+Arrival::Arrival(Visit& visit, const Recipients& recipients) : visit_(visit), is_sealed_(true) {
+    for (const Recipient& host : recipients) {
+        if (host.is_too_old)
+            too_old_.push_back(host.label);
+        else if (host.is_offline)
+            away_.push_back(host.label);
+        else
+            to_.push_back(host.key);
+    }
+}
+
 void Arrival::follow(const Json& offer, const std::string& message) {
     about_["name"] = offer.at("name");
     about_["message"] = message;
     about_["version"] = offer.at("version");
     size_ = offer.value("size", std::uint64_t{0});
     is_removal_ = offer.value("remove", false);
+    if (is_sealed_) return;
     too_old_ = reach_of(visit_.client()).too_old;
     std::istringstream away(visit_.client().away());
     for (std::string label; std::getline(away >> std::ws, label, ',');) away_.push_back(label);
@@ -42,9 +54,12 @@ void Arrival::follow(const Json& offer, const std::string& message) {
 bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked) {
     Client& client = visit_.client();
     try {
-        client.ask(files::kOffersTopic, about_.dump(), to, 5000);
+        if (is_sealed_)
+            client.ask_sealed(files::kOffersTopic, about_.dump(), to, 5000);
+        else
+            client.ask(files::kOffersTopic, about_.dump(), to, 5000);
     } catch (const Error& error) {
-        if (error.name() == "no_such_member") return false;
+        if (error.name() == "no_such_member" || error.name() == "bad_recipient") return false;
         if (about_.empty() || (error.code() != HEARSAY_CLOSED && error.name() != "leaving")) throw;
         return true;  // the next daemon is asked
     }
@@ -57,12 +72,17 @@ bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string
 }
 
 void Arrival::look() {
+    if (is_sealed_ && to_.empty()) return;
+    // A recipient that cannot be asked must not pass for one that has the file.
+    const bool must_answer = is_sealed_ && !about_.empty();
     std::map<std::string, Host> unasked = hosts_;
     if (!ask_hosts(to_, unasked))
-        for (const std::string& word : to_) ask_hosts({word}, unasked);
+        for (const std::string& word : to_)
+            if (!ask_hosts({word}, unasked) && must_answer && !hosts_.contains(word))
+                hosts_[word] = {word, "silent", 0, "", Clock::now()};
     // A daemon that was restarted has yet to meet them; else they are banned or no longer meant.
     for (const auto& [key, host] : unasked) {
-        if (verdict(host) == Verdict::failed)
+        if (verdict(host) == Verdict::failed && !is_sealed_)
             hosts_.erase(key);
         else if (verdict(host) == Verdict::pending && host.state != "silent")
             hosts_[key] = {host.label, "silent", host.bytes, "", Clock::now()};
@@ -83,6 +103,7 @@ void Arrival::note(const hearsay_item& answer) {
                 std::string(static_cast<const char*>(answer.payload), answer.payload_size),
                 [](int depth, Json::parse_event_t, Json&) { return depth <= 1; });
             state = said.at("state");
+            if (is_sealed_ && !said.value("sealed", false)) state = "too_old";
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
             host.found_nothing = said.value("found_nothing", false);
@@ -90,8 +111,13 @@ void Arrival::note(const hearsay_item& answer) {
             state = "no_service";  // some other program answers there
         }
     }
-    if (std::ranges::count(too_old_, host.label) != 0) state = "too_old";
+    if (!is_sealed_ && std::ranges::count(too_old_, host.label) != 0) state = "too_old";
     if (std::exchange(host.state, state) != state) host.since = Clock::now();
+}
+
+std::string Arrival::words_for(const Host& host) const {
+    if (is_sealed_ && host.state == "too_old") return kTooOldForSealed;
+    return words_for_state(host.state, host.problem);
 }
 
 Arrival::Verdict Arrival::verdict(const Host& host) const {
@@ -100,6 +126,7 @@ Arrival::Verdict Arrival::verdict(const Host& host) const {
     if (host.state == "off") return Verdict::off;
     if (host.state == "coming" || host.state == "ready") return Verdict::pending;
     const bool may_pass = host.state == "silent" || host.state == "unheard" ||
+                          host.state == "waiting" ||
                           (host.state == "no_service" && host.bytes > 0);  // a restart
     return may_pass && Clock::now() < host.since + kPatience ? Verdict::pending : Verdict::failed;
 }
@@ -122,6 +149,13 @@ std::vector<std::string> Arrival::labels(Verdict wanted) const {
     return found;
 }
 
+std::vector<std::string> Arrival::too_old() const {
+    std::vector<std::string> found;
+    for (const Host& host : all())
+        if (host.state == "too_old") found.push_back(host.label);
+    return found;
+}
+
 bool Arrival::is_over() const { return labels(Verdict::pending).empty(); }
 
 bool Arrival::is_complete() const { return is_over() && labels(Verdict::failed).empty(); }
@@ -136,10 +170,9 @@ std::vector<std::string> Arrival::rows() const {
             if (verdict(host) == next)
                 lines.push_back("  " + printable(host.label) +
                                 std::string(widest + 2 - host.label.size(), ' ') +
-                                (host.found_nothing ? "did not have it"
-                                 : host.state == "coming"
-                                     ? bar_for(host.bytes, size_)
-                                     : words_for_state(host.state, host.problem)));
+                                (host.found_nothing       ? "did not have it"
+                                 : host.state == "coming" ? bar_for(host.bytes, size_)
+                                                          : words_for(host)));
     return lines;
 }
 
@@ -170,8 +203,7 @@ std::string Arrival::summary() const {
 std::vector<std::string> Arrival::problems() const {
     std::map<std::string, std::vector<std::string>> by_reason;
     for (const Host& host : all())
-        if (verdict(host) == Verdict::failed)
-            by_reason[words_for_state(host.state, host.problem)].push_back(host.label);
+        if (verdict(host) == Verdict::failed) by_reason[words_for(host)].push_back(host.label);
     std::vector<std::string> lines;
     for (const auto& [reason, names] : by_reason) lines.push_back(all_of(names) + ": " + reason);
     return lines;
@@ -180,6 +212,7 @@ std::vector<std::string> Arrival::problems() const {
 Json Arrival::json() const {
     Json object = with_schema(about_);
     object.erase("version");
+    if (is_sealed_) object["sealed"] = true;
     object["bytes"] = size_;
     object["complete"] = is_complete();
     object["hosts"] = Json::array();
@@ -189,8 +222,7 @@ Json Arrival::json() const {
         entry["state"] = host.state;
         if (is_removal_) entry["found_nothing"] = host.found_nothing;
         entry["bytes_here"] = host.bytes;
-        entry["problem"] =
-            verdict(host) == Verdict::failed ? words_for_state(host.state, host.problem) : "";
+        entry["problem"] = verdict(host) == Verdict::failed ? words_for(host) : "";
     }
     return object;
 }

@@ -3,14 +3,20 @@
 #include <chrono>
 #include <map>
 
+#include "cli/files/recipients.h"
 #include "cli/shared/visit.h"
 
 namespace hearsay::client {
+
+inline constexpr const char* kTooOldForSealed =
+    "its hearsay is too old for sealed files: upgrade it, and restart hearsay-files";
 
 // How far the hosts are with an offer of `hearsay share` or `hearsay files --remove`.
 class Arrival {
 public:
     Arrival(Visit& visit, std::vector<std::string> to) : visit_(visit), to_(std::move(to)) {}
+    // Of a sealed offer: the questions are sealed too.
+    Arrival(Visit& visit, const Recipients& recipients);
 
     // Right after it was published. Before this, look() only finds out who is meant.
     void follow(const Json& offer, const std::string& message);
@@ -19,6 +25,8 @@ public:
 
     bool is_meant(const std::string& key) const { return hosts_.contains(key); }
     bool is_for_nobody() const { return hosts_.empty() && too_old_.empty() && away_.empty(); }
+    // Their labels.
+    std::vector<std::string> too_old() const;
     // Waiting will bring no more.
     bool is_over() const;
     // Every host that is alive has done it.
@@ -48,12 +56,14 @@ private:
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
     void note(const hearsay_item& answer);
+    std::string words_for(const Host& host) const;
     Verdict verdict(const Host& host) const;
     std::vector<std::string> labels(Verdict wanted) const;
     std::vector<Host> all() const;
 
     Visit& visit_;
     std::vector<std::string> to_;
+    bool is_sealed_ = false;
     Json about_ = Json::object();
     std::uint64_t size_ = 0;
     bool is_removal_ = false;

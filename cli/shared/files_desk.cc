@@ -1,6 +1,7 @@
 #include "cli/shared/files_desk.h"
 
 #include "platform/connection.h"
+#include "platform/fields.h"
 
 namespace hearsay::client {
 
@@ -16,6 +17,14 @@ Json FilesDesk::next_reply() {
     Json reply = Json::parse(std::string(hearsay::text_of(line_.receive())));
     if (reply.contains("error")) throw files::Trouble(reply.value("error", ""));
     return reply;
+}
+
+std::string desk_ticket(Client& daemon, const std::string& own_key) {
+    std::string ticket = platform::random_token();
+    daemon.ask(files::kOffersTopic, Json{{"ticket", ticket}}.dump(), {own_key}, 10'000);
+    // If the service has not got it, it says so when it is shown the ticket.
+    for (auto item = daemon.next(); item && item->kind != HEARSAY_ASKED;) item = daemon.next();
+    return ticket;
 }
 
 }  // namespace hearsay::client

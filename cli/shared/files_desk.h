@@ -19,4 +19,8 @@ private:
     files::Line line_;
 };
 
+// For the "ticket" of a request that shares or removes: shows the service that the daemon lets this
+// user publish offers. Throws Error if it does not.
+std::string desk_ticket(Client& daemon, const std::string& own_key);
+
 }  // namespace hearsay::client

@@ -11,6 +11,9 @@ inline constexpr const char* kOffersTopic = "hearsay/files";
 inline constexpr const char* kWholeTopic = "hearsay/files/whole";
 // In files.folder: all that is not a whole file, and the socket.
 inline constexpr const char* kWorkFolder = ".hearsay";
+// Of a sealed share. Each takes 143 of the 65,536 bytes of a kept message: its key in the offer,
+// and its slot.
+inline constexpr std::size_t kRecipientsMax = 400;
 
 // A connection to that socket, in parcels. The first is a request in JSON, and so are all that come
 // back. Both ends come in one package: this is no interface for others.

@@ -14,7 +14,7 @@ Draft::Draft(Places places)
 void Draft::add(const Entry& entry) {
     file_begin_ = check_.size();
     check_.add(entry);
-    file_ = create_entry(places_.part(), entry);
+    file_ = create_entry(places_.part(), entry, places_.is_private);
     Bytes written;
     entry.write(written);
     write_at(listing_, shape_.listing_size, written);

@@ -2,7 +2,9 @@
 
 #include <utf8proc.h>
 
+#include <algorithm>
 #include <climits>
+#include <cstdlib>
 
 #include "addons/files/local/line.h"
 #include "config/text/escape.h"
@@ -11,12 +13,23 @@
 namespace hearsay::files {
 namespace {
 
+constexpr std::uint64_t kPlainFormat = 1;
+// A service that knows only the first rejects the offer, and after a downgrade its record too. So
+// it never stores a sealed file open, or serves it.
+constexpr std::uint64_t kSealedFormat = 2;
+
 std::uint64_t amount_in(const Json& payload, const char* key) {
     constexpr std::uint64_t kExactMax = std::uint64_t{1} << 53;  // in every reader of JSON
     const Json& value = payload.at(key);
     if (!value.is_number_unsigned() || value.get<std::uint64_t>() > kExactMax)
         throw Trouble(std::string(key) + " is no amount");
     return value;
+}
+
+bool is_host_key(const std::string& word) {
+    constexpr std::size_t kKeySize = 52;  // 32 bytes in base 32
+    return word.size() == kKeySize &&
+           word.find_first_not_of("abcdefghijklmnopqrstuvwxyz234567") == std::string::npos;
 }
 
 }  // namespace
@@ -39,11 +52,15 @@ std::string landing_name(const std::string& typed) {
 }
 
 Offer Offer::read(Envelope envelope, const Json& payload) {
-    if (amount_in(payload, "format") != 1) throw Trouble("it is of a later version of hearsay");
+    const std::uint64_t format = amount_in(payload, "format");
+    if (format != kPlainFormat && format != kSealedFormat)
+        throw Trouble("it is of a later version of hearsay");
     Offer offer{std::move(envelope),           landing_name(payload.at("name")),
                 amount_in(payload, "version"), std::nullopt,
                 payload.value("draft", ""),    payload.value("held_for", "")};
+    if (format == kSealedFormat) offer.seal_for(payload.at("recipients"));
     if (payload.value("remove", false)) return offer;
+    if (offer.is_sealed()) offer.salt = hash_in(payload.at("salt"));
     offer.shape =
         Shape{hash_in(payload.at("root")), amount_in(payload, "size"), amount_in(payload, "stored"),
               amount_in(payload, "entries"), amount_in(payload, "listing_size")};
@@ -53,9 +70,10 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
 
 Json Offer::payload() const {
     Json json;
-    json["format"] = 1;
+    json["format"] = is_sealed() ? kSealedFormat : kPlainFormat;
     json["name"] = name;
     json["version"] = version;
+    if (is_sealed()) json["recipients"] = recipients;
     if (!shape) {
         json["remove"] = true;
         return json;
@@ -67,7 +85,48 @@ Json Offer::payload() const {
     json["listing_size"] = shape->listing_size;
     json["draft"] = draft;
     json["held_for"] = held_for;
+    if (is_sealed()) json["salt"] = hex_of(salt);
     return json;
+}
+
+void Offer::seal_for(std::set<std::string> keys) {
+    // A removal is for the sender too.
+    if (keys.empty() || keys.size() > kRecipientsMax + 1 || !std::ranges::all_of(keys, is_host_key))
+        throw Trouble("a sealed offer is for the keys of 1 to " + std::to_string(kRecipientsMax) +
+                      " hosts");
+    recipients = std::move(keys);
+    arc4random_buf(salt.bytes.data(), salt.bytes.size());
+}
+
+bool Offer::is_visible_to(const std::string& host) const {
+    return !is_sealed() || host == envelope.publisher || recipients.contains(host);
+}
+
+bool Offer::is_visible_with(const Offer& other) const {
+    const auto sees_this = [&](const std::string& host) { return is_visible_to(host); };
+    return !is_sealed() ||
+           (other.is_sealed() && std::ranges::all_of(other.recipients_and_sender(), sees_this));
+}
+
+std::set<std::string> Offer::recipients_and_sender() const {
+    std::set<std::string> hosts = recipients;
+    hosts.insert(envelope.publisher);
+    return hosts;
+}
+
+Hash Offer::transfer_id() const {
+    Bytes input;
+    ByteWriter writer(input);
+    writer.bytes(bytes_of("hearsay/v1/sealed-share"));
+    writer.bytes(shape.value_or(Shape()).root.view());
+    writer.bytes(salt.view());
+    writer.bytes(bytes_of(envelope.id));
+    return hash_of(input);
+}
+
+std::string Offer::sender_text() const {
+    return envelope.label + " (key " + envelope.publisher.substr(0, kShortKeySize) + ", user " +
+           (envelope.user.empty() ? "unknown" : envelope.user) + ")";
 }
 
 bool Offer::is_newer_than(const Offer& other) const {

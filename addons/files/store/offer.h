@@ -1,11 +1,14 @@
 #pragma once
 
 #include <optional>
+#include <set>
 
 #include "addons/files/store/shape.h"
 #include "platform/json.h"
 
 namespace hearsay::files {
+
+inline constexpr std::size_t kShortKeySize = 16;  // as `hearsay members` shows it
 
 // What is no UTF-8 is replaced.
 std::string line_for(const Json& json);
@@ -14,6 +17,14 @@ std::string line_for(const Json& json);
 // Under which a file lands: composed (NFC), so that two which look the same are. Throws Trouble if
 // it could lead elsewhere or break a line.
 std::string landing_name(const std::string& typed);
+
+// The hosts that may exchange the pieces of a sealed share, and what they call it.
+struct Audience {
+    // In place of the root. Nobody else can compute it, even from a guess of the content, so
+    // another offer cannot make a recipient fetch these pieces for it.
+    Hash transfer_id;
+    std::set<std::string> hosts;
+};
 
 // What a host has said about a name: that it is this file or folder, or nothing any more. Of all
 // that a host takes for one name the newest counts.
@@ -25,6 +36,7 @@ struct Offer {
         std::string label;
         std::string created;
         double lifetime = 0;  // seconds
+        std::string user{};   // who sent it, as that host claims; for logs only
     };
 
     Envelope envelope;
@@ -36,11 +48,27 @@ struct Offer {
     // a hash of who they are.
     std::string draft;
     std::string held_for;
+    // Of a sealed offer, else empty: the keys of the hosts that it is for, and a random secret.
+    std::set<std::string> recipients{};
+    Hash salt{};
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);
     Json payload() const;
 
+    bool is_sealed() const { return !recipients.empty(); }
+    // Makes it a sealed one. Throws Trouble if those are not 1 to kRecipientsMax keys.
+    void seal_for(std::set<std::string> keys);
+    // Whether that host may learn of it.
+    bool is_visible_to(const std::string& host) const;
+    // Whether every host that may learn of `other` may learn of this one.
+    bool is_visible_with(const Offer& other) const;
+    // Precondition of both: is_sealed(), and for the second a shape.
+    std::set<std::string> recipients_and_sender() const;
+    Hash transfer_id() const;
+
+    // "alpha (key ..., user ann)", for the log.
+    std::string sender_text() const;
     bool is_newer_than(const Offer& other) const;
     std::uint64_t created_ms() const;
     std::uint64_t until_ms() const;

@@ -96,6 +96,11 @@ bool Pieces::add(Piece piece, ByteView bytes) {
     return true;
 }
 
+std::string Pieces::top() const {
+    const std::shared_lock lock(top_mutex_);
+    return top_;
+}
+
 void Pieces::flush() {
     const std::shared_lock lock(top_mutex_);
     const FileDescriptor part = open_file(top_, O_RDONLY);
@@ -164,7 +169,7 @@ void Pieces::note(Piece piece) {
 void Pieces::prepare_content() {
     const bool was_begun = is_there(places_.part());
     try {
-        tree().create(places_.part());
+        tree().create(places_.part(), places_.is_private);
     } catch (const Trouble&) {
         // Where "a" and "A" are one file, a second try would take the one for the other.
         if (!was_begun) std::filesystem::remove_all(places_.part());
@@ -173,8 +178,8 @@ void Pieces::prepare_content() {
     note_zeros();
     if (was_begun) take_from(places_.part(), shape_.count());
     need_disk(places_.work, shape_.size - bytes_here());
-    for (const std::string& top : {places_.earlier(), places_.name})
-        if (is_there(top)) take_from(top, shape_.count());
+    if (is_there(places_.earlier())) take_from(places_.earlier(), shape_.count());
+    if (may_reuse_ && is_there(places_.name)) take_from(places_.name, shape_.count());
     std::filesystem::remove_all(places_.earlier());
 }
 

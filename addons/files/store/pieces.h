@@ -14,6 +14,7 @@ namespace hearsay::files {
 struct Places {
     std::string work;
     std::string name;  // where it lands, and an older version may be
+    bool is_private = false;  // its content is created closed to other users
 
     std::string index() const { return work + "/index"; }
     std::string part() const { return work + "/part"; }        // the content until it lands
@@ -53,6 +54,10 @@ public:
     Piece prepare();
     // Of a piece before that end. False: these are not its bytes.
     bool add(Piece piece, ByteView bytes);
+    // Lets prepare() take pieces from what has the name.
+    void allow_reuse(bool is_allowed) { may_reuse_ = is_allowed; }
+    // Where the content is now.
+    std::string top() const;
     // Precondition of both: is_whole().
     void flush();
     // In one step, in the place of what has the name, which is then Places::earlier().
@@ -80,6 +85,7 @@ private:
     std::atomic<bool> is_prepared_;  // for the content: all entries are made
     std::atomic<bool> is_damaged_ = false;
     std::atomic<bool> is_abandoned_ = false;
+    std::atomic<bool> may_reuse_ = false;
 
     std::mutex tree_mutex_;
     std::optional<Tree> tree_;

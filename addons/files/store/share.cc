@@ -20,6 +20,8 @@ Json facts_of(const Share& share) {
     json["label"] = share.offer.envelope.label;
     json["created"] = share.offer.envelope.created;
     json["held"] = share.is_held;
+    if (!share.offer.envelope.user.empty()) json["user"] = share.offer.envelope.user;
+    if (share.offer.is_sealed()) json["sealed"] = true;
     return json;
 }
 
@@ -28,6 +30,7 @@ Json facts_of(const Share& share) {
 Json Share::shown() const {
     Json json = facts_of(*this);
     if (stage == Stage::coming && !problem.empty()) json["state"] = "stuck";
+    if (permission == Permission::unknown) json["state"] = "waiting";
     json["until"] =
         is_offered ? Json(config::time_text(static_cast<std::int64_t>(offer.until_ms()))) : Json();
     json["bytes"] = offer.shape ? offer.shape->size : 0;
@@ -39,7 +42,9 @@ Json Share::shown() const {
 }
 
 void Share::log(const std::string& what) const {
-    os::log_info(offer.name + " of " + offer.envelope.label + ": " + what);
+    os::log_info(std::string(offer.is_sealed() ? "sealed " : "") +
+                 (offer.shape ? "share " : "removal of ") + offer.name + " from " +
+                 offer.sender_text() + ": " + what);
 }
 
 void Share::save() const {
@@ -60,9 +65,10 @@ Share Share::load(const std::string& work, const std::string& folder) {
     std::getline(std::ifstream(share.places.record()), line);
     const Json json = Json::parse(line);
     share.offer = Offer::read({json.at("message"), json.at("publisher"), json.at("label"),
-                               json.at("created"), json.at("lifetime")},
+                               json.at("created"), json.at("lifetime"), json.value("user", "")},
                               json.at("offer"));
     share.places.name = folder + "/" + share.offer.name;
+    share.places.is_private = share.offer.is_sealed();
     share.is_held = json.at("held");
     share.owns_name = json.at("owns_name");
     share.notice = json.at("notice");

@@ -4,6 +4,7 @@
 
 #include "addons/files/store/offer.h"
 #include "addons/files/store/pieces.h"
+#include "addons/files/store/read_access.h"
 
 namespace hearsay::files {
 
@@ -16,6 +17,9 @@ struct Share {
         removed,  // remembered while it, or an older offer, may be told again
     };
 
+    // Whether files.senders allows its sender, as last checked.
+    enum class Permission { granted, refused, unknown };
+
     Offer offer;
     Places places;
     Stage stage = Stage::heard;
@@ -27,6 +31,8 @@ struct Share {
     std::shared_ptr<Pieces> pieces;
     std::string problem;  // why it is not taken, or does not go on
     bool found_nothing = false;  // a removal, of what was not here
+    Permission permission = Permission::granted;
+    std::optional<ReaderGroup> readers;  // that a sealed one under its name was last given to
     bool is_offered = true;
     Clock::time_point offered_at = Clock::now();  // when last
 

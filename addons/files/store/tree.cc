@@ -24,17 +24,18 @@ bool is_made(const std::string& top, const Entry& entry) {
 
 }  // namespace
 
-FileDescriptor create_entry(const std::string& top, const Entry& entry) {
+FileDescriptor create_entry(const std::string& top, const Entry& entry, bool is_private) {
+    const mode_t mode = is_private ? 0700 : 0755;
     const std::string path = top + entry.path;
     if (!entry.has_bytes()) {
         const int result = entry.kind == Entry::Kind::folder
-                               ? mkdir(path.c_str(), 0755)
+                               ? mkdir(path.c_str(), mode)
                                : symlink(entry.target.c_str(), path.c_str());
         if (result != 0) fail("cannot make " + path);
         return FileDescriptor();
     }
     FileDescriptor file = open_file(path, O_WRONLY | O_CREAT | O_EXCL,
-                                    entry.kind == Entry::Kind::program ? 0755 : 0644);
+                                    entry.kind == Entry::Kind::program ? mode : mode & 0666);
     if (ftruncate(file.get(), static_cast<off_t>(entry.size)) != 0) fail("cannot make " + path);
     return file;
 }
@@ -52,10 +53,10 @@ Tree::Tree(std::string index_file, const Shape& shape)
         throw Trouble("its list of files is not what was offered");
 }
 
-void Tree::create(const std::string& top) const {
+void Tree::create(const std::string& top, bool is_private) const {
     const bool was_begun = is_there(top);
     scan(marks_.front(), [&](const Entry& entry, Mark) {
-        if (!was_begun || !is_made(top, entry)) create_entry(top, entry);
+        if (!was_begun || !is_made(top, entry)) create_entry(top, entry, is_private);
         return true;
     });
 }

@@ -8,7 +8,7 @@
 namespace hearsay::files {
 
 // Makes an entry below `top`, a file with its size and no bytes; open if it is a file.
-FileDescriptor create_entry(const std::string& top, const Entry& entry);
+FileDescriptor create_entry(const std::string& top, const Entry& entry, bool is_private);
 
 // The files of a listing as one run of bytes. It does not say where they are: read below another
 // top, an older version gives what has stayed at its place in a file of the same path.
@@ -20,7 +20,7 @@ public:
     Tree(std::string index_file, const Shape& shape);
 
     // All entries, or those that an earlier call has not made.
-    void create(const std::string& top) const;
+    void create(const std::string& top, bool is_private = false) const;
     void read(const std::string& top, std::uint64_t offset, MutableBytes into) const;
     void write(const std::string& top, std::uint64_t offset, ByteView bytes) const;
 

@@ -10,6 +10,19 @@
 namespace hearsay::files {
 namespace {
 
+std::string origin_of(const FileDescriptor& guest, const sockaddr* from, socklen_t size) {
+    if (from->sa_family == AF_UNIX) {
+        ucred credentials{};
+        size = sizeof credentials;
+        if (getsockopt(guest.get(), SOL_SOCKET, SO_PEERCRED, &credentials, &size) != 0)
+            fail("cannot tell who is calling");
+        return std::to_string(credentials.uid);
+    }
+    char address[NI_MAXHOST] = "";
+    getnameinfo(from, size, address, sizeof address, nullptr, 0, NI_NUMERICHOST);
+    return address;
+}
+
 [[noreturn]] void keep_door(const FileDescriptor& door, int flags, DoorLimits limits,
                             const std::function<void(FileDescriptor)>& serve) {
     std::multimap<std::string, std::future<void>> guests;  // by address
@@ -23,8 +36,7 @@ namespace {
         });
         try {
             if (!guest.is_open()) fail("cannot accept");
-            char address[NI_MAXHOST] = "";
-            getnameinfo(from, size, address, sizeof address, nullptr, 0, NI_NUMERICHOST);
+            const std::string address = origin_of(guest, from, size);
             if (guests.size() < limits.in_all && guests.count(address) < limits.of_one_address)
                 guests.emplace(address, std::async(std::launch::async, serve, std::move(guest)));
         } catch (const std::exception&) {

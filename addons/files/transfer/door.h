@@ -8,7 +8,7 @@ namespace hearsay::files {
 
 struct DoorLimits {
     std::size_t in_all;
-    std::size_t of_one_address;
+    std::size_t of_one_address;  // or, at a Unix socket, of one user
 };
 
 // From now on `serve` runs for each connection, in a thread of its own, where what it throws ends

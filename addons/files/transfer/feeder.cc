@@ -20,7 +20,8 @@ void Feeder::serve(FileDescriptor socket) {
     const Hash root = reader.fixed<Hash>();
     const Piece piece = reader.u32();
 
-    const std::shared_ptr<Pieces> pieces = store_.pieces_of(root);
+    const std::shared_ptr<Pieces> pieces =
+        store_.pieces_of(root, cable_.peers.host_of(stream.peer()));
     if (!pieces || manner > Manner::anyway || piece >= pieces->shape().count() ||
         !(manner == Manner::in_line ? pieces->is_due(piece) : pieces->wait_for(piece, 0s)))
         return say(stream, Verdict::no);
@@ -79,8 +80,9 @@ void Feeder::feed(Stream& stream, Pieces& pieces, const Follower& follower) {
         std::array<std::uint8_t, 4> asked{};
         stream.receive(asked);
         const Piece piece = ByteReader(asked).u32();
-        if (!pieces.wait_for(piece, kPieceWait) || pieces.is_abandoned() ||
-            !pieces.read(piece, bytes))
+        // Checked after reading: by then a sealed file may have taken the name.
+        if (!pieces.wait_for(piece, kPieceWait) || !pieces.read(piece, bytes) ||
+            pieces.is_abandoned())
             return;
         bytes.push_back(count_beside(follower));
         cable_.out.spend(bytes.size());

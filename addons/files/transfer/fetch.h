@@ -20,8 +20,9 @@ public:
         using Trouble::Trouble;
     };
 
-    Fetch(Cable& cable, Pieces& pieces, const std::string& publisher)
-        : cable_(cable), pieces_(pieces), scout_(cable, pieces.shape().root, publisher) {}
+    Fetch(Cable& cable, Pieces& pieces, const std::string& publisher,
+          const std::optional<Audience>& audience = std::nullopt)
+        : cable_(cable), pieces_(pieces), scout_(cable, pieces.shape().root, publisher, audience) {}
 
     // Until all are safely on the disk; else it throws.
     void run();

@@ -6,7 +6,8 @@
 
 namespace hearsay::files {
 
-void Fetches::collect() {
+std::vector<Store::Wanted> Fetches::collect() {
+    std::vector<Store::Wanted> whole;
     for (auto& [pieces, errand] : errands_) {
         if (const Piece reached = pieces->next_missing(); reached != errand.reached) {
             errand.reached = reached;
@@ -14,9 +15,23 @@ void Fetches::collect() {
             errand.pause = kPauseMin;
             store_.set_problem(errand.wanted.id, "");
         }
-        if (errand.running.valid() && errand.running.wait_for(0s) == std::future_status::ready)
-            finish(errand);
+        if (errand.running.valid() && errand.running.wait_for(0s) == std::future_status::ready &&
+            finish(errand))
+            whole.push_back(errand.wanted);
     }
+    return whole;
+}
+
+bool Fetches::has_due() const {
+    std::size_t running = 0;
+    bool is_due = false;
+    for (const auto& [pieces, errand] : errands_) {
+        if (errand.running.valid())
+            ++running;
+        else if (errand.next_try <= Clock::now())
+            is_due = true;
+    }
+    return is_due && running < kAtOnceMax;
 }
 
 void Fetches::start(const std::vector<Store::Wanted>& wanted) {
@@ -53,7 +68,7 @@ void Fetches::launch(Errand& errand) {
     errand.running = outcome.get_future();
     std::thread([this, wanted = errand.wanted, end = std::move(outcome)]() mutable {
         // Outlives the telling: its scout may still wait at some door.
-        Fetch fetch(cable_, *wanted.pieces, wanted.publisher);
+        Fetch fetch(cable_, *wanted.pieces, wanted.publisher, wanted.audience);
         try {
             fetch.run();
             end.set_value();
@@ -64,18 +79,19 @@ void Fetches::launch(Errand& errand) {
     }).detach();
 }
 
-void Fetches::finish(Errand& errand) {
+bool Fetches::finish(Errand& errand) {
     errand.next_try = Clock::now() + errand.pause;
     errand.pause = std::min<Clock::duration>(errand.pause * 3 / 2, kPauseMax);
     try {
         errand.running.get();
-        store_.land(errand.wanted);
+        return true;
     } catch (const Fetch::NobodyFeeds& why) {
         if (Clock::now() > errand.reached_at + kStuckAfter)
             store_.set_problem(errand.wanted.id, why.what());
     } catch (const std::exception& why) {
         if (!errand.wanted.pieces->is_abandoned()) store_.set_problem(errand.wanted.id, why.what());
     }
+    return false;
 }
 
 }  // namespace hearsay::files

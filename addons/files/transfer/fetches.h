@@ -14,8 +14,10 @@ public:
     Fetches(Store& store, Cable& cable, std::function<void()> wake)
         : store_(store), cable_(cable), wake_(std::move(wake)) {}
 
-    // Lands what is whole, and notes why the rest is not.
-    void collect();
+    // Returns what is whole, and notes why the rest is not. What does not land comes again.
+    std::vector<Store::Wanted> collect();
+    // Whether start() would try again, or begin one that had to wait for its turn.
+    bool has_due() const;
     void start(const std::vector<Store::Wanted>& wanted);
     // Something has changed: no more waiting.
     void retry_now();
@@ -39,7 +41,8 @@ private:
     };
 
     void launch(Errand& errand);
-    void finish(Errand& errand);
+    // Whether it is whole.
+    bool finish(Errand& errand);
 
     Store& store_;
     Cable& cable_;

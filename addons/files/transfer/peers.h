@@ -35,6 +35,12 @@ public:
         const std::lock_guard lock(mutex_);
         return all_;
     }
+    // Empty: that is no peer.
+    std::string host_of(const PeerKey& key) const {
+        const std::lock_guard lock(mutex_);
+        const auto found = all_.find(key);
+        return found == all_.end() ? "" : found->second.host;
+    }
     bool has(const PeerKey& key) const {
         const std::lock_guard lock(mutex_);
         return all_.contains(key);

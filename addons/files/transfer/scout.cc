@@ -46,6 +46,9 @@ Scout::Round Scout::begin_round() {
     std::erase_if(shunned_, [](const auto& each) { return each.second < Clock::now(); });
     Round round{cable_.peers.all(), {}};
     for (const auto& [key, until] : shunned_) round.unasked.erase(key);
+    std::erase_if(round.unasked, [&](const auto& each) {
+        return audience_ && !audience_->hosts.contains(each.second.host);
+    });
     return round;
 }
 

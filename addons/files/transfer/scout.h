@@ -1,5 +1,6 @@
 #pragma once
 
+#include "addons/files/store/offer.h"
 #include "addons/files/transfer/talk.h"
 
 namespace hearsay::files {
@@ -7,8 +8,13 @@ namespace hearsay::files {
 // Finds a host that will feed this one. For one thread at a time.
 class Scout {
 public:
-    Scout(const Cable& cable, const Hash& root, std::string publisher)
-        : cable_(cable), root_(root), publisher_(std::move(publisher)) {}
+    // Of a sealed share it dials only the hosts of `audience`.
+    Scout(const Cable& cable, const Hash& root, std::string publisher,
+          std::optional<Audience> audience)
+        : cable_(cable),
+          root_(audience ? audience->transfer_id : root),
+          publisher_(std::move(publisher)),
+          audience_(std::move(audience)) {}
 
     // The end of a line; failing that, anybody who has the piece.
     std::optional<Stream> find_any(Piece piece);
@@ -43,6 +49,7 @@ private:
     const Cable& cable_;
     const Hash root_;
     const std::string publisher_;
+    const std::optional<Audience> audience_;
     std::map<PeerKey, Clock::time_point> shunned_;  // until
     std::string unreachable_;
     unsigned looks_ = 0;

@@ -1,0 +1,55 @@
+#include "cli/files/recipients.h"
+
+#include "addons/files/local/line.h"
+
+namespace hearsay::client {
+namespace {
+
+void add_recipients(const Json& reply, Recipients& recipients) {
+    for (const Json& host : reply.at("recipients"))
+        recipients.push_back({host.at("id"), host.at("label"), host.value("too_old", false),
+                              host.value("away", false)});
+}
+
+// False: one of the keys is not that of a member.
+bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipients& recipients) {
+    try {
+        const Json request{{"op", "recipients"}, {"to", keys}};
+        add_recipients(Json::parse(visit.client().request(request.dump())), recipients);
+        return true;
+    } catch (const Error& error) {
+        if (error.name() != "bad_recipient") throw;
+        return false;
+    }
+}
+
+}  // namespace
+
+Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to) {
+    Recipients recipients;
+    add_recipients(visit.ask("recipients", {{"to", to}}), recipients);
+    if (recipients.size() > files::kRecipientsMax)
+        throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
+                                     " hosts, and a sealed share is for at most " +
+                                     std::to_string(files::kRecipientsMax) +
+                                     ": share it once for each part of them"};
+    return recipients;
+}
+
+Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& keys) {
+    Recipients recipients;
+    if (add_if_members(visit, keys, recipients)) return recipients;
+    for (const std::string& key : keys)
+        if (!add_if_members(visit, {key}, recipients))
+            warn_once(key + " was a recipient and is no longer a member: it keeps its copy");
+    return recipients;
+}
+
+std::vector<std::string> keys_of(const Recipients& recipients) {
+    std::vector<std::string> keys;
+    keys.reserve(recipients.size());
+    for (const Recipient& recipient : recipients) keys.push_back(recipient.key);
+    return keys;
+}
+
+}  // namespace hearsay::client
