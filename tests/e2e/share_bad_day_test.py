@@ -72,12 +72,12 @@ class BadDay(SharingCase):
             self.assert_has(host, image)
 
     def test_two_damaged_copies_make_a_good_one_and_who_is_found_out_mends_its_own(self):
-        alpha, beta, gamma = self.hosts(alpha={}, beta={}, gamma=None)
+        alpha, beta, gamma = self.hosts(alpha={}, beta={}, gamma={"senders": None})
         image = self.original("a", noise(MIB))
         alpha.run("share", image)
         overwrite(alpha.folder / "a", 2 * PIECE, b"rot")
         overwrite(beta.folder / "a", 5 * PIECE, b"rot")
-        gamma.start()
+        gamma.configure(senders=["*"])  # by now alpha knows its service, so gamma begins there
         gamma.wait_for("a")
         for host in (gamma, alpha, beta):
             host.wait_for("a")
