@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -178,8 +179,8 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     const Json reply = Visit(globals).ask("network.keeper", request);
     if (options.is_json) return print_json(reply);
     if (options.step == "export") {
-        std::printf("%s\n", printed(reply["token"]).c_str());
-        advise(
+        print_secret(
+            "recovery line", printed(reply["token"]),
             "Whoever has this line decides who belongs to the network. Put it into a safe as the "
             "recovery line, or on another host: " +
             config::hint::sudo() + "hearsay network keeper import\n");

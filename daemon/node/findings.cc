@@ -362,7 +362,9 @@ Finding duplicate_finding(const std::optional<Endpoint>& at, Duration ago,
                           : ", unless that was done in the last " +
                                 rounded(std::chrono::ceil<std::chrono::seconds>(ago))),
             {config::hint::stop_daemon() + " && " + config::hint::sudo() + "rm " + state_dir +
-             "/identity && " + config::hint::start() + "   # on one of the two"}};
+                 "/identity && " + config::hint::start() + "   # on one of the two",
+             config::hint::sudo() + "hearsay prepare-image --keep-token --dry-run   " +
+                 "# what else a clone must not keep"}};
 }
 
 std::vector<Finding> find_problems(const NodeFacts& facts, const config::Config& config) {
