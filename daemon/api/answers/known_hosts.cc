@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/text/hint.h"
+#include "config/text/host_selector.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
@@ -160,7 +161,7 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
     const Hosts called = matching(word);
     Hosts found;
     for (const Host* host : called)
-        if (word.size() >= kKeyPrefixSure && word.find('#') == word.npos &&
+        if (word.size() >= config::kGrantKeyPrefixMin && word.find('#') == word.npos &&
             is_called_by_key(*host, word))
             found.push_back(host);
     if (found.empty())

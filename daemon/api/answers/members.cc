@@ -37,7 +37,8 @@ std::vector<const gossip::MemberSnapshot*> members_called(
     std::vector<const gossip::MemberSnapshot*> found;
     for (const auto* member : members) {
         const std::string key = crypto::to_text(member->id);
-        if (text.size() >= kKeyPrefixSure && key.starts_with(text)) by_key.push_back(member);
+        if (text.size() >= config::kGrantKeyPrefixMin && key.starts_with(text))
+            by_key.push_back(member);
         if (config::selects(config::selectors::kMember, text, {key, member->name, {}, {}}))
             found.push_back(member);
     }

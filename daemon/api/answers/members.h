@@ -8,11 +8,7 @@
 
 namespace hearsay::host {
 
-// 80 bits of a key, as `hearsay members` shows them. A shorter beginning anybody can give a key of
-// their own by trying, so it counts no more than a name.
-inline constexpr std::size_t kKeyPrefixSure = 16;
-
-// Those whom `text` fits: by kKeyPrefixSure characters of an id or more; if there is none, by the
+// Those whom `text` fits: by 16 characters of an id or more, which nobody can forge; else by the
 // start of an id (four characters or more), name, or NAME#KEY as it is shown where two share the
 // name; if there is none, by its name in other letters, with or without its domain, or by an
 // address of it.
