@@ -13,12 +13,16 @@ class WaitTimeout(AssertionError):
 def eventually(claim, what, seconds=PATIENCE, slack=SLACK):
     """Polls claim() until its result is true, and returns that result."""
     seconds *= slack
-    started = time.monotonic()
+    started = asked = time.monotonic()
     while not (result := claim()):
         elapsed = time.monotonic() - started
         if elapsed >= seconds:
             raise WaitTimeout(f"not within {seconds} s: {what}")
-        time.sleep(0.02 if elapsed < 1 else 0.05)  # long waits leave the processor to the daemons
+        pause = 0.02 if elapsed < 1 else 0.05  # long waits leave the processor to the daemons
+        if slack > 1 and elapsed >= 1:  # and to other tests, if the claim starts programs or asks many hosts
+            pause = max(pause, min(10 * (time.monotonic() - asked), elapsed / 4, 0.5))
+        time.sleep(pause)
+        asked = time.monotonic()
     return result
 
 
