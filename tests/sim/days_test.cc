@@ -22,15 +22,15 @@ std::vector<Published> publish_until(Network& network, std::size_t node,
 
 TEST_CASE("a rolling restart at 200 messages a second misses and repeats nothing", "[sim][days]") {
     INFO(replay_hint(base_seed()));
-    constexpr std::size_t kNodes = 20;
-    Network network({.nodes = kNodes, .seed = base_seed()});
+    const std::size_t nodes = number_from_environment("HEARSAY_SIM_DAY_NODES", 20);
+    Network network({.nodes = nodes, .seed = base_seed()});
     REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));
     std::vector<Published> messages;
     const auto publish = [&](std::size_t node, const std::function<bool()>& is_done) {
         for (const Published each : publish_until(network, node, is_done)) messages.push_back(each);
     };
-    for (std::size_t node = 0; node < kNodes; ++node) {
-        const std::size_t other = (node + kNodes / 2) % kNodes;
+    for (std::size_t node = 0; node < nodes; ++node) {
+        const std::size_t other = (node + nodes / 2) % nodes;
         network.kill(node, Stop::clean);
         publish(other, [&] { return !network.is_running(node); });
         network.restart(node);
@@ -45,7 +45,8 @@ TEST_CASE("on a bad radio a host sleeps for an hour and wakes with its clock beh
           "[sim][days]") {
     INFO(replay_hint(base_seed()));
     const Faults radio{.burst_loss = 0.05, .delay_min = 2ms, .delay_mean = 30ms};
-    Network network({.nodes = 12, .seed = base_seed(), .faults = radio});
+    const std::size_t nodes = number_from_environment("HEARSAY_SIM_DAY_NODES", 12);
+    Network network({.nodes = nodes, .seed = base_seed(), .faults = radio});
     REQUIRE(network.run_until([&] { return network.members_agree(); }, 20s));
     constexpr std::size_t kSleeper = 3;
     const Instant fell_asleep = network.time();

@@ -40,9 +40,9 @@ TEST_CASE("two liars of twelve hold the honest up in nothing", "[sim][liars]") {
     const auto lie = static_cast<Lie>(GENERATE(range(0, static_cast<int>(kLieCount))));
     INFO(replay_hint(base_seed()) << ", " << name_of(lie));
     const auto network = network_with(lie);
-    constexpr std::size_t kMessages = 300;
+    const std::size_t messages = number_from_environment("HEARSAY_SIM_MESSAGES", 300);
     std::size_t on_time = 0;
-    for (std::size_t i = 0; i < kMessages; ++i) {
+    for (std::size_t i = 0; i < messages; ++i) {
         const Published message = network->publish(i % (kNodes - 2), std::to_string(i));
         network->at(1s, [&, message] { on_time += network->is_complete(message) ? 1 : 0; });
         network->run_for(100ms);
@@ -50,7 +50,7 @@ TEST_CASE("two liars of twelve hold the honest up in nothing", "[sim][liars]") {
     CHECK(network->run_until(
         [&] { return network->all_complete() && network->members_agree(); }, 10s));
     network->run_for(1s);
-    CHECK(on_time >= kMessages * 99 / 100);
+    CHECK(on_time >= messages * 99 / 100);
     CHECK(failures_of_honest(*network) == 0);
 }
 
