@@ -5,6 +5,11 @@ find_package(Catch2 REQUIRED)
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   add_library(hearsay_catch INTERFACE)
   target_link_libraries(hearsay_catch INTERFACE Catch2::Catch2WithMain)
+elseif(HEARSAY_QUICK AND TARGET Catch2::Catch2WithMain)
+  # Debian's build of it is there already, and optimised.
+  add_library(hearsay_catch INTERFACE)
+  target_compile_definitions(hearsay_catch INTERFACE CATCH_CONFIG_FAST_COMPILE)
+  target_link_libraries(hearsay_catch INTERFACE Catch2::Catch2WithMain)
 else()
   add_library(hearsay_catch STATIC catch_main.cc)
   # Catch2's own std::regex: g++ 12 sees phantoms in it under -fsanitize (GCC bug 105562).
@@ -112,6 +117,7 @@ add_test(NAME docs COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/docs_test.py")
 add_test(NAME lint COMMAND python3 tests/tools/lint_new.py WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.py")
 set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source SKIP_RETURN_CODE 77)
+set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
 
 add_subdirectory(plugins)
 foreach(FOLDER crypto wire config gossip daemon shared client handlers)

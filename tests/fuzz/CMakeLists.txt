@@ -2,7 +2,8 @@
 add_library(fuzz_seeded OBJECT EXCLUDE_FROM_ALL seeded.cc)
 target_link_libraries(fuzz_seeded PRIVATE hearsay_options)
 
-# Inputs for about a second. A number, not a time: every machine is to try the same ones.
+# CI runs them in ./dev test --asan. Inputs for about a second without sanitizers.
+# A number, not a time: every machine is to try the same ones.
 set(RUNS_acks 5000)
 set(RUNS_chunks 1000)
 set(RUNS_config 5000)
@@ -34,11 +35,8 @@ foreach(SOURCE ${FUZZ_SOURCES})
     string(REGEX REPLACE "_fuzz$" "" WHAT ${NAME})
     list(APPEND RUNS_${WHAT} 30000)
     list(GET RUNS_${WHAT} 0 RUNS)
-    if(HEARSAY_SANITIZE)  # which makes each input many times slower
-      math(EXPR RUNS "${RUNS} / 5")
-    endif()
     add_test(NAME fuzz_${WHAT} COMMAND ${NAME} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${WHAT}" ${RUNS})
-    set_tests_properties(fuzz_${WHAT} PROPERTIES LABELS fuzz ENVIRONMENT MALLOC_PERTURB_=165)
+    set_tests_properties(fuzz_${WHAT} PROPERTIES LABELS "fuzz;later" ENVIRONMENT MALLOC_PERTURB_=165)
   endif()
 endforeach()
 

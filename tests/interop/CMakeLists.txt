@@ -12,3 +12,4 @@ interop_test(daemon e2e)
 add_executable(interop_batches batches.cc)
 target_link_libraries(interop_batches PRIVATE hearsay_wire hearsay_options)
 interop_test(batches unit "$<TARGET_FILE:interop_batches>")
+set_property(TEST interop_batches APPEND PROPERTY LABELS later)  # ./dev test --asan

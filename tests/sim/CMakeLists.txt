@@ -36,19 +36,22 @@ function(sim_part NAME LABELS CASES)
 endfunction()
 
 set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]")
-sim_part(sim_tests sim ${OTHERS} HEARSAY_SIM_SEEDS=50)
+sim_part(sim_tests sim ${OTHERS}
+  HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
-sim_part(sim_liars sim "[liars]~[long]")
-sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=2)
+sim_part(sim_liars sim "[liars]~[long]" HEARSAY_SIM_MESSAGES=100)
+sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=1)
 sim_part(sim_chaos sim "[chaos][even]")
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
-sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=16)
-sim_part(sim_slow_links sim "[slow_links]")
+sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
+sim_part(sim_slow_links "sim;later" "[slow_links]")  # ./dev test --asan
 
 # The same code with more seeds, hosts and hours: for what is rare.
 sim_part(sim_long "sim;long" "[long]")
 sim_part(sim_tests_long "sim;long" ${OTHERS})
 sim_part(sim_liveness_long "sim;long" "[liveness]~[long]")
+sim_part(sim_liars_long "sim;long" "[liars]~[long]")
+sim_part(sim_invariant_long "sim;long" "[invariant]")
 sim_part(sim_chaos_long "sim;long" "[chaos][odd]")
 sim_part(sim_hours_even_long "sim;long" "[hours][even]")
 sim_part(sim_hours_odd_long "sim;long" "[hours][odd]")

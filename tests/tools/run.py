@@ -69,8 +69,10 @@ def chosen(tests: list[Job], words: list[str], is_long: bool) -> list[Job]:
         near = difflib.get_close_matches(word, known, 1)
         sys.exit(f"dev: no test or label '{word}'; " + (f"did you mean {near[0]}? " if near else "")
                  + "./dev test --list names them")
+    if not words:  # "later": another step of .ci/run runs it
+        return [test for test in tests if is_long or not test.labels & {"long", "later"}]
     return [test for test in tests if test.name in words or (
-        (not words or test.labels & set(words)) and (is_long or "long" in words or "long" not in test.labels))]
+        test.labels & set(words) and (is_long or "long" in words or "long" not in test.labels))]
 
 
 def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
@@ -297,7 +299,8 @@ def main() -> int:
         return 0
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
-    return 0 if Run(options.build.resolve(), tests, options.long, options.again, not options.words).run() else 1
+    builds_all = options.long and not options.words
+    return 0 if Run(options.build.resolve(), tests, options.long, options.again, builds_all).run() else 1
 
 
 if __name__ == "__main__":

@@ -69,6 +69,12 @@ class Runner(InFolder):
         self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 2 failed, 1 skipped"))
         self.assertIn("did you mean good?", self.run_tests("god", **tests)[1])
 
+    def test_what_a_later_step_of_ci_runs_is_left_out_unless_it_is_asked_for(self):
+        tests = dict(good=("unit", "true"), bad=('"fuzz;later"', "false"))
+        self.assertEqual(self.run_tests(**tests), (0, "1 passed, 0 failed"))
+        self.assertEqual(self.run_tests("fuzz", **tests), (1, "0 passed, 1 failed"))
+        self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 1 failed"))
+
     def test_only_tests_in_real_time_get_a_second_run_and_it_is_told(self):
         self.assertEqual(self.run_tests(a=("e2e", "! mkdir a"), b=("unit", "! mkdir b")),
                          (1, "0 passed, 1 failed"))
