@@ -1,4 +1,5 @@
 #include <fstream>
+#include <map>
 #include <numeric>
 
 #include "crypto/ed25519.h"
