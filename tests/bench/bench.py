@@ -48,6 +48,7 @@ import relay_ceiling  # noqa: E402
 import rivals  # noqa: E402
 import rolling  # noqa: E402
 import run_all  # noqa: E402
+import sealing  # noqa: E402
 import share  # noqa: E402
 import slow_links  # noqa: E402
 import small_machine  # noqa: E402
@@ -61,7 +62,7 @@ from systems import Serf, version_of  # noqa: E402
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
               "ask": ask, "values": values, "detection": detection, "decisions": decisions,
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
-              "run_all": run_all,
+              "run_all": run_all, "sealing": sealing,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "failover": failover, "lookup": lookup, "due_runs": due_runs,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
