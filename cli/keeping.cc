@@ -231,7 +231,7 @@ void add_keeping(CLI::App& network, Globals& globals) {
         add_verb(network, globals, "unban", "Admit a banned host again", accept);
     back.app.add_option("HOST", back.options.host, host)->required();
     const KeepingVerb in =
-        add_verb(network, globals, "accept", "Admit a host that waits, or confirm its name", accept);
+        add_verb(network, globals, "accept", "Admit a waiting host, or confirm a name", accept);
     in.app.add_option("HOST", in.options.host, host)->required();
 
     const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);
