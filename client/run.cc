@@ -343,7 +343,8 @@ private:
         } catch (const Error& error) {
             if (is_denial(error.name()) || error.name() == "unknown_op") throw;
             // One host that can no longer be a recipient must not cost the question to the others.
-            if (error.name() == "bad_recipient" && ids.size() > 1) return ask_each(ids, order);
+            if (is_sealed && error.name() == "no_such_member" && ids.size() > 1)
+                return ask_each(ids, order);
             for (const std::string& id : ids) miss(hosts_.at(id), "gone", error.what());
         }
     }

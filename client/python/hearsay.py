@@ -1495,7 +1495,7 @@ class Run(Iterator[Result]):
             try:
                 yield ask(_RUN_TOPIC, self._order(step), to=some, timeout=_RUN_SILENT, path=self._path, sealed=sealed)
             except Refused as error:
-                if error.code != "bad_recipient":
+                if not sealed or error.code != "no_such_member":
                     raise
                 if len(some) > 1:  # one that can no longer be a recipient must not cost the others
                     yield from self._questions_to(some, step, sealed, 1)
