@@ -16,6 +16,7 @@ from leaf_host import leaf_host
 from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
+from sealed import sealed
 from services_and_duties import services_and_duties
 from shared_files import shared_files
 from support import harness
@@ -127,4 +128,4 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host]
+             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed]

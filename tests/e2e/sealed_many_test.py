@@ -1,0 +1,33 @@
+"""Sealing for more hosts than the 16 that a plain message can name."""
+import json
+import re
+import unittest
+
+from support.python_client import hearsay
+from support.sealing import SharedNetwork
+
+
+class Many(SharedNetwork):
+    NAMES = tuple(f"host{number}" for number in range(18))
+
+    def test_each_recipient_gets_a_message_and_runs_a_command(self):
+        self.allow_runs(*self.NAMES)
+        to = [word for key in self.keys.values() for word in ("--to", key)]
+        sent = json.loads(self.typed("publish", "t", "secret", "--sealed", "--json", *to).stdout)
+        self.assertEqual(sent["hosts"], 18)
+        for host in self.hosts.values():
+            self.assertEqual(self.typed("subscribe", "t", "--since", "1min", "--count", "1", "--raw", at=host).stdout,
+                             "secret")
+        expected = ", ".join(self.NAMES) + " (18 hosts): exit 0\n  secret\n"
+        self.assertEqual(self.typed("run", "--sealed", *to, "--", "echo", "secret").stdout, expected)
+        later = self.typed("run", "--sealed", "--later", "1h", *to, "--", "echo", "secret")
+        self.assertEqual(later.stdout, expected)
+        run_id = re.search(r"--results (\S+)", later.stderr)[1]
+        self.assertEqual(self.typed("run", "--results", run_id).stdout, expected)
+        for results in (hearsay.run(["echo", "secret"], to=self.keys.values(), sealed=True, path=self.path),
+                        hearsay.run_results(run_id, path=self.path)):
+            self.assertEqual({one.label: one.output for one in results}, dict.fromkeys(self.NAMES, b"secret\n"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
