@@ -79,7 +79,7 @@ class Host(FileHost):
     def places_with(self, marker):
         """Which of this host's files, file names and replies have the marker."""
         found = {"replies": json.dumps([self.daemon.call("kept", payloads=True), self.daemon.call("status"),
-                                    self.listed()]).encode()}
+                                        self.listed()]).encode()}
         for path in self.daemon.folder.rglob("*"):
             with contextlib.suppress(FileNotFoundError):
                 found[str(path.relative_to(self.daemon.folder))] = path.read_bytes() if path.is_file() else b""

@@ -1,0 +1,78 @@
+"""When hearsay-files checks files.senders, and what counts there in a network that is not trusted."""
+import unittest
+
+from support.harness import alive
+from support.sharing import MIB, PIECE, SharingCase, noise
+from support.sharing_accounts import Host, start_hosts, use_private_accounts
+from support.waiting import eventually
+
+setUpModule = use_private_accounts
+
+
+class Permission(SharingCase):
+    def test_a_file_does_not_land_after_its_sender_has_lost_the_role(self):
+        alpha, beta = start_hosts(self, "alpha", "beta")
+        beta.configure(senders=["@ops"], rate="256KiB")
+        alpha.daemon.call("network.role", member="alpha", name="ops")
+        alpha.do("share", self.original("a", noise(4 * MIB)), "--no-wait")
+        beta.wait_for_bytes("a", PIECE)
+        alpha.daemon.call("network.role", member="alpha", name="ops", on=False)
+        eventually(lambda: all("ops" not in host["roles"] for host in beta.daemon.call("network.rules")["hosts"]),
+                   "beta to know")
+        beta.configure(rate=0)
+        beta.wait_for("a", "refused")
+        self.assertEqual((beta.names(), beta.parts()), ([], []))
+
+    def test_after_a_restart_a_transfer_waits_until_roles_are_compared(self):
+        alpha, beta = start_hosts(self, "alpha", "beta")
+        beta.configure(rate="256KiB")
+        image = self.original("a", noise(4 * MIB))
+        alpha.do("share", image, "--no-wait")
+        beta.wait_for_bytes("a", PIECE)
+        alpha.switch_off()
+        beta.switch_off()
+        beta.daemon.start()
+        beta.configure(rate=0)
+        beta.start()
+        beta.wait_for("a", "waiting")
+        self.assertIn("has not yet compared roles", beta.do("files"))
+        self.assertEqual(len(beta.parts()), 1)
+        alpha.switch_on(beta)
+        beta.wait_for("a")
+        self.assert_has(beta, image)
+
+    def test_in_an_untrusted_network_only_keys_count(self):
+        alpha, beta = start_hosts(self, "alpha", "beta")
+        beta.configure(senders=["@ops", "*"])
+        alpha.do("share", self.original("before"))
+        stranger = self.daemon("stranger").start()
+        token = stranger.call("network.create", name="elsewhere")["token"]
+        stranger = Host(stranger)
+        self.addCleanup(stranger.kill)
+        stranger.start()
+        stranger.daemon.call("network.role", member="stranger", name="ops")
+        token_file = self.original("token", token.encode())
+        for words in (["leave"], ["join", "--token-file", token_file, "--seed", stranger.daemon.address()]):
+            done = beta.run_as("bob", "network", *words)
+            self.assertEqual(done.returncode, 0, done)
+        eventually(lambda: "beta" in alive(stranger.daemon) and beta.answers(), "beta to be in the other network")
+        sentence = beta.daemon.call("network.rules")["untrusted"]
+        self.assert_refused(stranger.run("share", self.original("a")), f"takes no files from stranger: {sentence}")
+        self.assertEqual(beta.names(), ["before"])
+        beta.configure(senders=[stranger.key[:16]])
+        beta.wait_for("a")
+
+        beta.configure(senders=["@ops"])
+        self.assert_refused(stranger.run("share", self.original("b")), sentence)
+        beta.daemon.call("network.trust")
+        beta.wait_for("b")
+
+    def test_the_command_shows_the_warnings_of_the_daemon(self):
+        alpha, _ = start_hosts(self, "alpha", "beta")
+        alpha.daemon.call("network.role", member="alpha", name="beta")
+        done = alpha.run("share", self.original("a"), "--to", "beta")
+        self.assertEqual((done.returncode, done.stderr.count('warning: "beta" is both a role')), (0, 1), done)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
