@@ -1,10 +1,12 @@
 """Sealed runs, by the command and by Python: every step is sealed, and goes to the recipients of the start."""
+import concurrent.futures
 import json
 import re
 import threading
 import unittest
 
 from support.background import Background
+from support.harness import alive
 from support.python_client import hearsay
 from support.sealing import SharedNetwork
 from support.waiting import eventually
@@ -50,6 +52,22 @@ class SealedRun(SharedNetwork):
         self.assertEqual(list(self.both("true", to=self.keys["mock"])), 2 * [{"mock": "ok"}])
         self.assertEqual(list(self.both("true", to=self.keys["mock"], later=86400)), 2 * [{"mock": "ok"}])
         self.assertEqual(set(target.steps), {("look", True), ("start", True), ("wait", True)})
+
+    def test_it_stays_sealed_over_a_restart_of_the_daemon(self):
+        begun, gate = self.keeper.folder / "restart.begun", self.keeper.folder / "restart.gate"
+        words = ["timeout", "60", "sh", "-c", f"echo >> {begun}; until [ -e {gate} ]; do sleep 0.1; done"]
+        # db2 would refuse a step in plain text.
+        command = Background(self, *self.keeper.command_line("run", "--sealed", "--to", "db2", "--", *words))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            results = pool.submit(list, hearsay.run(words, to="db2", sealed=True, path=self.path))
+            eventually(lambda: begun.exists() and begun.read_text() == "\n\n", "both runs to begin")
+            before = alive(self.keeper)
+            self.keeper.stop()
+            gate.touch()
+            self.keeper.start()
+            self.assertEqual([one.status for one in results.result()], ["ok"])
+        self.assertEqual((command.wait(), command.output()), (0, "db2: exit 0\n"))
+        eventually(lambda: alive(self.keeper) == before, "all to be met again")
 
     def test_a_rolling_run_stops_at_the_first_failure(self):
         self.assertEqual(list(self.both("false", to="@db", at_once=1)), 2 * [{"db1": "failed", "db2": "skipped"}])
