@@ -95,7 +95,11 @@ private:
         if (S_ISCHR(about.st_mode)) return;  // a link to /dev/null masks a file
         if (!is_trusted(about.st_uid))
             add("user " + name_of_uid(about.st_uid), path, "chown " + name_of_uid(trusted_));
-        if (is_on_the_way && S_ISDIR(about.st_mode) && (about.st_mode & S_ISVTX) != 0) return;
+        const bool is_sticky = S_ISDIR(about.st_mode) && (about.st_mode & S_ISVTX) != 0;
+        if (is_sticky && is_on_the_way) return;
+        // Such a directory is meant to be shared: closing /tmp would break the host.
+        if (is_sticky && (about.st_mode & S_IWOTH) != 0)
+            return add_text("everybody", path, "use a directory that is not shared");
         if ((about.st_mode & S_IWOTH) != 0) return add("everybody", path, "chmod go-w");
         if ((about.st_mode & S_IWGRP) == 0) return;
         // With an ACL the group's bits are its mask.
@@ -107,9 +111,13 @@ private:
 
     void add(const std::string& who, const std::string& path, const std::string& fix) {
         const std::string sudo = fix.starts_with("chown") ? "sudo " : hint::sudo();
+        add_text(who, path, "`" + sudo + fix + " " + shell_word(path) + "`");
+    }
+
+    void add_text(const std::string& who, const std::string& path, const std::string& advice) {
         const std::string text =
             printable(who + " can write " + path + ", and so run commands as " +
-                      name_of_uid(trusted_) + ": `" + sudo + fix + " " + shell_word(path) + "`");
+                      name_of_uid(trusted_) + ": " + advice);
         if (std::ranges::count(found_, text) == 0) found_.push_back(text);
     }
 

@@ -39,6 +39,7 @@ TEST_CASE("others can replace a file through a directory above it, or a symbolic
     chmod(open.c_str(), 01777);  // nobody can replace what is there, but anybody can add
     CHECK(writers_text(file).empty());
     CHECK_THAT(writers_text(open), Catch::StartsWith("everybody can write " + open));
+    CHECK_THAT(writers_text(open), !Catch::Contains("chmod"));
     CHECK_THAT(writers_text(open + "/missing"), Catch::StartsWith("everybody can write " + open));
 }
 
