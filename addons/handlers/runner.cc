@@ -180,7 +180,9 @@ void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_m
 }
 
 void Runner::offer(Undecided::Entry entry) {
-    if (!undecided_.has(entry.rule, entry.event->publisher)) {
+    // The sender of an order asks about it at once, and both answers have to agree.
+    const bool is_order = entry.rule == nullptr && !entry.event->is_question;
+    if (!is_order && !undecided_.has(entry.rule, entry.event->publisher)) {
         const Choice choice = authorizer_.cached().choose(rules_, *entry.event, entry.rule);
         if (choice.verdict.is_allowed()) return allow(entry, *choice.rule);
     }
@@ -243,6 +245,9 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
     const std::string& why = choice.verdict.why;
     if (is_run_question(event)) {
         orders_.refuse(event, why);
+        // What its sender now takes for refused must not start when the role comes back.
+        for (Rule& rule : rules_)
+            if (rule.handler.takes_orders) judge_anew(rule, event.publisher);
     } else if (entry.rule == nullptr && !event.is_question) {
         if (!orders_.recall(event)) return false;
         const auto on_told = [this, order = entry.event] { finish_order(*order); };
@@ -385,14 +390,18 @@ bool Runner::is_next_allowed(Rule& rule, const AccessView& view) {
     set_unavailable(rule, is_unavailable ? choice.verdict.why : "");
     if (is_unavailable) return false;
     if (choice.verdict.is_allowed() && choice.rule == &rule) return true;
+    judge_anew(rule, next->publisher);
+    retry_in(0ms);
+    return false;
+}
+
+void Runner::judge_anew(Rule& rule, const std::string& publisher) {
     std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
-        if (event->publisher != next->publisher) return false;
+        if (event->publisher != publisher) return false;
         rule.waiting_bytes -= event->job.input.size();
         undecided_.add({event, holder_of(rule, *event), true});
         return true;
     });
-    retry_in(0ms);
-    return false;
 }
 
 void Runner::set_unavailable(Rule& rule, const std::string& why) {

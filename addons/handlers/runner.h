@@ -91,6 +91,7 @@ private:
     bool deny(const Undecided::Entry& entry, const Choice& choice);
     void give_up(const Undecided::Entry& entry);
     bool is_next_allowed(Rule& rule, const AccessView& view);
+    void judge_anew(Rule& rule, const std::string& publisher);
     void set_unavailable(Rule& rule, const std::string& why);
     void answer(Run& run, const std::string& failure);
     void answer(const Event& event, const std::string& text, bool has_failed);

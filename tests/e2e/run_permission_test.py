@@ -67,6 +67,18 @@ class Orders(RunCase):
         for run in (queued, late):
             self.assertEqual((self.results(run), len(self.reports(run))), ({"beta": "refused"}, 1))
 
+    def test_a_queued_order_that_was_shown_as_refused_does_not_start_when_the_role_comes_back(self):
+        self.order("echo first >> $OUT; gate")
+        queued = self.order("echo queued >> $OUT")
+        eventually(lambda: self.service.has_count("run", "waiting", 1) and self.written(), "one to run, one to wait")
+        set_role(self.a, "alpha", "ops", self.b, on=False)
+        self.assertEqual(self.results(queued), {"beta": "refused"})
+        self.assertEqual([report["status"] for report in self.reports(queued)], ["refused"])
+        set_role(self.a, "alpha", "ops", self.b)
+        self.open_gate()
+        self.reports(self.order("echo last >> $OUT"))
+        self.assertEqual(self.written(), ["first", "last"])
+
     def test_a_flood_of_refused_runs_is_logged_in_part_and_counted(self):
         set_role(self.a, "alpha", "ops", self.b, on=False)
         for _ in range(15):
