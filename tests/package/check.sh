@@ -12,6 +12,7 @@ export RESULTS=${RESULTS:-$PWD/build/package-check.results}
 : >"$RESULTS"
 
 exposure_max=1.5  # of 10, by systemd's reckoning
+services_exposure_max=4.7  # root, and its health checks need the network, /tmp and sudo
 suite=bookworm
 native=$(dpkg --print-architecture)
 arch=$native
@@ -35,9 +36,10 @@ check_lintian() {
     fi
 }
 
+# check_sandbox UNIT [DEB EXPOSURE_MAX]
 check_sandbox() {
     heading "sandbox of $1"
-    local unit exposure
+    local unit exposure deb=${2:-$deb} exposure_max=${3:-$exposure_max}
     unit=$(mktemp -d)/$1
     dpkg-deb --fsys-tarfile "$deb" | tar -xO --wildcards "*/systemd/system/$1" >"$unit"
     exposure=$(systemd-analyze security --offline=true --no-pager "$unit" |
@@ -85,12 +87,15 @@ check_codec() {
 
 check_services() {
     local root mode debs=("$deb" "$packages"/hearsay-services_*.deb)
-    root=$(make_root services-root systemd systemd-sysv dbus sudo adduser iproute2 bind9-dnsutils) ||
+    root=$(make_root services-root systemd systemd-sysv dbus sudo adduser iproute2 bind9-dnsutils iputils-ping) ||
         { fail "mmdebstrap could not make a root for services"; return; }
     for mode in plain booted; do
         heading "services by name on two $mode hosts"
         "$here/world.sh" "$here/services.sh" "$mode" "$root" "${debs[@]}" || fail "the hosts could not be made"
     done
+    check_sandbox hearsay-services.service "${debs[1]}" "$services_exposure_max"
+    heading "rights of local accounts, the audit trail and cloning on two booted hosts"
+    "$here/world.sh" "$here/trust.sh" "$root" "${debs[@]}" || fail "the hosts could not be made"
 }
 
 check_life() {

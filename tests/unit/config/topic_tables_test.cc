@@ -21,7 +21,9 @@ TEST_CASE("the topic tables of all files add up and are shown as tables", "[conf
                  "[[api.topic]]\nmatch = 'a/*'\nwrite = ['cy']\n");
     folder.write("conf.d/c.toml", "[api]\ntopic = []\n");
     const Loaded loaded = load_files(main);
-    CHECK(lines_of(loaded.problems) + lines_of(loaded.doubts) == "");
+    INFO(lines_of(loaded.problems) + lines_of(loaded.doubts));
+    CHECK(loaded.is_good());
+    CHECK(loaded.doubts.empty());
     const std::vector<Api::Topic> expected{
         {"a/*", {"ann"}, {}}, {"b", {}, {"@ops", "bob"}}, {"a/*", {}, {"cy"}}};
     CHECK(loaded.config.api.topics == expected);

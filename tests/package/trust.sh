@@ -1,0 +1,198 @@
+#!/usr/bin/env bash
+# What local accounts and the services may do, with the packages under systemd on two hosts. Runs inside world.sh.
+# Usage: trust.sh CLEAN_ROOT DEB...
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+mode=booted clean=$1
+shift
+# shellcheck source=tests/package/results.sh
+. tests/package/results.sh
+# shellcheck source=tests/package/hosts.sh
+. tests/package/hosts.sh
+# shellcheck source=tests/package/steps.sh
+. tests/package/steps.sh
+
+marker=words-of-a-later-run
+
+# check WHAT COMMAND...: one on which no later check depends.
+check() { expect "$@" || true; }
+# as HOST USER LINE: also for accounts without a shell.
+as() { enter "$1" runuser -u "$2" -- bash -c "cd / && $3" </dev/null; }
+# says WORDS COMMAND...: it succeeds and prints them.
+says() { ends_with 0 "$@"; }
+refuses() { ends_with 1 "$@"; }
+ends_with() {
+    local said code=0
+    said=$("${@:3}" 2>&1) || code=$?
+    printf '%s\nexit code %s\n' "$said" "$code"
+    [ "$code" = "$1" ] && grep -qE -- "$2" <<<"$said"
+}
+# soon COMMAND...: within 30 seconds; else it shows the last attempt.
+soon() { wait_for 30 "$@" || "$@"; }
+
+# ann is a plain member of the group hearsay, without sudo; dan may read sealed files.
+installs() {
+    on_root "$1" 'dpkg -i /root/hearsay*.deb && useradd -m -G hearsay ann && groupadd vault && useradd -G vault dan' &&
+        service_starts "$1" &&
+        on_root "$1" 'sed s/nobody/root/ /usr/share/hearsay/run.toml >/etc/hearsay/handlers.d/run.toml &&
+            printf "[files]\nsenders = [\"@ops\"]\ngroup = \"vault\"\n" >/etc/hearsay/conf.d/files.toml &&
+            usermod -aG vault _hearsay-files && hearsay reload && systemctl enable --now hearsay-files hearsay-web' &&
+        soon says hearsay/run on_root "$1" 'hearsay handlers'
+}
+
+forms_network() {
+    on_root a 'hearsay network create office' | on_root b 'hearsay network join' &&
+        on_root a 'hearsay wait --members 2 && hearsay network role ops a && hearsay network role db b' &&
+        soon says uid=0 on_root a 'hearsay run --to b -- id'
+}
+
+# Everything that the daemon tells an account about kept runs, decoded.
+runs_seen_by() {
+    # shellcheck disable=SC2016
+    as a "$1" 'hearsay kept; hearsay subscribe "*" --since 10min --timeout 1s --raw
+        hearsay kept --json | sed -n "s/.*\"payload_base64\": \"\([^\"]*\).*/\1/p" |
+            while read -r text; do base64 -d <<<"$text"; done' 2>&1 | tr -d '\0'
+}
+sees_later_run() { says "$marker" runs_seen_by "$1"; }
+lists_later_run_without_text() {
+    local said
+    said=$(runs_seen_by "$1")
+    echo "$said"
+    grep -q hearsay/run <<<"$said" && ! grep -q "$marker" <<<"$said"
+}
+
+# The handlers' status has the last output of each command.
+hides_handlers_from() {
+    on_root b "systemctl restart hearsay-handlers" && wait_for 10 on_root b 'test -s /run/hearsay-handlers/status' &&
+        on_root b "nsenter --mount --target \$(systemctl show -P MainPID $1) test ! -e /run/hearsay-handlers/status"
+}
+
+service_accounts() {
+    local line unit
+    for line in 'network token' 'network keeper export' 'network role ops b' 'network leave' 'run --to b -- id'; do
+        check "a: _hearsay-files is refused: $line" refuses 'may not' as a _hearsay-files "hearsay $line"
+    done
+    check "a: sharing works all the same" wait_for 30 as a ann 'hearsay share /etc/os-release --as plain'
+    check "b: anybody reads a plain share" as b ann 'cmp /etc/os-release /var/lib/hearsay-files/plain'
+    check "a: a run is kept for later" says "$marker" on_root a "hearsay run --to b --later 2h -- echo $marker"
+    check "a: root reads it" soon sees_later_run root
+    check "a: _hearsay-web gets neither its command nor its output" lists_later_run_without_text _hearsay-web
+    for unit in hearsay-web hearsay-files; do
+        check "b: $unit cannot see the status of the handlers" hides_handlers_from "$unit"
+    done
+}
+
+sealed_share() {
+    local file=/var/lib/hearsay-files/secret
+    expect "a: shares a sealed file" on_root a 'echo for-b-alone >/root/secret && hearsay share /root/secret --sealed --to b' ||
+        return 0
+    check "b: it belongs to files.group" says '^640 vault$' on_root b "stat -c '%a %G' $file"
+    check "b: a member of that group reads it" says for-b-alone as b dan "cat $file"
+    check "b: a member of the group hearsay does not" refuses 'Permission denied' as b ann "cat $file"
+}
+
+# logged HOST PATTERN [UNIT]
+logged() { says "$2" on_root "$1" "journalctl --no-pager -o cat -u ${3:-hearsay}"; }
+
+audit_trail() {
+    check "a: a plain member runs a command" soon says uid=0 as a ann 'hearsay run --to b -- id'
+    check "a: and exports the keeper key" as a ann 'hearsay network keeper export >/dev/null'
+    check "a: the journal names who ran it" soon logged a 'audit: user=ann .*op=run .*program=id'
+    check "a: who shared" soon logged a 'audit: user=ann .*op=share .*file=plain'
+    check "a: who exported" soon logged a 'audit: user=ann .*op=network.keeper .*step=export'
+    check "a: who gave a role" soon logged a 'audit: user=root .*op=network.role .*name=ops'
+    check "a: who was refused" soon logged a 'audit: user=_hearsay-files .*op=network.token .*result=forbidden'
+    check "b: the target's journal names the user too" soon logged b '\bann\b' hearsay-handlers
+    check "a: no secret is in the journal" on_root a '! journalctl --no-pager -o cat | grep -E "hearsay(-keeper)?1-"'
+}
+
+hardening() {
+    local line
+    check "a: the doctor names who is too powerful" on_root a 'hearsay doctor | grep "^open_administration: .* ann may"'
+    expect "a: harden says what she loses" says '^ann can no longer read the token' on a 'sudo hearsay config harden' ||
+        return 0
+    for line in 'network token' 'network leave' reload 'run --to b -- id'; do
+        check "a: ann is refused: $line" refuses 'may not' as a ann "hearsay $line"
+    done
+    check "a: she still publishes" as a ann 'hearsay publish deploy x'
+    check "a: root still runs commands" says uid=0 on a 'sudo hearsay run --to b -- id'
+    check "a: the doctor is content" on_root a 'hearsay doctor --json | grep -c "\"open_" | grep -x 0'
+    check "a: a second time changes nothing" says 'Nothing to write' on a 'sudo hearsay config harden'
+}
+
+# A check that passes makes its name resolve.
+offers() { on_root a "printf 'port = 80\nuser = \"$2\"\ncheck = [\"sh\", \"-c\", \"$3\"]\n' >/etc/hearsay/services.d/$1.toml"; }
+is_healthy() { on_root a "getent hosts $1.service.hearsay.internal || ! hearsay services"; }
+
+service_checks() {
+    local name
+    offers systemctl nobody 'systemctl is-active hearsay'
+    offers ping nobody 'ping -c1 127.0.0.1'
+    offers sudo "$operator" 'sudo -n -u dan true'
+    offers socket ann 'hearsay key show'
+    offers root root 'test -r /var/lib/hearsay/identity'
+    offers confined root '! unshare --mount true && ! ip link set host0 alias x && ! touch /etc/x'
+    for name in systemctl ping sudo socket root confined; do
+        check "a: the health check '$name' passes in the sandbox" soon is_healthy "$name"
+    done
+    offers allowed root 'unshare --mount true && ip link set host0 alias x'
+    sed -n '/^\[Service\]/,/^\.EE/{/^\.EE/!p}' packaging/man/hearsay-services.8 | sed 's/\\(ti/~/' |
+        on_root a 'install -Dm644 /dev/stdin /etc/systemd/system/hearsay-services.service.d/allow.conf' || true
+    check "a: the man page's drop-in is accepted" on_root a 'systemctl daemon-reload && systemctl restart hearsay-services'
+    check "a: and lifts the limits" soon is_healthy allowed
+}
+
+local_root() {
+    expect "b: a plain member moves the host to her own network and gives it the role" \
+        as b ann 'hearsay network leave && hearsay network create mine && hearsay network role ops b' || return 0
+    check "b: her command is refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
+    check "b: she cannot declare her network trusted" refuses 'may not' as b ann 'hearsay network trust'
+    check "b: the daemon and the handlers restart" on_root b 'systemctl restart hearsay hearsay-handlers'
+    check "b: it is still refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
+    check "b: and has never run" on_root b 'test ! -e /root/taken'
+    check "b: root trusts the network" says '"mine"' on b 'sudo hearsay network trust'
+    check "b: now its roles count" soon says uid=0 as b ann 'hearsay run -- id'
+}
+
+cloning() {
+    local original
+    original=$(key_of a)
+    check "a: has run a command for later" says uid=0 on_root a 'hearsay run --to a --later 2h -- id'
+    check "a: a keeper is not prepared unasked" refuses 'delete-keeper-key' on a 'sudo hearsay prepare-image'
+    check "a: and keeps running" on_root a 'systemctl is-active hearsay'
+    expect "a: is prepared for an image" says '^Ready' on a 'sudo hearsay prepare-image --keep-token --delete-keeper-key' ||
+        return 0
+    check "a: no unit with state runs" on_root a \
+        '! systemctl is-active hearsay hearsay-handlers.path hearsay-handlers hearsay-files hearsay-services'
+    # shellcheck disable=SC2016
+    check "a: only the token is left" on_root a \
+        'find /var/lib/hearsay* -mindepth 1; test "$(find /var/lib/hearsay* -mindepth 1)" = /var/lib/hearsay/network'
+    expect "a: its clone starts, as at boot" on_root a 'systemctl start multi-user.target && systemctl is-active hearsay' ||
+        return 0
+    check "a: the clone is a new host" on_root a "hearsay key show && test \"\$(hearsay key show)\" != $original"
+    check "a: in the network" says office on_root a 'hearsay network show'
+    check "a: without the keeper key" refuses 'keep' on_root a 'hearsay network keeper export'
+    check "a: so it cannot give itself a role" refuses 'keep' on_root a 'hearsay network role ops a'
+    check "a: and it knows no run of its original" on_root a 'hearsay kept --json >/root/kept && ! grep hearsay/r /root/kept'
+}
+
+purging() {
+    local purge='dpkg --purge hearsay-services hearsay'
+    check "b: purge says that it deletes a keeper key" says 'deleting the keeper key' on_root b "$purge"
+    check "a: and not where there is none" on_root a "$purge >/root/said 2>&1 && ! grep keeper /root/said"
+}
+
+hosts_are_up || exit 0
+for name in a b; do
+    cp "$@" "${disk[$name]}/root/"
+    expect "$name: installs, and lets the role ops run commands as root" installs "$name" || exit 0
+done
+expect "a runs a command on b" forms_network || exit 0
+service_accounts
+sealed_share
+audit_trail
+service_checks
+hardening
+local_root
+cloning
+purging
