@@ -34,16 +34,15 @@ void print_token(const Json& reply, bool is_json, const std::string& advice) {
 
 void create(const Globals& globals, const NetworkOptions& options) {
     const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
-    std::string advice =
-        "Whoever has the join token can join. On the other hosts: " + config::hint::sudo() +
-        "hearsay network join\n";
+    std::string advice = "Whoever has the join token can join. On the other hosts: " +
+                         config::hint::sudo() + "hearsay network join\n";
     if (reply.contains("recovery") && !options.is_json)
         advice +=
-            "\nThe recovery line, for the day this host is lost. Print it or put it into a "
-            "safe;\nwhoever has it decides who belongs (" +
+            "\nPrint the following or put it into a safe, for the day this host is lost;\nwhoever "
+            "has it decides who belongs (" +
             config::hint::sudo() +
-            "hearsay network keeper --recover):\n"
-            "  recovery line, not for joining: " +
+            "hearsay network keeper --recover).\n"
+            "The recovery line, which is the admin key and not for joining:\n  " +
             reply["recovery"].get<std::string>() + "\n";
     print_token(reply, options.is_json, advice);
 }

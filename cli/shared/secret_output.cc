@@ -1,5 +1,6 @@
 #include "cli/shared/secret_output.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -7,11 +8,25 @@
 #include "cli/shared/visit.h"
 
 namespace hearsay::client {
+namespace {
+
+bool are_streams_joined() {
+    struct stat output {};
+    struct stat errors {};
+    return fstat(STDOUT_FILENO, &output) == 0 && fstat(STDERR_FILENO, &errors) == 0 &&
+           output.st_dev == errors.st_dev && output.st_ino == errors.st_ino;
+}
+
+}  // namespace
 
 void print_secret(const char* name, const std::string& secret, const std::string& advice) {
     const bool is_on_screen = isatty(STDOUT_FILENO) != 0;
-    if (!is_on_screen && !advice.empty())
-        advise(advice + "\nThe " + name + ", on standard output:\n");
+    if (!is_on_screen && !advice.empty()) {
+        const std::string label = std::string("The ") + name;
+        // Scripts take the recovery line from the end of a separate standard error.
+        advise(are_streams_joined() ? advice + "\n" + label + ", on standard output:\n"
+                                    : label + " is on standard output.\n" + advice);
+    }
     std::printf("%s\n", secret.c_str());
     if (is_on_screen) advise(advice);
 }

@@ -115,13 +115,15 @@ class Secrets(Host):
         lines = self.type("network create office").splitlines()
         token = self.type("network token")
         self.assertEqual(lines[-2:], ["The join token, on standard output:", token.strip()])
-        recovery, = [line for line in lines if "hearsay-keeper1-" in line]
-        self.assertIn("recovery line, not for joining: ", recovery)
-        self.type("network keeper --recover", input=recovery)
+        self.assertRegex(lines[-5], "^The recovery line, .*not for joining:$")
+        self.type("network keeper --recover", input=lines[-4])
         for words in ("network token --new", "network rotate add"):
             self.assertRegex(self.type(words), r"\nThe join token, on standard output:\nhearsay1-\w+\n\Z")
         self.type("network leave")
-        self.assertRegex(self.type("network create other", stderr=subprocess.DEVNULL), r"\Ahearsay1-\w+\n\Z")
+        with open("/run/errors", "w+") as errors:
+            self.assertRegex(self.type("network create other", stderr=errors), r"\Ahearsay1-\w+\n\Z")
+            errors.seek(0)
+            self.assertRegex(errors.read(), r"(?s)\AThe join token is on standard output.*\n  hearsay-keeper1-\w+\n\Z")
 
     def test_a_terminal_shows_the_token_first(self):
         self.start()
