@@ -48,8 +48,12 @@ std::vector<Undecided::Entry> Undecided::take_overdue(Clock::time_point now) {
     };
     std::vector<Entry> overdue;
     senders_.clear();
-    for (Entry& entry : std::exchange(entries_, {}))
-        is_given_up(entry) ? overdue.push_back(std::move(entry)) : add(std::move(entry));
+    for (Entry& entry : std::exchange(entries_, {})) {
+        if (is_given_up(entry))
+            overdue.push_back(std::move(entry));
+        else
+            add(std::move(entry));
+    }
     return overdue;
 }
 

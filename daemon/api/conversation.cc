@@ -371,9 +371,11 @@ void Conversation::answer_later(const std::string& line) {
 
 bool Conversation::admits(const gossip::Delivery& delivery) {
     if (!caller_.may(ApiRight::read, delivery.topic)) return false;
-    if (delivery.letter == nullptr || !delivery.letter->is_sealed ||
-        caller_.may(ApiRight::read_sealed, delivery.topic))
+    if (delivery.letter == nullptr || !delivery.letter->is_sealed) return true;
+    if (caller_.may(ApiRight::read_sealed, delivery.topic)) {
+        if (delivery.topic == internal::kRunTopic) hub_.note_sealed_order(delivery.id);
         return true;
+    }
     flush_batch();
     backlog_.add_event(R"({"event":"gap","reason":"sealed","messages":1})"
                        "\n");
@@ -765,7 +767,7 @@ std::optional<ApiError> Conversation::address(const ApiRequest& request) {
     ApiPublish& publish = *publish_;
     const NodeCommands& target = hub_.target();
     if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
-    if (request.op->is_sealed) {
+    if (request.op->is_sealed || (request.to && hub_.must_seal(publish.topic))) {
         if (!target.status().network) return error_of(refusals::kNoNetwork);
         if (auto error = find_recipients(KnownHosts(target), *request.to, publish.meant))
             return error;

@@ -289,6 +289,19 @@ void ApiHub::answer_here(const gossip::Letter& answer, ByteView payload) {
     asked_.handle_answer(delivery, now().monotonic);
 }
 
+void ApiHub::note_sealed_order(const gossip::MessageId& id) {
+    constexpr std::size_t kRememberedMax = 1024;
+    std::string topic = std::string(internal::kReportPrefix) + message_id_text(id);
+    if (must_seal(topic)) return;
+    if (sealed_reports_.size() == kRememberedMax) sealed_reports_.pop_front();
+    sealed_reports_.push_back(std::move(topic));
+}
+
+bool ApiHub::must_seal(std::string_view topic) const {
+    return topic.starts_with(internal::kReportPrefix) &&
+           std::ranges::count(sealed_reports_, topic) > 0;
+}
+
 void ApiHub::note_holder(const std::string& key, Conversation* holder) {
     if (holder != nullptr)
         holders_[key] = holder;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -90,6 +91,11 @@ public:
     Answering& answering() { return answering_; }
     // An answer to a question that was asked here.
     void answer_here(const gossip::Letter& answer, ByteView payload);
+    // A hearsay-handlers that knows no sealing outlives an upgrade while it runs something, and
+    // would report on a sealed run in plain text. So the latest orders that were handed out are
+    // remembered, and the daemon seals the reports on them.
+    void note_sealed_order(const gossip::MessageId& id);
+    bool must_seal(std::string_view topic) const;
     // Who holds a key's value by being connected; null: nobody any more.
     void note_holder(const std::string& key, Conversation* holder);
     // The connection of the program of hearsay that maintains this key; null: none does.
@@ -150,6 +156,7 @@ private:
     AskedQuestions asked_;
     Answering answering_;
     std::vector<Answering::Question> questions_;  // that have just come
+    std::deque<std::string> sealed_reports_;  // their topics, the oldest first
     std::map<std::string, Conversation*> holders_;
     std::vector<std::string> released_;  // keys whose holder has gone
     bool are_values_told_ = true;

@@ -85,14 +85,15 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
 std::vector<RememberedHost> Roll::all() const {
     std::vector<RememberedHost> all;
     for (const auto& [id, host] : hosts_) {
-        auto& [member, is_replaced] = all.emplace_back();
+        RememberedHost& remembered = all.emplace_back();
+        gossip::MemberSnapshot& member = remembered.member;
         member.id = id;
         member.state = gossip::MemberState::failed;
         member.name = host.name;
         member.tags = host.tags;
         member.keeps_messages = host.keeps_messages;
         member.opens_sealed = host.opens_sealed;
-        is_replaced = host.is_replaced;
+        remembered.is_replaced = host.is_replaced;
     }
     return all;
 }

@@ -83,6 +83,20 @@ def upgraded_host_opens(new: Build, host: FullHost, secret: str) -> None:
     assert (got["payload"], got["sealed"]) == (secret, True), got
 
 
+def old_handlers_report_sealed(old: Build, new: Build) -> None:
+    """They outlive the upgrade of the daemon while they run something."""
+    secret = new_marker()
+    with tempfile.TemporaryDirectory() as place, network(place, sender=new, target=new, bystander=new) as hosts:
+        sender, target, bystander = hosts
+        target.build = old
+        target.start_runs(key_of(sender))
+        sender.run("run", "--sealed", "--to", key_of(target), "--later", "7d", "--", "echo", secret)
+        reports = eventually(lambda: bystander.call("kept", topics=["hearsay/ran/*"])["kept"], "the report")
+        assert [report.get("sealed") for report in reports] == [True], reports
+        bystander.stop()
+        assert not places_with(secret, files_below(bystander.folder))
+
+
 def sealed(old: Build, new: Build) -> str:
     secret, unsent = new_marker(), new_marker()
     seen = ["an old recipient was named", "the old daemon refused to seal"]
@@ -114,4 +128,7 @@ def sealed(old: Build, new: Build) -> str:
         if old.keeps_messages:
             upgraded_host_opens(new, released, secret)
             seen.append("once upgraded, it opened what was kept for it")
+    if old.keeps_messages:
+        old_handlers_report_sealed(old, new)
+        seen.append("the report of its handlers was sealed by a new daemon")
     return "; ".join(seen)

@@ -50,7 +50,8 @@ class Rights(Case):
         self.assertEqual(caught.exception.code, "forbidden")
 
     def test_service_accounts_neither_administer_nor_read_runs(self):
-        alpha, = self.network_of("alpha", config='publishers = ["_hearsay-files", "ann"]\n[discovery]\nbeacon = false\n')
+        config = 'publishers = ["_hearsay-files", "ann"]\n[discovery]\nbeacon = false\n'
+        alpha, = self.network_of("alpha", config=config)
         alpha.call("publish", b"{}\nsecret\0", topic="hearsay/run", lifetime=86400)
         for user in ("_hearsay-files", "_hearsay-web"):
             self.assert_forbidden(user, alpha, "network.token")

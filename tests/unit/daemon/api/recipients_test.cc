@@ -173,6 +173,21 @@ TEST_CASE("sealed text goes to root and to named readers, and leaves others a ga
     CHECK(seen_by("bob", "hearsay/run") == "marker");
 }
 
+TEST_CASE("the report on a sealed run is sealed, also for handlers that do not ask", "[sealed]") {
+    RecipientsFixture f;
+    gossip::Letter order;
+    order.is_sealed = GENERATE(false, true);
+    auto& handlers = f.as("root");
+    handlers.ask(R"({"op":"subscribe","topics":["hearsay/run"]})");
+    f.arrive("hearsay/run", "{}", order);
+    const std::string topic = "hearsay/ran/" + handlers.take().at(0)["id"].get<std::string>();
+    handlers.ask(Json{{"op", "publish"}, {"topic", topic}, {"to", {"alpha"}}, {"size", 6}}.dump(),
+                 "marker");
+    f.finish_aside();
+    CHECK(f.target.published.at(0).letter->is_sealed == order.is_sealed);
+    CHECK((f.target.published.at(0).payload == "marker") != order.is_sealed);
+}
+
 TEST_CASE("the answer to a sealed question is sealed, also when it is repeated", "[sealed]") {
     RecipientsFixture f;
     const std::string listen = R"({"op":"answer","topics":["t"]})";
