@@ -3,6 +3,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <system_error>
 
 #include "addons/files/local/line.h"
@@ -116,8 +117,20 @@ void print_consequences(const Inventory& inventory, const config::Config& config
         warn_once("node.name is set, so every clone will be called " + config.node.name);
 }
 
+// Other verbs take the user's installation while the system's daemon is stopped, as in a chroot.
+// That would delete the wrong keys here, and leave the system's in the image.
+void choose_installation(const ImageOptions& options) {
+    Installation& current = Installation::current();
+    if (options.is_of_user) {
+        current = Installation::of_user();
+    } else if (current.is_of_user && std::filesystem::exists(Installation().state_folder())) {
+        warn_once(current.state_folder() + " stays: it is this user's, and needs --user");
+        current = {};
+    }
+}
+
 void prepare_image(const Globals& globals, const ImageOptions& options) {
-    if (options.is_of_user) Installation::current() = Installation::of_user();
+    choose_installation(options);
     const Installation& installation = Installation::current();
     const config::Config config = config_of_template(globals, options);
     // Before anything is stopped: exporting the keeper key needs the daemon.
@@ -141,6 +154,9 @@ void prepare_image(const Globals& globals, const ImageOptions& options) {
     if (!failures.empty())
         throw Stop{kExitRefused,
                    "this host is not ready for an image; fix that and run this again"};
+    if (inventory.directories.empty())
+        warn_once("there is no state in " + config.node.state_dir +
+                  "; if the daemon runs with --config or --user, give the same here");
     print_consequences(inventory, config, options);
     std::puts(
         "Ready. Take the image before hearsay starts again, as it does at boot. Deleted keys can "

@@ -18,6 +18,7 @@ namespace {
 constexpr std::array<std::string_view, 3> kStateMarks{"hearsay-state-", "hearsay-identity-",
                                                       "hearsay1-"};
 constexpr std::string_view kKeeperKeyMark = "hearsay-state-1 keeper ";
+constexpr std::string_view kRecoveryLineMark = "hearsay-keeper1-";  // an exported keeper key
 constexpr std::size_t kKeeperKeyNameSize = 23;  // "keeper-" and 16 hexadecimal digits
 constexpr std::size_t kMarkSizeMax = 32;
 constexpr std::size_t kShareRecordSizeMax = std::size_t{1} << 20;
@@ -117,7 +118,7 @@ private:
         for (const std::string& name : directory.names()) {
             const std::string start = directory.start_of(name, kMarkSizeMax);
             const bool is_keeper_key =
-                start.starts_with(kKeeperKeyMark) ||
+                start.starts_with(kKeeperKeyMark) || start.starts_with(kRecoveryLineMark) ||
                 (name.starts_with("keeper-") && (is_ours || name.size() == kKeeperKeyNameSize));
             const auto begins_it = [&](std::string_view mark) { return start.starts_with(mark); };
             const bool is_marked = is_keeper_key || std::ranges::any_of(kStateMarks, begins_it);

@@ -301,6 +301,26 @@ class Imaging(Host):
         self.assertIn("left alone, in /srv/www:\n    index.html\n", said)
         self.assertIn("every clone will be called template", said)
 
+    def test_an_exported_keeper_key_counts_as_one(self):
+        write(ETC / "conf.d/places.toml", '[node]\nstate_dir = "/srv/data"\n')
+        daemon = self.start(user="root")
+        self.type("network create office")
+        write("/srv/data/backup", self.type("network keeper export", stderr=subprocess.DEVNULL))
+        self.stop(daemon)
+        self.assertIn("/srv/data/backup", self.type("prepare-image", code=1))
+        self.type("prepare-image --delete-keeper-key")
+        self.assertEqual(tree("/srv"), [])
+
+    def test_the_system_is_prepared_although_the_user_has_an_installation_too(self):
+        self.environment["HOME"] = "/srv/home"
+        own = write("/srv/home/.local/state/hearsay/identity")
+        write(STATE / "identity")
+        self.assertIn(f"{own.parent} stays", self.type("prepare-image"))
+        self.assertEqual((tree("/var/lib"), own.exists()), ([], True))
+        STATE.rmdir()
+        self.environment["HOME"] = "/srv/another"
+        self.assertIn("there is no state in /var/lib/hearsay", self.type("prepare-image"))
+
     def test_every_failure_is_reported_and_the_rest_is_deleted(self):
         os.symlink(write("/srv/elsewhere/file").parent, "/var/lib/hearsay-handlers")
         write(STATE / "epoch")
