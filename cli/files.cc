@@ -9,9 +9,9 @@
 #include "base/utf8.h"
 #include "cli/files/arrival.h"
 #include "cli/files/live_lines.h"
-#include "cli/files/recipients.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/files_desk.h"
+#include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
 #include "cli/verbs.h"
 #include "client/json_scan.h"
@@ -125,6 +125,11 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     const std::string own_key = visit.ask("key").at("node");
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
+    if (recipients.size() > files::kRecipientsMax)
+        throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
+                                     " hosts, and a sealed share is for at most " +
+                                     std::to_string(files::kRecipientsMax) +
+                                     ": share it once for each part of them"};
     std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
     if (options.is_sealed) std::ranges::sort(to);
     Arrival arrival = options.is_sealed ? Arrival(visit, recipients) : Arrival(visit, to);
@@ -159,6 +164,11 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
         if (old.value("publisher", "") != own_key)
             std::fprintf(stderr, "hearsay: it takes the place of the one from %s\n",
                          label_of(old).c_str());
+        if (options.is_sealed && !old.value("sealed", false))
+            warn_once(
+                "the earlier version was not sealed, and other hosts keep it; to remove all "
+                "versions: hearsay files --everywhere --remove " +
+                shell_word(words.at("offer").at("name").get<std::string>()));
     }
 
     arrival.follow(words.at("offer"), message);

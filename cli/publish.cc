@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/lines.h"
+#include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -89,7 +90,8 @@ void tell_reach(const Client& client, const PublishOptions& options, Json& sent)
     sent["too_old"] = reach.too_old;
     tell_too_old(reach);
     if (is_to_be_kept(options)) tell_away(client, sent);
-    if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty())
+    if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty() &&
+        !options.is_sealed)
         std::fprintf(stderr,
                      "hearsay: no living host is meant by %s; who comes back in time gets it\n",
                      all_of(options.to).c_str());
@@ -103,18 +105,21 @@ std::string publish_to_some(Client& client, const PublishOptions& options, const
                : client.publish_to(options.to, topic, payload, publish_options(options));
 }
 
-// A recipient that cannot open a sealed message is a failure; tell_reach() has named it.
-void check_all_can_open(const Client& client, const PublishOptions& options) {
-    if (options.is_sealed && !reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
-}
-
-// The keys of those whom the words mean now.
-std::vector<std::string> recipient_keys(Visit& visit, const std::vector<std::string>& to) {
-    const Json reply = visit.ask("recipients", {{"to", to}});
-    std::vector<std::string> keys;
-    for (const Json& recipient : reply.at("recipients"))
-        keys.push_back(recipient.at("id").get<std::string>());
-    return keys;
+// A recipient that cannot open a sealed message is a failure. tell_reach() has named those that
+// are online, and all if it is kept.
+void check_recipients_reached(const Client& client, const PublishOptions& options,
+                              const Recipients& recipients) {
+    if (!options.is_sealed) return;
+    std::vector<std::string> offline;
+    Reach unnamed;
+    for (const Recipient& host : recipients)
+        if (host.is_offline && !is_to_be_kept(options))
+            (host.is_too_old ? unnamed.too_old : offline).push_back(host.label);
+    tell_too_old(unnamed);
+    if (!offline.empty())
+        advise("hearsay: offline, and may miss it: " + some_of(offline) +
+               "; --lifetime 7d keeps it for them\n");
+    if (!unnamed.too_old.empty() || !reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
 }
 
 // A slow host delays messages and must not cost any, so these are offered again.
@@ -127,6 +132,8 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
         std::fputs("hearsay: the payload is not UTF-8: programs get it in base64\n", stderr);
     Visit visit(globals);
+    const Recipients recipients =
+        options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     Json sent{{"schema", 1}};
     sent["message"] = visit.use([&](Client& client) {
         const std::string topic = typed_text(options.topic);
@@ -143,7 +150,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     tell_slowed(visit.client().slowed());
     tell_reach(visit.client(), options, sent);
     if (options.is_json) print_json_line(sent);
-    check_all_can_open(visit.client(), options);
+    check_recipients_reached(visit.client(), options, recipients);
 }
 
 // What is wrong with a stream is told while it runs: it may have no end.
@@ -226,8 +233,10 @@ bool ends_lines(const std::string& code) {
 // Lines go out as they come, those that came together in one request.
 void publish_lines(const Globals& globals, PublishOptions options) {
     Visit visit(globals);
+    const Recipients recipients =
+        options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     // A host that gets the role while the stream runs is no recipient.
-    if (options.is_sealed) options.to = recipient_keys(visit, options.to);
+    if (options.is_sealed) options.to = keys_of(recipients);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;
@@ -263,7 +272,7 @@ void publish_lines(const Globals& globals, PublishOptions options) {
         throw Stop{kExitRefused, std::to_string(refused) + " of " +
                                      std::to_string(published + refused) +
                                      " messages were refused: " + reason};
-    check_all_can_open(visit.client(), options);
+    check_recipients_reached(visit.client(), options, recipients);
 }
 
 }  // namespace

@@ -261,6 +261,8 @@ void run_on_hosts(const Globals& globals, const RunOptions& options) {
     std::string id = options.results + options.stop;
     if (id.empty()) check_run_command(options.command);
     if (id.empty()) check_recipients(options.is_sealed, options.to);
+    if (id.empty() && !options.is_sealed && options.command.back() == "--sealed")
+        warn_once("this is sent in plain text: behind --, --sealed belongs to the command");
     const hearsay_run_options chosen{
         nullptr, 0, run_time_ms("--timeout", options.timeout, "1s", "1d"),
         run_time_ms("--later", options.later, "1h", "30d"), options.at_once};

@@ -58,6 +58,13 @@ public:
         order_.words = std::move(words);
         if (order_.text().size() > kOrderSizeMax)
             throw Error(HEARSAY_BAD_ARGUMENT, "a command has at most 64 KiB", "");
+        // Both hosts log the program, so it must not be a whole command line or an assignment.
+        if (secrecy_ == Secrecy::sealed &&
+            order_.words[0].find_first_of(" \t\n=") != std::string::npos)
+            throw Error(HEARSAY_BAD_ARGUMENT,
+                        "the first word of a sealed command is logged, so it may have no space or "
+                        "'='; begin with env, or with sh -c",
+                        "");
         if (secrecy_ == Secrecy::sealed) resolve_recipients();
         if (later_ms == 0)
             order_.id = new_run_id();

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <map>
 
-#include "cli/files/recipients.h"
+#include "cli/shared/recipients.h"
 #include "cli/shared/visit.h"
 
 namespace hearsay::client {

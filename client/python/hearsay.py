@@ -1576,6 +1576,9 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     if len(begun._order("start")) > 65536:
         raise ValueError("a command has at most 64 KiB")
     if sealed:
+        if re.search(rb"[ \t\n=]", words[0]):  # both hosts log the program
+            raise ValueError("the first word of a sealed command is logged, so it may have no space or '='; "
+                             "begin with env, or with sh -c")
         begun._resolve_recipients()
     if later:
         reply = begun._call("publish.sealed" if sealed else "publish", begun._order("start"), topic=_RUN_TOPIC,

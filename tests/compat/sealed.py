@@ -75,6 +75,14 @@ def old_host_keeps(sender: FullHost, old: FullHost, recipient: FullHost, secret:
     assert read(recipient, "kept")["payload"] == secret
 
 
+def old_recipient_is_named_when_offline(sender: FullHost, old: FullHost, secret: str) -> None:
+    key = key_of(old)
+    old.stop()
+    eventually(lambda: sender.call("recipients", to=[key])["recipients"][0]["away"], "the old host to be missed")
+    done = sender.command("publish", "missed", secret, "--sealed", "--to", key)
+    assert done.returncode == 1 and done.stderr.count("not sent to old") == 1, done
+
+
 def upgraded_host_opens(new: Build, host: FullHost, secret: str) -> None:
     """What it was too old for, and has stored."""
     host.build = new
@@ -121,7 +129,7 @@ def sealed(old: Build, new: Build) -> str:
             listener.receive()
         assert listeners[0].messages == [], listeners[0].messages
         assert {head.get("sealed") for head, _ in listeners[1].messages} == {True}, listeners[1].messages
-        released.stop()
+        old_recipient_is_named_when_offline(recipient, released, secret)
         assert not places_with(secret, files_below(released.folder))
         assert not any(places_with(unsent, files_below(host.folder)) for host in hosts)
         seen.append("no file, log or subscriber there had the text")

@@ -88,6 +88,27 @@ class Sealed(SharedNetwork):
         self.assertEqual(self.seen(secret), set())
         self.assertEqual(self.seen(plain), {"state/kept"})
 
+    def test_a_recipient_that_is_offline_and_may_miss_a_message_is_named(self):
+        self.switch_off(self.db1)
+        self.addCleanup(self.switch_on, self.db1)
+        for role in ("@pair", "@db"):
+            self.assertEqual(self.typed("publish", "missed", "x", "--sealed", "--to", role).stderr,
+                             "hearsay: offline, and may miss it: db1; --lifetime 7d keeps it for them\n")
+
+    def test_a_secret_in_the_first_word_of_a_command_is_refused_and_not_logged(self):
+        secret = new_marker()
+        for words in ([f"PGPASSWORD={secret}", "psql"], [f"/usr/bin/mysqladmin password {secret}"]):
+            self.assertIn("first word", self.typed("run", "--sealed", "--to", "@db", "--", *words, code=1).stderr)
+            with self.assertRaisesRegex(ValueError, "first word"):
+                hearsay.run(words, to="@db", sealed=True, path=self.path)
+        self.typed("run", "--sealed", "--to", "@db", "--", "env", f"PGPASSWORD={secret}", "true")
+        self.assertNotIn(secret, self.keeper.log + self.services["db1"].log)
+
+    def test_the_flag_behind_the_command_gives_a_warning(self):
+        done = self.typed("run", "--to", "@db", "--", "echo", "--sealed")
+        self.assertEqual(done.stdout, "db1: exit 0\n  --sealed\n")
+        self.assertIn("sent in plain text", done.stderr)
+
     def test_the_command_and_output_of_a_run(self):
         for later in ([], ["--later", "7d"]):
             with self.subTest(later=later):

@@ -1,6 +1,4 @@
-#include "cli/files/recipients.h"
-
-#include "addons/files/local/line.h"
+#include "cli/shared/recipients.h"
 
 namespace hearsay::client {
 namespace {
@@ -18,7 +16,7 @@ bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipien
         add_recipients(Json::parse(visit.client().request(request.dump())), recipients);
         return true;
     } catch (const Error& error) {
-        if (error.name() != "bad_recipient") throw;
+        if (error.name() != "no_such_member" && error.name() != "bad_recipient") throw;
         return false;
     }
 }
@@ -28,11 +26,6 @@ bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipien
 Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to) {
     Recipients recipients;
     add_recipients(visit.ask("recipients", {{"to", to}}), recipients);
-    if (recipients.size() > files::kRecipientsMax)
-        throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
-                                     " hosts, and a sealed share is for at most " +
-                                     std::to_string(files::kRecipientsMax) +
-                                     ": share it once for each part of them"};
     return recipients;
 }
 

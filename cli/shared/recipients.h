@@ -7,11 +7,11 @@
 
 namespace hearsay::client {
 
-// A host that a sealed offer is for.
+// A host that a sealed message is for.
 struct Recipient {
     std::string key;
     std::string label;
-    bool is_too_old = false;  // its daemon cannot open the offer
+    bool is_too_old = false;  // its daemon cannot open it
     bool is_offline = false;
 };
 using Recipients = std::vector<Recipient>;
