@@ -41,7 +41,8 @@ Json words_for(const Store& store, Offer offer) {
     if (before && before->shape)
         words["replaces"] = {{"message", before->envelope.id},
                              {"publisher", before->envelope.publisher},
-                             {"label", before->envelope.label}};
+                             {"label", before->envelope.label},
+                             {"sealed", before->is_sealed()}};
     return words;
 }
 

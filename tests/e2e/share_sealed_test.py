@@ -15,7 +15,7 @@ import unittest
 
 from support.harness import Case, alive
 from support.sharing import MIB, PIECE, SharingCase, noise
-from support.sharing_accounts import TOPIC, as_user, start_hosts, use_private_accounts
+from support.sharing_accounts import TOPIC, USERS, as_user, start_hosts, use_private_accounts
 from support.waiting import PATIENCE, eventually
 
 setUpModule = use_private_accounts
@@ -320,9 +320,48 @@ class Sealed(unittest.TestCase):
         done = self.alpha.run_as("ann", "files", "--remove", self.name, "--everywhere")
         self.assertIn("removed on 2 hosts", done.stdout)
         for host, verdict in ((self.beta, "accepted"), (self.gamma, "refused")):
-            for what in ("share", "removal of"):
-                self.assertIn(f"sealed {what} {self.name} from alpha (key {self.alpha.key[:16]}, user ann): {verdict}",
-                              host.daemon.log)
+            for what in ("share", "removal"):
+                self.assertRegex(host.daemon.log,
+                                 rf"sealed {what} \w+/0 from alpha \(key {self.alpha.key[:16]}, user ann\): {verdict}")
+
+    def test_no_log_has_the_name_also_if_there_is_a_problem(self):
+        (self.gamma.folder / self.name).touch()
+        self.assert_refused(self.seal(self.original(self.name), self.beta, self.gamma), "was not put there by hearsay")
+        self.assertIn(f"sealed share {self.gamma.file(self.name)['message']} from alpha", self.gamma.daemon.log)
+        self.alpha.run("files", "--remove", self.name, "--everywhere")
+        self.assertEqual([host.name for host in self.hosts if self.name in host.daemon.log], [])
+
+    def test_a_removal_reaches_those_who_have_an_earlier_unsealed_version(self):
+        image = self.original(self.name, b"shared by mistake")
+        self.alpha.do("share", image)
+        self.assertIn("the earlier version was not sealed", self.seal(image, self.alpha, self.beta).stderr)
+        self.assertNotIn("not sealed", self.seal(image, self.alpha, self.beta).stderr)
+        self.assert_refused(self.alpha.run("share", image), "was shared sealed: add --sealed")
+        self.alpha.do("files", "--remove", self.name, "--everywhere")
+        self.assertEqual([host.name for host in self.hosts if self.name in host.names()], [])
+
+    def test_a_default_acl_of_the_folder_lets_nobody_else_read_it(self):
+        entries = [(1, 7, -1), (2, 5, USERS["bob"]), (4, 5, -1), (16, 5, -1), (32, 0, -1)]  # setfacl -d -m u:bob:rx
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+        shares = self.beta.folder / ".hearsay/shares"
+        try:
+            os.setxattr(shares, "system.posix_acl_default", acl)
+        except OSError:
+            self.skipTest("this file system has no ACLs")
+        self.addCleanup(os.removexattr, shares, "system.posix_acl_default")
+        self.configure(self.beta, group="secrets")
+        self.share_sealed(self.original(self.name, b"secret"), self.beta)
+        self.assertEqual([can_read(user, self.beta.folder / self.name) for user in ("ann", "bob")], [True, False])
+
+
+class SealedAfterBan(SharingCase):
+    def test_it_is_removed_from_the_other_recipients(self):
+        alpha, beta, gamma = start_hosts(self, "alpha", "beta", "gamma")
+        alpha.do("share", self.original("key", b"secret"), "--sealed", "--to", beta.key, "--to", gamma.key)
+        alpha.daemon.call("network.ban", member=gamma.key)
+        done = alpha.run("files", "--remove", "key", "--everywhere")
+        self.assertEqual((done.returncode, beta.names()), (0, []), done)
+        self.assertIn(f"{gamma.key} was a recipient and is no longer a member", done.stderr)
 
 
 if __name__ == "__main__":

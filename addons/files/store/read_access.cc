@@ -2,6 +2,7 @@
 
 #include <grp.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,6 +64,10 @@ bool has_access(const struct stat& status, std::optional<gid_t> group) {
 void set_entry_access(const std::string& path, std::optional<gid_t> group) {
     const struct stat status = status_of(path);
     if (has_access(status, group)) return;
+    // With an ACL inherited from the folder, the group's bits would let in all whom it names.
+    if (group && lremovexattr(path.c_str(), "system.posix_acl_access") != 0 && errno != ENODATA &&
+        errno != ENOTSUP)
+        fail("cannot remove the ACL of " + path);
     if (group && lchown(path.c_str(), static_cast<uid_t>(-1), *group) != 0)
         fail("cannot give " + path + " to files.group");
     if (chmod(path.c_str(), private_mode(status, group)) != 0)

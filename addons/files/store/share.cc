@@ -42,9 +42,11 @@ Json Share::shown() const {
 }
 
 void Share::log(const std::string& what) const {
-    os::log_info(std::string(offer.is_sealed() ? "sealed " : "") +
-                 (offer.shape ? "share " : "removal of ") + offer.name + " from " +
-                 offer.sender_text() + ": " + what);
+    // Logs are forwarded to other hosts, so a sealed share is called by its message.
+    const std::string title =
+        offer.is_sealed() ? (offer.shape ? "sealed share " : "sealed removal ") + offer.envelope.id
+                          : (offer.shape ? "share " : "removal of ") + offer.name;
+    os::log_info(title + " from " + offer.sender_text() + ": " + what);
 }
 
 void Share::save() const {

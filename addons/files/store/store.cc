@@ -22,6 +22,8 @@ using Stage = Share::Stage;
 constexpr std::uint64_t kRemovalRememberedMs = 31 * 24h / 1ms;
 // The offer that takes the place of a withdrawn one, and can use its pieces, may come after that.
 constexpr auto kPartKept = 3s;
+// Among the hosts of a sealed name: it was shared unsealed before, so any host may have a copy.
+constexpr const char* kEveryHost = "*";
 
 void make_folder(const std::string& path, mode_t mode = 0700) {
     if (mkdir(path.c_str(), mode) != 0 && errno != EEXIST) fail("cannot make " + path);
@@ -258,6 +260,7 @@ bool Store::is_sealed(const std::string& name) const {
 std::set<std::string> Store::sealed_hosts(const std::string& name) const {
     const std::lock_guard lock(mutex_);
     std::set<std::string> hosts = sealed_names_.hosts_of(name);
+    if (hosts.contains(kEveryHost)) return {};
     // Any member can make an offer that is not taken, so those count only if there is no other.
     std::set<std::string> untaken;
     for (const Share& share : shares_) {
@@ -388,7 +391,13 @@ void Store::note_name(const Offer& offer) {
         };
         if (std::ranges::none_of(shares_, is_newer_sealed)) sealed_names_.forget(offer.name);
     } else if (offer.shape) {
-        sealed_names_.add(offer.name, offer.recipients_and_sender());
+        const auto is_plain_version = [&](const Share& other) {
+            return other.stage != Stage::heard && other.offer.shape && !other.offer.is_sealed() &&
+                   other.offer.name == offer.name;
+        };
+        std::set<std::string> hosts = offer.recipients_and_sender();
+        if (std::ranges::any_of(shares_, is_plain_version)) hosts.insert(kEveryHost);
+        sealed_names_.add(offer.name, hosts);
     } else if (std::ranges::includes(offer.recipients, sealed_names_.hosts_of(offer.name))) {
         sealed_names_.forget(offer.name);
     }
@@ -474,8 +483,10 @@ void Store::drop(Share& share) {
 }
 
 void Store::note_problem(Share& share, const std::string& problem) {
+    // A problem may quote the name, a path inside it or its size.
     if (share.problem.empty() && !problem.empty())
-        share.log((share.stage == Stage::heard ? "refused: " : "") + problem);
+        share.log((share.stage == Stage::heard ? "refused: " : "") +
+                  (share.offer.is_sealed() ? "`hearsay files` shows the problem" : problem));
     share.problem = problem;
 }
 
