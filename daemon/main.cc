@@ -23,6 +23,7 @@
 #include "daemon/service.h"
 #include "os/arguments.h"
 #include "os/log.h"
+#include "os/standard_streams.h"
 
 namespace hearsay::host {
 namespace {
@@ -118,6 +119,7 @@ void make_folders_of_user(const config::Config& config) try {
 }
 
 int start(int count, char** words) {
+    os::reserve_standard_streams();
     std::set_new_handler(end_without_memory);
     signal(SIGPIPE, SIG_IGN);  // whoever read the log has gone
     signal(SIGXFSZ, SIG_IGN);  // a limit on files is as a full disk

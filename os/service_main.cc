@@ -7,10 +7,12 @@
 
 #include "config/for_user.h"
 #include "config/text/escape.h"
+#include "os/standard_streams.h"
 
 namespace hearsay::os {
 
 int service_main(CommandLine line, int count, char** words, const std::function<void()>& serve) {
+    reserve_standard_streams();
     bool is_for_user = false;
     line.options.push_back(flag_option("user", is_for_user));
     if (const auto exit_code = parse_arguments(line, count, words)) return *exit_code;

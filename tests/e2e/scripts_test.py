@@ -8,8 +8,8 @@ import time
 import unittest
 
 from support.api import Refused
-from support.harness import Case
-from support.waiting import eventually
+from support.harness import HEARSAYD, Case
+from support.waiting import PATIENCE, SLACK, eventually
 
 
 class Scripts(Case):
@@ -65,6 +65,24 @@ class Scripts(Case):
         time.sleep(0.5)
         used = sum(map(int, pathlib.Path(f"/proc/{reader.pid}/stat").read_text().split()[13:15]))
         self.assertLess(used / os.sysconf("SC_CLK_TCK"), 0.2)
+
+    def test_what_is_printed_to_a_closed_stream_does_not_reach_the_daemon(self):
+        def run(closing, *words):
+            return subprocess.run(["sh", "-c", f'exec "$@" {closing}', "sh", *self.alpha.command_line(*words)],
+                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE * SLACK)
+
+        self.alpha.call("publish", b'{"op":"set","key":"from-payload","value":"x"}', topic="t")
+        done = run(">&-", "subscribe", "t", "--lines", "--since=1min", "--count=1")
+        self.assertEqual(self.alpha.call("get", keys=["from-payload"])["values"], [])
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("cannot write to standard output", done.stderr)
+
+    def test_a_daemon_without_standard_streams_stops_cleanly(self):
+        self.alpha.stop()
+        self.alpha.process = subprocess.Popen(
+            ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh", HEARSAYD, "--config", self.alpha.config_file])
+        eventually(self.alpha.answers, "the daemon to answer")
+        self.assertEqual(self.alpha.stop(), 0)
 
     def test_one_whose_starter_ignores_broken_pipes_says_why_it_ends(self):
         reader = self.start("subscribe", "t", restore_signals=False)
