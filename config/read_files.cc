@@ -37,8 +37,12 @@ void add_directory(const fs::path& directory, std::vector<FileText>& files) {
     const std::vector<std::string> names = list(directory, error);
     if (error && error != std::errc::no_such_file_or_directory)
         files.push_back({directory.native(), "", "cannot be read: " + error.message()});
-    for (const std::string& name : names)
-        if (is_toml(name)) files.push_back(read_file(name));
+    for (const std::string& name : names) {
+        if (!is_toml(name)) continue;
+        // Opening a named pipe would wait for a writer, perhaps for ever.
+        files.push_back(fs::is_fifo(name, error) ? FileText{name, "", "is a named pipe, not a file"}
+                                                 : read_file(name));
+    }
 }
 
 bool is_there(const std::string& name) {

@@ -1,6 +1,7 @@
 """What the five services have in common: their options, and folders of TOML files."""
 import getpass
 import json
+import os
 import pathlib
 import re
 import select
@@ -123,6 +124,13 @@ class Folder:
                 self.write("job", 5, intervall=1)
                 self.restart()
                 self.assertIsNone(self.in_force("job"), "a new file has inherited the version of the deleted one")
+
+    def test_a_named_pipe_is_reported_and_blocks_nothing(self):
+        self.write("job", 1)
+        os.mkfifo(self.files / "pipe.toml")
+        self.restart()
+        self.service.wait_for("pipe.toml: is a named pipe")
+        self.wait_for_version("job", 1)
 
     def test_a_misnamed_file_is_logged(self):
         self.write("job", 1).rename(self.files / "job.toml.txt")
