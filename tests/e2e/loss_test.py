@@ -68,6 +68,20 @@ class Loss(HandlersCase):
         self.assertIn("expired while this host was not running", self.b.log)
         self.assertNotIn("messages_missed", findings(self.b))
 
+    def test_what_arrived_before_a_restart_is_not_counted_as_missed(self):
+        switch_off(self.b, self.a)
+        self.publish_and_let_expire()
+        come_back(self.b, self.a)
+        reader = Subscriber(self, self.b, "t")
+        self.a.call("publish", b"arrived", topic="t", lifetime=600)
+        eventually(reader.lines, "the message behind the lost ones")
+        reported_before = self.missed()  # 0, unless this machine is very slow
+        self.b.stop()
+        come_back(self.a)  # now no host has a copy of it
+        come_back(self.b, self.a)
+        eventually(lambda: reported_before or self.missed(), "the loss to be noticed")
+        self.assertEqual(reported_before + self.missed(), 3)
+
     def test_a_gap_waits_across_a_restart_for_a_reader_that_is_away(self):
         self.b.command("subscribe", "*", "--follow=jobs", "--since", "1min", "--count", "1")
         switch_off(self.b, self.a)

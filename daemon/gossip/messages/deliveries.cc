@@ -294,6 +294,12 @@ std::map<StreamKey, std::vector<std::uint64_t>> Deliveries::awaited() const {
     return numbers;
 }
 
+void Deliveries::remove_awaited(const StreamKey& stream, RangeSet& numbers) const {
+    if (numbers.is_empty()) return;
+    for (const auto& [uid, awaited] : awaited_)
+        if (awaited.stream == stream) numbers.remove(awaited.seq);
+}
+
 // They stay known, so that a wider filter does not deliver them again.
 void Deliveries::stop_awaiting(const StreamKey& stream, const RangeSet& numbers) {
     if (numbers.is_empty()) return;

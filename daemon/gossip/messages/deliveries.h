@@ -203,6 +203,8 @@ public:
     }
     // These will not come again, because they are outside this leaf's filter now.
     void stop_awaiting(const StreamKey& stream, const RangeSet& numbers);
+    // Takes those out of `numbers` that were delivered before the restart and have not come again.
+    void remove_awaited(const StreamKey& stream, RangeSet& numbers) const;
     // False: it was not delivered before.
     bool find_again(const StoredBatch& batch, Instant now);
 

@@ -217,6 +217,8 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     for (const auto& [first, last] : holes) progress_.account(key, {first, last});
     deliveries_.note_skipped();
     holes.remove({1, excused_to(key)});
+    // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
+    deliveries_.remove_awaited(key, holes);
     if (holes.is_empty()) return;
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
     missed.batches = holes.remove(missed.within);
