@@ -244,7 +244,7 @@ class WrongUse(InFolder):
     """Functions of the shell stand in for the machine's programs, so nothing is installed."""
 
     MACHINE = """
-        cat() { if [ "$1" = /etc/debian_version ]; then echo "${DEBIAN:-12.5}"; else command cat "$@"; fi; }
+        cat() { if [ "$*" = /etc/debian_version ]; then echo "${DEBIAN:-12.5}"; else command cat "$@"; fi; }
         df() { echo Avail; echo "${FREE:-90000}"; }
         id() { echo "${USER_ID:-0}"; }
         sudo() { return 1; }
@@ -267,6 +267,17 @@ class WrongUse(InFolder):
                 self.assertEqual(code, 1)
                 self.assertIn(cause, line)
                 self.assertEqual(sorted(os.listdir(self.folder)), ["dev", "machine"])
+
+    def test_asking_for_help_removes_nothing(self):
+        shutil.copy(TOOLS.parents[1] / "dev", self.folder)
+        self.write("machine", self.MACHINE)
+        self.write("build/program", "")
+        for words, expected, text in (("clean --help", 0, "Usage:"), ("test -h", 0, "Usage:"),
+                                      ("clean asan", 1, "no argument"), ("clean", 0, "")):
+            with self.subTest(words):
+                code, said = self.call("bash", "dev", *words.split(), BASH_ENV="./machine")
+                self.assertEqual((code, (self.folder / "build").exists()), (expected, words != "clean"))
+                self.assertIn(text, said)
 
 
 if __name__ == "__main__":
