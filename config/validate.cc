@@ -77,9 +77,17 @@ std::string path_problem(std::string_view text) {
                                        : "";
 }
 
+// SSSD calls the accounts of a directory NAME@DOMAIN, after `realm join` by default.
+bool is_qualified_account(std::string_view text) {
+    constexpr std::size_t kDomainSizeMax = 253;
+    const std::size_t at = text.find('@');
+    return is_account(text.substr(0, at)) &&
+           (at == text.npos || is_name(text.substr(at + 1), kAnyCase, kDomainSizeMax));
+}
+
 std::string check_account(std::string_view name) {
     const bool is_group = name.starts_with('@');
-    return is_account(is_group ? name.substr(1) : name)
+    return is_qualified_account(is_group ? name.substr(1) : name)
                ? ""
                : in_quotes(name) + " is neither a user nor a group; \"alice\" and \"@wheel\" are";
 }

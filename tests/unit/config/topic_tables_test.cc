@@ -52,12 +52,18 @@ TEST_CASE("a mistake in a topic table is reported with its line", "[config][topi
         {"[api]\ntopic = ['db/*']", "f:2:10: api.topic: expected a table"},
         {"[api]\nkeepers = 'root'", "did you mean keepers = [\"root\"]?"},
         {"[api]\nrunners = ['a b']", "f:2:12: api.runners: \"a b\" is neither a user nor a group"},
+        {"[api]\nrunners = ['a@']", "f:2:12: api.runners: \"a@\" is neither a user nor a group"},
         {"[files]\ngroup = '@adm'", "f:2:9: files.group: \"@adm\" is not the name of a group"}};
     for (const auto& [text, message] : mistakes) {
         const std::string said = lines_of(load_text(text, "f").problems);
         INFO(text << "\n" << said);
         CHECK(said.find(message) != said.npos);
     }
+}
+
+TEST_CASE("a list may name a user or a group with its domain") {
+    CHECK(load_text("[api]\nrunners = ['ann.lee@corp.example', '@ops@corp.example']", "f")
+              .problems.empty());
 }
 
 TEST_CASE("a topic table that restricts less than it seems to is a warning", "[config][topic]") {
