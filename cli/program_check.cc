@@ -71,9 +71,10 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
                 R"( = ["/bin/sh", "-c", "..."])",
             "man hearsay-" + command.kind + "s");
     const bool is_privileged = config::is_privileged_user(command.user) && !path.empty();
-    if (is_privileged)
-        for (const std::string& writer : config::other_writers_of(path))
-            add(writer, "namei -l " + shell_word(path));
+    for (const std::string& file : {path, config::script_of(command.words)})
+        if (is_privileged && !file.empty())
+            for (const std::string& writer : config::other_writers_of(file))
+                add(writer, "namei -l " + shell_word(file));
     struct stat about {};
     if (stat(path.c_str(), &about) != 0) {
         std::string text =

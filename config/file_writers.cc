@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <filesystem>
 #include <string_view>
@@ -141,6 +142,26 @@ void add_writer_doubts(const std::string& file, std::set<std::string>& told,
     for (const std::string& path : {folder.empty() ? "." : folder, file})
         for (const std::string& text : other_writers_of(path))
             if (told.insert(text).second) doubts.push_back({"", 0, 0, "", text});
+}
+
+std::string script_of(const std::vector<std::string>& words) {
+    constexpr std::array<std::string_view, 9> kInterpreters{"sh",   "bash", "dash", "zsh", "python",
+                                                            "perl", "ruby", "node", "php"};
+    bool has_interpreter = false;
+    bool is_command_line = false;  // after -c; its first word runs
+    for (const std::string& word : words) {
+        if (has_interpreter && word.starts_with('-')) {
+            is_command_line = word.ends_with('c') && !word.starts_with("--");
+            continue;
+        }
+        if (has_interpreter && !word.starts_with('/')) break;
+        if (has_interpreter) return is_command_line ? word.substr(0, word.find(' ')) : word;
+        std::string name = std::filesystem::path(word).filename();
+        name.erase(name.find_last_not_of("0123456789.") + 1);  // python3.11
+        has_interpreter = std::ranges::count(kInterpreters, name) > 0;
+        if (!has_interpreter && name != "env") break;
+    }
+    return "";
 }
 
 bool is_privileged_user(const std::string& user) {

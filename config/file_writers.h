@@ -18,6 +18,10 @@ std::vector<std::string> other_writers_of(const std::string& path);
 void add_writer_doubts(const std::string& file, std::set<std::string>& told,
                        std::vector<Problem>& doubts);
 
+// The script that a command such as ["/bin/sh", "-e", "/opt/job.sh"] gives to its interpreter, if
+// that is an absolute path; else empty.
+std::string script_of(const std::vector<std::string>& words);
+
 // Whether a command of this `user` has all the rights of the service that starts it.
 bool is_privileged_user(const std::string& user);
 

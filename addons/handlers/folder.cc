@@ -11,9 +11,11 @@ std::vector<platform::ConfigFolder::File> parse_folder(const std::string& folder
     std::vector<platform::ConfigFolder::File> files;
     for (const config::HandlerFile& file : config::load_handlers(folder)) {
         files.push_back({file.file, file.text, file.problems, file.dead_words, file.says_nothing});
-        for (const config::Handler& handler : file.handlers)
-            if (!handler.run.empty() && config::is_privileged_user(handler.user))
-                files.back().privileged_programs.push_back(handler.run[0]);
+        for (const config::Handler& handler : file.handlers) {
+            if (handler.run.empty() || !config::is_privileged_user(handler.user)) continue;
+            for (const std::string& path : {handler.run[0], config::script_of(handler.run)})
+                if (!path.empty()) files.back().privileged_programs.push_back(path);
+        }
     }
     return files;
 }

@@ -80,14 +80,20 @@ class Trust(HandlersCase):
         os.chown(program, 0, USER)
         program.chmod(0o775)
         self.a.folder.chmod(0o777)
+        script = self.a.folder / "script.sh"
+        script.touch()
+        os.chown(script, USER, 0)
+        self.handlers.write_file("script", '[[on]]\ntopic = "u"\nfrom = ["*"]\nuser = "root"\n'
+                                           f'run = ["/bin/sh", "{script}"]\n')
         fixes = (f"user {USER} can write {file}, and so run commands as root: `sudo chown root {file}`",
-                 f"`sudo chmod g-w {program}`", f"`sudo chmod go-w {self.a.folder}`")
+                 f"`sudo chmod g-w {program}`", f"`sudo chmod go-w {self.a.folder}`", f"`sudo chown root {script}`")
         checked = self.a.command("config", "check", str(self.handlers.files))
         self.assertEqual(checked.returncode, 0)
         for fix in fixes:
             self.assertIn(fix, checked.stderr)
             eventually(lambda f=fix: f in self.handlers.log and f in self.handlers.shown().stderr, "the warning")
         os.chown(file, 0, 0)
+        os.chown(script, 0, 0)
         program.chmod(0o755)
         self.a.folder.chmod(0o755)
         eventually(lambda: self.handlers.shown().stderr == "", "the warnings to end")

@@ -26,8 +26,9 @@ std::vector<ConfigFolder::File> parse_folder(const std::string& folder) {
         const std::vector<std::string>& check = file.service.check_command;
         if (check.empty() || !config::is_privileged_user(file.service.user)) continue;
         const char* const search = Installation::current().is_of_user ? nullptr : os::kSystemPath;
-        if (const std::string path = os::find_program(check[0], search); !path.empty())
-            files.back().privileged_programs.push_back(path);
+        for (const std::string& path :
+             {os::find_program(check[0], search), config::script_of(check)})
+            if (!path.empty()) files.back().privileged_programs.push_back(path);
     }
     return files;
 }

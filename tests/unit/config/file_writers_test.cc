@@ -63,5 +63,13 @@ TEST_CASE("an owner or a group other than root is named, with the fix") {
     CHECK_THAT(writers_text(top / "link"), Catch::Contains("sudo chown -h root " + top / "link"));
 }
 
+TEST_CASE("the script that an interpreter is given is what runs") {
+    CHECK(script_of({"/bin/sh", "-e", "/opt/my job.sh", "/var/log/x"}) == "/opt/my job.sh");
+    CHECK(script_of({"/usr/bin/env", "python3.11", "/opt/job.py"}) == "/opt/job.py");
+    CHECK(script_of({"bash", "-ec", "/opt/job.sh > /tmp/out"}) == "/opt/job.sh");
+    CHECK(script_of({"/bin/sh", "-c", "cat >> /tmp/out", "/tmp/name"}).empty());
+    CHECK(script_of({"/usr/bin/tee", "/tmp/out"}).empty());
+}
+
 }  // namespace
 }  // namespace hearsay::config
