@@ -56,6 +56,11 @@ void Service::reload() {
     if (is_stopping_) return;
     notify_.reloading(monotonic_time());
     const ReloadResult result = node_.reload();
+    // As a reload by the API is logged. The loop is not told who has sent the signal.
+    std::string changed;
+    for (const std::string& key : result.changed) changed += (changed.empty() ? "" : ",") + key;
+    node_.log().audit("signal=SIGHUP op=reload changed=" + (changed.empty() ? "\"\"" : changed) +
+                      (result.is_ok ? " result=ok" : " result=bad_config"));
     if (result.is_ok && result.changed.empty() && result.needs_restart.empty())
         node_.log().info("", "reloaded: nothing has changed");
     notify_.ready();

@@ -194,7 +194,10 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                       resume_all();
                   }),
       turn_end(loop, [this] { end_turn(); }) {
-    for (const std::string& problem : hub.access().rights().problems()) warn(problem);
+    std::string problems;  // in one line, as the log leaves out a second one so soon
+    for (const std::string& problem : hub.access().rights().problems())
+        problems += (problems.empty() ? "" : "; ") + problem;
+    if (!problems.empty()) warn(problems);
     load_readers();
     listen();
     file_timer.start_in(kFileInterval);
@@ -397,6 +400,11 @@ Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, W
     };
     node.on_room = [this] {
         if (parts_) parts_->handle_room();
+    };
+    node.on_reload = [this] {
+        if (!parts_) return std::vector<std::string>();
+        parts_->hub.handle_reload();
+        return parts_->hub.access().rights().problems();
     };
 }
 

@@ -7,6 +7,7 @@
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/delivery_findings.h"
+#include "daemon/node/findings.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -54,8 +55,7 @@ ApiRight right_for(const ApiRequest& request) {
 
 bool is_audited(const ApiRequest& request) {
     const ApiRight right = right_for(request);
-    return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust ||
-           request.op->name == "withdraw";
+    return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust;
 }
 
 bool may_change_network(const ApiRequest& request) {
@@ -162,11 +162,35 @@ void Conversation::receive_end() {
     is_ended_ = true;
     reader_.end();
     if (!has_stopped_) advance();
+    stop_listening();
+}
+
+void Conversation::stop_listening() {
     topics_.clear();
     stop_following();
     has_events_ = false;
     hub_.answering().remove(*this, hub_.now().monotonic);
     if (on_output) on_output();  // to see whether it is finished
+}
+
+void Conversation::check_rights() {
+    if (publish_ && publish_->unread > 0 && publish_->kind == Kind::message &&
+        !caller_.may(ApiRight::publish, publish_->topic))
+        publish_->refusal = {"forbidden", "you may no longer publish (" + publish_->topic + ")"};
+    const std::pair<ApiRight, std::vector<std::string>> awaited[] = {
+        {ApiRight::read, topics_.texts()},
+        {ApiRight::answer, hub_.answering().patterns_of(*this)},
+        {ApiRight::get, watched_.subjects()}};
+    for (const auto& [right, subjects] : awaited)
+        for (const std::string& subject : subjects) {
+            if (caller_.may(right, subject)) continue;
+            AuditEntry entry("connection.close");
+            entry.add("topic", subject).set_result("forbidden");
+            caller_.record(entry);
+            is_closing_ = true;
+            watched_ = {};
+            return stop_listening();
+        }
 }
 
 void Conversation::resume() {
@@ -237,10 +261,14 @@ void Conversation::handle_request() {
 void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
     if (const auto* method = std::get_if<ApiOperation::ByConnection>(&request.op->serve))
         return (this->**method)(request);
+    write_answer(request, audit);
+    put(scratch_);
+}
+
+void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
     scratch_.clear();
     std::get<ApiOperation::ByNode>(request.op->serve)(
         {hub_.context(), request, scratch_, caller_, audit});
-    put(scratch_);
 }
 
 // Grants are suspended on disk before the change, so that no crash can leave them in force for a
@@ -258,12 +286,16 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
         return put_result(request, refusal);
     }
     const auto former = authority();
-    serve(request, audit);
+    write_answer(request, audit);
     NetworkTrust after = before;
     if (authority() != former) after.changed_by = is_trusted ? "" : caller_.user();
     // If this fails they stay suspended, which `status` says.
     if (after != target.trust()) target.set_trust(after);
-    if (!target.trust().changed_by.empty()) audit.add("grants", "suspended");
+    if (!target.trust().changed_by.empty()) {
+        audit.add("grants", "suspended");
+        add_warning(scratch_, sentence_of(untrusted_finding(target.trust())));
+    }
+    put(scratch_);
 }
 
 void Conversation::put_error(const ApiRequest& request, const ApiError& error) {

@@ -108,6 +108,9 @@ public:
     bool hand(std::string_view line, ByteView payload) override;
     // Of the values it watches, what has changed. False: not all of it, for want of room.
     bool tell_values();
+    // After a reload. It ends if it waits for what it may not have any more: its program would
+    // wait for ever, and a reader with a name would skip messages. Asked again, it is refused.
+    void check_rights();
     // Puts what a batch has collected into the backlog.
     void flush_batch();
 
@@ -137,8 +140,11 @@ private:
     void put_followed(const gossip::Delivery& delivery);
     bool is_blocked() const;
     void advance();
+    void stop_listening();
     void handle_request();
     void serve(const ApiRequest& request, AuditEntry& audit);
+    // Into scratch_.
+    void write_answer(const ApiRequest& request, AuditEntry& audit);
     // Of a request that may change the network or its keeper.
     void serve_minding_trust(const ApiRequest& request, AuditEntry& audit);
     void handle_problem();

@@ -115,6 +115,11 @@ void ApiHub::answer_confirmations(bool is_saved) {
     }
 }
 
+void ApiHub::handle_reload() {
+    access_.renew();
+    for (Conversation* const conversation : conversations_) conversation->check_rights();
+}
+
 void ApiHub::run_aside(const std::function<Background::Finish()>& work) {
     if (!environment_.run_aside || !environment_.run_aside(work)) work()();
 }

@@ -50,6 +50,7 @@ public:
     // What the engine says. Only queue.
     void handle_delivery(const gossip::Delivery& delivery);
     void handle_event(const gossip::Event& event);
+    void handle_reload();
 
     // To be called every 10 seconds.
     void sample_rates();

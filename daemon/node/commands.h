@@ -28,6 +28,7 @@ struct ReloadResult {
     std::vector<std::string> problems;       // of the file, as config::to_text gives them
     std::vector<std::string> changed;        // keys now in force
     std::vector<std::string> needs_restart;  // keys changed in the file that wait for a restart
+    std::vector<std::string> warnings = {};  // of on_reload
 };
 
 // What a node does for the local API. Node in the daemon, a script in the API's tests.
@@ -44,6 +45,9 @@ public:
     std::function<void(const gossip::Event&)> on_event;
     // Room may have come after refusals::kBusy.
     std::function<void()> on_room;
+    // The files have been read without a problem, whether or not config() has changed. Returns
+    // warnings about what is now in force.
+    std::function<std::vector<std::string>()> on_reload;
 
     // The accepted event with the ticket follows.
     virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
@@ -91,7 +95,7 @@ public:
     virtual Result<std::string, Refusal> export_keeper() const = 0;
     virtual std::optional<Refusal> import_keeper(std::string_view key) = 0;
     // The same with a key that was put away: only if it is known to keep this network.
-    virtual std::optional<Refusal> recover_keeper(std::string_view key) = 0;
+    virtual std::optional<Refusal> recover_keeper(std::string_view key, std::string_view user) = 0;
     // Takes a member that has left or failed out of the lists, on every host.
     virtual std::optional<Refusal> forget(const crypto::NodeId& member) = 0;
 

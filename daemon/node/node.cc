@@ -365,7 +365,7 @@ std::optional<Refusal> Node::import_keeper(std::string_view key) {
     return p.keep_network(std::move(*seed));
 }
 
-std::optional<Refusal> Node::recover_keeper(std::string_view key) {
+std::optional<Refusal> Node::recover_keeper(std::string_view key, std::string_view user) {
     Parts& p = *parts_;
     if (!p.network || !p.engine) return refusals::kJoinToRecover;
     const auto seed = decode_keeper_key(key);
@@ -374,7 +374,7 @@ std::optional<Refusal> Node::recover_keeper(std::string_view key) {
     if (crypto::kept_network_id(id) != p.network->id && p.engine->keeping().keeper != id)
         return refusals::kOtherKeeper;
     if (const auto refused = import_keeper(key)) return refused;
-    return decide(gossip::NoteKeyPutAway{}, {});
+    return decide(gossip::NoteKeyPutAway{}, user);
 }
 
 std::optional<Refusal> Node::forget(const crypto::NodeId& member) {
@@ -568,6 +568,8 @@ ReloadResult Node::reload() {
         result.changed.push_back(path);
         p.log.info("", path + " has changed");
     }
+    if (on_reload) result.warnings = on_reload();
+    for (const std::string& warning : result.warnings) p.log.warning("", warning);
     if (p.follow_name()) result.changed.push_back("node.name");
     if (result.changed.empty()) return result;
     p.log.set_level(p.config.log.level);

@@ -47,7 +47,7 @@ public:
     std::optional<Refusal> follow_keeper(const crypto::NodeId& keeper) override;
     Result<std::string, Refusal> export_keeper() const override;
     std::optional<Refusal> import_keeper(std::string_view key) override;
-    std::optional<Refusal> recover_keeper(std::string_view key) override;
+    std::optional<Refusal> recover_keeper(std::string_view key, std::string_view user) override;
     std::optional<Refusal> forget(const crypto::NodeId& member) override;
     const NetworkTrust& trust() const override;
     std::optional<Refusal> set_trust(NetworkTrust trust) override;

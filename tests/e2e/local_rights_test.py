@@ -92,6 +92,30 @@ class Rights(Case):
         for secret in (token, recovery):
             self.assertNotIn(secret[-20:], alpha.log + web.log)
 
+    def test_a_reload_looks_names_up_again_and_is_logged(self):
+        lists = '[[api.topic]]\nmatch = "db/*"\nread = ["carol", "@nosuch"]\n'
+        alpha, = self.network_of("alpha", config=lists)
+        self.assertRegex(alpha.log, "no user carol.*no group nosuch")
+        self.assertIn("there is no user carol", alpha.command("reload").stderr)
+        with open(os.environ["HEARSAY_PASSWD"], "a") as passwd:
+            passwd.write("carol:x:61005:61005::/:/bin/false\n")
+        self.addCleanup(ACCOUNTS.pop, "carol")
+        ACCOUNTS["carol"] = 61005
+        self.assertEqual(len(alpha.call("reload")["warnings"]), 1)
+        with api_as("carol", alpha) as carol:
+            carol.call("subscribe", topics=["db/*"])
+            alpha.write_config(lists.replace("carol", "anne"))
+            alpha.process.send_signal(signal.SIGHUP)
+            self.assertIsNone(carol.read_event())
+        self.assertIn("audit: signal=SIGHUP op=reload changed=api.topic result=ok", alpha.log)
+        self.assertIn("there is no user anne", alpha.log)
+
+    def test_every_host_logs_who_recovered_the_keeper_key(self):
+        alpha, web = self.network_of("alpha", "web1")
+        line = alpha.call("network.keeper", step="export")["token"]
+        call_as("bob", web, "network.keeper", step="recover", keeper=line)
+        eventually(lambda: re.search(r"audit: .*web1.* user bob\)", alpha.log), "the user in the other log")
+
     def test_grants_stay_suspended_over_a_crash_and_a_damaged_file(self):
         alpha, = self.network_of("alpha")
 
@@ -163,10 +187,10 @@ def run_with_accounts():
         passwd.flush()
         return subprocess.run(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/passwd; exec "$@"',
                                passwd.name, sys.executable, *sys.argv], check=False,
-                              env={**os.environ, "HEARSAY_HAS_ACCOUNTS": "1"}).returncode
+                              env={**os.environ, "HEARSAY_PASSWD": passwd.name}).returncode
 
 
 if __name__ == "__main__":
-    if "HEARSAY_HAS_ACCOUNTS" not in os.environ:
+    if "HEARSAY_PASSWD" not in os.environ:
         sys.exit(run_with_accounts())
     unittest.main()

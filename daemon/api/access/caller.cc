@@ -16,11 +16,13 @@ LocalAccess::LocalAccess(const config::Api& api, uid_t own_user, AccountNames na
       audit_(std::move(audit)) {}
 
 const LocalRights& LocalAccess::rights() {
-    if (rights_of_ != api_) {
-        rights_of_ = api_;
-        rights_ = LocalRights(api_, own_user_, names_);
-    }
+    if (rights_of_ != api_) renew();
     return rights_;
+}
+
+void LocalAccess::renew() {
+    rights_of_ = api_;
+    rights_ = LocalRights(api_, own_user_, names_, &rights_);
 }
 
 std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight right,

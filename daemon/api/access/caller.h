@@ -20,6 +20,8 @@ public:
 
     // By the configuration as it is now: a reload counts at once.
     const LocalRights& rights();
+    // Looks all names up again: an account may have been created or deleted since.
+    void renew();
     AuditTrail& audit() { return audit_; }
 
 private:

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "config/text/glob.h"
 #include "daemon/api/access/internal_names.h"
+#include "daemon/api/lines/glob.h"
 
 namespace hearsay::host {
 namespace {
@@ -47,23 +47,37 @@ bool is_shown_by_web(std::string_view key) {
 
 }  // namespace
 
-LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names)
-    : own_user_(own_user), web_user_(names.user(kWebUser)), files_user_(names.user(kFilesUser)) {
-    const auto look_up = [&](const std::vector<std::string>& words) {
+LocalRights::Entry LocalRights::look_up(const std::string& word, const AccountNames& names,
+                                        const LocalRights* former) {
+    const bool is_group = word.starts_with('@');
+    const std::string name = word.substr(is_group ? 1 : 0);
+    Entry entry{name, is_group, is_group ? names.group(name) : names.user(name), std::nullopt};
+    if (former == nullptr || entry.account.is_answered()) return entry;
+    const auto recall = [&](const std::string&, const List& list) {
+        for (const Entry& known : list)
+            if (known.name == name && known.is_group == is_group) entry.former_id = known.id();
+    };
+    recall("", {former->web_user_, former->files_user_});
+    former->for_each_list(recall);
+    return entry;
+}
+
+LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names,
+                         const LocalRights* former)
+    : own_user_(own_user),
+      web_user_(look_up(kWebUser, names, former)),
+      files_user_(look_up(kFilesUser, names, former)) {
+    const auto list_of = [&](const std::vector<std::string>& words) {
         List list;
-        for (const std::string& word : words) {
-            const bool is_group = word.starts_with('@');
-            const std::string name = word.substr(is_group ? 1 : 0);
-            list.push_back({name, is_group, is_group ? names.group(name) : names.user(name)});
-        }
+        for (const std::string& word : words) list.push_back(look_up(word, names, former));
         return list;
     };
-    publishers_ = look_up(api.publishers);
-    administrators_ = look_up(api.administrators);
-    runners_ = look_up(api.runners);
-    keepers_ = look_up(api.keepers);
+    publishers_ = list_of(api.publishers);
+    administrators_ = list_of(api.administrators);
+    runners_ = list_of(api.runners);
+    keepers_ = list_of(api.keepers);
     for (const config::Api::Topic& topic : api.topics)
-        topics_.push_back({topic.match, look_up(topic.read), look_up(topic.write)});
+        topics_.push_back({topic.match, list_of(topic.read), list_of(topic.write)});
     const auto end = std::chrono::steady_clock::now() + kPatience;
     for_each_list([&](const std::string&, const List& list) {
         for (const Entry& entry : list) entry.account.wait_until(end);
@@ -141,7 +155,7 @@ Denial LocalRights::deny_keeping(const Peer& peer) const {
 bool LocalRights::is_named(const Peer& peer, const List& list) const {
     const bool counts_groups = peer.uid != web_user_.id();
     return std::ranges::any_of(list, [&](const Entry& entry) {
-        const std::optional<id_t> id = entry.account.id();
+        const std::optional<id_t> id = entry.id();
         if (!id) return false;
         if (!entry.is_group) return *id == peer.uid;
         return counts_groups && (*id == peer.gid || std::ranges::count(peer.groups, *id) > 0);
@@ -157,7 +171,7 @@ LocalRights::Verdict LocalRights::by_topics(const Peer& peer, List Topic::*list,
                                             std::string_view topic) const {
     Verdict verdict = Verdict::silent;
     for (const Topic& table : topics_) {
-        if ((table.*list).empty() || !config::glob_matches(table.match, topic)) continue;
+        if ((table.*list).empty() || !glob_matches(table.match, topic)) continue;
         if (!is_named(peer, table.*list)) return Verdict::denied;
         verdict = Verdict::named;
     }
@@ -172,7 +186,7 @@ std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight r
                                                     std::string_view pattern) const {
     std::vector<std::string> hidden;
     for (const Topic& table : topics_)
-        if (config::glob_matches(pattern, table.match) && denial(peer, right, table.match))
+        if (globs_overlap(pattern, table.match) && denial(peer, right, table.match))
             hidden.push_back(table.match);
     return hidden;
 }
@@ -193,7 +207,7 @@ std::vector<std::string> LocalRights::problems() const {
     std::vector<std::string> problems;
     for_each_list([&](const std::string& key, const List& list) {
         for (const Entry& entry : list) {
-            if (entry.account.id()) continue;
+            if (entry.id()) continue;
             const std::string who = (entry.is_group ? "group " : "user ") + entry.name;
             std::string& problem = problems.emplace_back(key + ": ");
             problem += entry.account.is_answered()

@@ -39,12 +39,13 @@ inline constexpr const char* kFilesUser = "_hearsay-files";
 // rules as a table. Root and the daemon's own user may do everything.
 //
 // Names are looked up once, when it is made, and nothing waits for long: what a directory server
-// answers later counts from then on.
+// answers later counts from then on. Until then a name means what it meant to `former`.
 class LocalRights {
 public:
     static constexpr auto kPatience = std::chrono::milliseconds(100);
 
-    LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names);
+    LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names,
+                const LocalRights* former = nullptr);
 
     // The one place that decides. nullopt: allowed; else the reason, for people. `topic` is a
     // topic, the key of a value, or a pattern of either, which is judged by its own text.
@@ -52,7 +53,7 @@ public:
                                            std::string_view topic) const;
     // Whether it is an account that hearsay's own service for that topic runs as.
     bool is_service(const Peer& peer, std::string_view topic) const;
-    // The patterns of [[api.topic]] that lie within `pattern` and are denied.
+    // The patterns of [[api.topic]] that overlap `pattern` and are denied.
     std::vector<std::string> hidden_within(const Peer& peer, ApiRight right,
                                            std::string_view pattern) const;
     // What is wrong with entries, in words: "api.runners: there is no user ann on this host".
@@ -63,6 +64,9 @@ private:
         std::string name;
         bool is_group;
         Account account;
+        std::optional<id_t> former_id;
+
+        std::optional<id_t> id() const { return account.is_answered() ? account.id() : former_id; }
     };
     using List = std::vector<Entry>;
     struct Topic {
@@ -72,6 +76,9 @@ private:
     };
     enum class Verdict { silent, named, denied };
 
+    // `word` is a user or a @group.
+    static Entry look_up(const std::string& word, const AccountNames& names,
+                         const LocalRights* former);
     bool is_privileged(const Peer& peer) const { return peer.uid == 0 || peer.uid == own_user_; }
     bool is_named(const Peer& peer, const List& list) const;
     // An empty list admits everybody but the web user.
@@ -87,8 +94,8 @@ private:
     void for_each_list(const std::function<void(const std::string&, const List&)>& visit) const;
 
     uid_t own_user_;
-    Account web_user_;
-    Account files_user_;
+    Entry web_user_;
+    Entry files_user_;
     List publishers_;
     List administrators_;
     List runners_;

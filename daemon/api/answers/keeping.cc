@@ -220,7 +220,8 @@ std::optional<crypto::NodeId> Answer::host_named(KnownHosts::Use use) {
         return std::nullopt;
     }
     const KnownHosts known(target_);
-    const auto [host, error] = known.find(*request_.member, use, warnings_);
+    const auto [host, error] =
+        known.find(*request_.member, use, warnings_, request_.name.value_or(""));
     if (host == nullptr) {
         refuse(error.value_or(no_such_member()));
         return std::nullopt;
@@ -263,7 +264,7 @@ void Answer::keeper() {
     } else if (step == "import") {
         error = target_.import_keeper(*request_.keeper);
     } else if (step == "recover") {
-        error = target_.recover_keeper(*request_.keeper);
+        error = target_.recover_keeper(*request_.keeper, caller.user());
     } else if (step == "follow") {
         const auto keeper = keeper_named();
         error = keeper ? target_.follow_keeper(*keeper) : refusals::kOtherKeeper;

@@ -221,12 +221,16 @@ void answer_withdraw(const ApiCall& to) {
     const gossip::KeptMessage& message = *found.front().message;
     if (const auto why = to.caller.refuse(to.request, ApiRight::publish, message.topic))
         return to.refuse({"forbidden", *why});
-    to.audit.add("topic", message.topic).add("publisher", crypto::to_text(message.publisher));
     // That of another host is withdrawn with the keeper key.
-    if (message.publisher != target.status().id && !to.caller.may(ApiRight::keep))
+    if (message.publisher != target.status().id && to.caller.refuse(to.request, ApiRight::keep))
         return to.done(refusals::kNotYours);
     const crypto::Uid uid = message.uid;
+    AuditEntry entry("withdraw");
+    entry.add("message", message_id_text({uid, 0})).add("topic", message.topic);
+    entry.add("publisher", crypto::to_text(message.publisher));
     if (const auto refusal = target.withdraw(uid)) return to.done(refusal);
+    // Not the attempts that fail, which any account can repeat without a limit.
+    to.caller.record(entry);
     to.ok([&](JsonWriter& json) { json.key("message").text(message_id_text({uid, 0})); });
 }
 

@@ -4,6 +4,7 @@
 
 #include "config/text/hint.h"
 #include "config/text/host_selector.h"
+#include "config/text/typed.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
@@ -16,7 +17,8 @@ using HostUse = KnownHosts::Use;
 
 bool is_called_by_key(const KnownHost& host, std::string_view word) {
     const std::size_t mark = word.rfind('#');
-    return crypto::to_text(host.member.id).starts_with(word.substr(mark + 1));
+    const std::string key = config::small_letters(std::string(word.substr(mark + 1)));
+    return crypto::to_text(host.member.id).starts_with(key);
 }
 
 bool is_proved(const KnownHost& host) {
@@ -53,9 +55,17 @@ std::string all_described(const std::vector<const KnownHost*>& hosts) {
 }
 
 ApiError not_admitted(const std::string& word, const KnownHost& host) {
+    const char* const verb = host.standing == gossip::Standing::out ? "unban " : "accept ";
     return {"no_such_member", word + " is the host " + described(host) + "; on a keeper, `" +
-                                  config::hint::sudo() + "hearsay network accept " +
+                                  config::hint::sudo() + "hearsay network " + verb +
                                   crypto::short_text(host.member.id) + "` admits it"};
+}
+
+ApiError several_called(const std::string& word, const std::vector<const KnownHost*>& hosts) {
+    const std::string network = config::hint::sudo() + "hearsay network ";
+    return {"ambiguous_member", word + " is the name of " + all_described(hosts) +
+                                    "; give the key of one. After a reinstall, on a keeper: `" +
+                                    network + "ban OLD_KEY` and `" + network + "accept NEW_KEY`"};
 }
 
 }  // namespace
@@ -116,10 +126,13 @@ KnownHosts::Hosts KnownHosts::matching(const std::string& word) const {
 }
 
 KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
-                                   std::vector<std::string>& warnings) const {
+                                   std::vector<std::string>& warnings,
+                                   std::string_view role) const {
     Hosts rivals = matching(word);
     if (rivals.empty()) return {};
     Hosts found = rivals;
+    if (use == Use::revoke)
+        prefer(found, [&](const Host* host) { return std::ranges::count(host->roles, role) > 0; });
     if (use == Use::ban) {  // the impostor may be the one that is meant
         prefer(found, [](const Host* host) { return host->standing != gossip::Standing::out; });
     } else {
@@ -164,17 +177,21 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
         if (word.size() >= config::kGrantKeyPrefixMin && word.find('#') == word.npos &&
             is_called_by_key(*host, word))
             found.push_back(host);
-    if (found.empty())
+    const bool is_by_name = found.empty();
+    if (is_by_name)
         for (const Host& host : hosts_)
             if (host.is_in() && (host.member.is_self ? host.member.name : host.listed_name) == word)
                 found.push_back(&host);
     if (found.size() == 1 && !found.front()->is_in())
         return {nullptr, not_admitted(word, *found.front())};
+    // After a reinstall nobody could ever open what is sealed for the signed key.
+    if (is_by_name && found.size() == 1 && found.front()->member.is_gone())
+        for (const Host* host : called)
+            if (host->member.name == word && host->is_in() && !host->member.is_gone() &&
+                !is_renamed(*host))
+                found.push_back(host);
     if (found.size() == 1) return {found.front()};
-    if (!found.empty())
-        return {nullptr,
-                ApiError{"ambiguous_member", word + " is the name of " + all_described(found) +
-                                                 "; give the key of one"}};
+    if (!found.empty()) return {nullptr, several_called(word, found)};
     if (called.empty()) return {};
     return {
         nullptr,

@@ -42,7 +42,7 @@ public:
         live,    // a message or question for members
         kept,    // a kept message: also hosts that are expected back
         grant,   // a role: also hosts that only the keeper knows
-        revoke,  // the end of a role: also hosts that are not admitted
+        revoke,  // the end of a role: also hosts that are not admitted; first those with it
         accept,  // likewise; of namesakes the one that is not admitted yet
         ban,     // likewise; of namesakes the one that is not banned yet
     };
@@ -57,7 +57,9 @@ public:
     // Members first, in their order.
     const std::vector<Host>& all() const { return hosts_; }
     bool is_role(std::string_view word) const;
-    Found find(const std::string& word, Use use, std::vector<std::string>& warnings) const;
+    // `role`: the one that is revoked.
+    Found find(const std::string& word, Use use, std::vector<std::string>& warnings,
+               std::string_view role = {}) const;
     // Only by what the host cannot choose itself: its key, or a name that the keeper has signed.
     Found find_proved(const std::string& word) const;
 

@@ -33,11 +33,12 @@ bool is_called(const gossip::MemberSnapshot& member, const std::string& text) {
 
 std::vector<const gossip::MemberSnapshot*> members_called(
     const std::vector<const gossip::MemberSnapshot*>& members, const std::string& text) {
+    const std::string small = config::small_letters(text);
     std::vector<const gossip::MemberSnapshot*> by_key;
     std::vector<const gossip::MemberSnapshot*> found;
     for (const auto* member : members) {
         const std::string key = crypto::to_text(member->id);
-        if (text.size() >= config::kGrantKeyPrefixMin && key.starts_with(text))
+        if (text.size() >= config::kGrantKeyPrefixMin && key.starts_with(small))
             by_key.push_back(member);
         if (config::selects(config::selectors::kMember, text, {key, member->name, {}, {}}))
             found.push_back(member);

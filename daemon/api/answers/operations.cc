@@ -204,6 +204,7 @@ void answer_reload(const ApiCall& to) {
     to.audit.add("changed", result.changed);
     write_texts(reply.json(), "changed", result.changed);
     write_texts(reply.json(), "needs_restart", result.needs_restart);
+    write_warnings(reply.json(), result.warnings);
     reply.end();
 }
 

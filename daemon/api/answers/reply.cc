@@ -1,6 +1,7 @@
 #include "daemon/api/answers/reply.h"
 
 #include "config/text/hint.h"
+#include "daemon/api/lines/text.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -42,6 +43,13 @@ void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::
 
 void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings) {
     if (!warnings.empty()) write_texts(json, "warnings", warnings);
+}
+
+void add_warning(std::string& reply, std::string_view warning) {
+    reply.resize(reply.rfind('}'));
+    reply += R"(,"warnings":[)";
+    append_json_string(reply, warning);
+    reply += "]}\n";
 }
 
 void append_ok(std::string& out, std::string_view id) { ApiReply(out, id, true).end(); }

@@ -10,6 +10,9 @@ namespace hearsay::host {
 
 using config::glob_matches;
 
+// Whether some text matches both patterns. Takes one size x other size steps.
+bool globs_overlap(std::string_view one, std::string_view other);
+
 // The topics one connection listens to.
 class TopicPatterns {
 public:

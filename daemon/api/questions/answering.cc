@@ -67,6 +67,12 @@ void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now)
         {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});
 }
 
+std::vector<std::string> Answering::patterns_of(const Recipient& program) const {
+    for (const auto& [listener, topics] : programs_)
+        if (listener == &program) return topics.texts();
+    return {};
+}
+
 std::vector<Recipient*> Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
     const bool is_internal = internal::is_service_topic(topic);

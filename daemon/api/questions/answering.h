@@ -51,6 +51,7 @@ public:
 
     // Without patterns it answers nothing any more.
     void listen(Recipient& program, TopicPatterns topics);
+    std::vector<std::string> patterns_of(const Recipient& program) const;
     void ask(Question question, Instant now);
     // By this host itself.
     void answer(const Question& question, std::string_view text) {

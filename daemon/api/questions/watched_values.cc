@@ -38,6 +38,12 @@ void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::
     for (const gossip::Value* value : told) told_[{value->host, value->key}] = told_of(*value);
 }
 
+std::vector<std::string> WatchedValues::subjects() const {
+    std::vector<std::string> subjects = wanted_.texts();
+    for (const auto& [place, told] : told_) subjects.push_back(place.second);
+    return subjects;
+}
+
 bool WatchedValues::tell(const NodeCommands& target, const NameOf& name_of, Recipient& reader) {
     const auto hand = [&](const gossip::Value& value) {
         const Names names = name_of(value.host);

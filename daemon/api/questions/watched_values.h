@@ -26,6 +26,8 @@ public:
 
     void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told);
     bool is_watching() const { return is_watching_; }
+    // Its patterns, and the keys of the values that it has been told of.
+    std::vector<std::string> subjects() const;
     // Tells what has changed since. False: not all of it, for want of room.
     bool tell(const NodeCommands& target, const NameOf& name_of, Recipient& reader);
 

@@ -89,6 +89,37 @@ TEST_CASE("who a directory server knows counts from its answer on, and nobody wa
     CHECK(may_publish(list, zoe));
 }
 
+TEST_CASE("a slow directory server takes no right away at a reload") {
+    config::Api api;
+    api.publishers = {"ann"};
+    const LocalRights former(api, kDaemon, kNames);
+    std::promise<std::optional<id_t>> answer;
+    const AccountNames slow{[&](const std::string& name) {
+                                return name == "ann"
+                                           ? Account([&] { return answer.get_future().get(); })
+                                           : Account(std::nullopt);
+                            },
+                            kNames.group};
+    const LocalRights renewed(api, kDaemon, slow, &former);
+    const Peer ann{1000, 1, {}};
+    CHECK(may_publish(renewed, ann));
+    answer.set_value(std::nullopt);
+    while (renewed.problems().empty()) std::this_thread::yield();
+    CHECK_FALSE(may_publish(renewed, ann));
+}
+
+TEST_CASE("a pattern is told of each denied table that it overlaps") {
+    config::Api api;
+    api.topics = {{"db/*", {"bob"}, {}}, {"caf?/key", {"bob"}, {}}};
+    const LocalRights rights(api, kDaemon, kNames);
+    const auto hidden = [&](std::string_view pattern) {
+        return rights.hidden_within({1000, 1, {}}, ApiRight::read, pattern).size();
+    };
+    for (const char* both : {"*", "*/key", "*y"}) CHECK(hidden(both) == 2);
+    for (const char* one : {"*/password", "d?/x", "café/*", "*é/key?*é"}) CHECK(hidden(one) == 1);
+    for (const char* none : {"news/*", "db", "??", "cafés/*"}) CHECK(hidden(none) == 0);
+}
+
 TEST_CASE("the system knows root by name") {
     const auto id_of = [](const Account& account) {
         account.wait_until(std::chrono::steady_clock::now() + std::chrono::seconds(30));

@@ -74,7 +74,9 @@ public:
         if (error) return *error;
         return std::string("hearsay-keeper1-key");
     }
-    std::optional<Refusal> recover_keeper(std::string_view) override { return call("recover"); }
+    std::optional<Refusal> recover_keeper(std::string_view, std::string_view) override {
+        return call("recover");
+    }
     std::optional<Refusal> import_keeper(std::string_view key) override {
         return call("import " + std::string(key));
     }
@@ -113,7 +115,7 @@ public:
     gossip::KeptReceipt receipt_of(const crypto::NodeId&) const override {
         return [](const gossip::KeptMessage&) { return false; };
     }
-    std::optional<Refusal> withdraw(const crypto::Uid&) override { return refusals::kNoSuchKept; }
+    std::optional<Refusal> withdraw(const crypto::Uid&) override { return call("withdraw"); }
     gossip::Snapshot expected_hosts() const override { return snapshot(); }
     std::vector<const gossip::Value*> values() const override {
         std::vector<const gossip::Value*> result;

@@ -78,6 +78,27 @@ TEST_CASE("a living namesake wins with a warning, unless it has renamed itself",
     CHECK(f.warnings.empty());
 }
 
+TEST_CASE("a role is revoked from the namesake that has it", "[names]") {
+    RecipientsFixture f;
+    const crypto::NodeId old = f.add_member("db1", "db1");
+    f.listed(old).roles = {"ops"};
+    f.forget(old);
+    f.listed(f.add_member("db1", "db1")).roles = {"db"};
+    const std::string revoke = R"({"op":"network.role","member":"db1","name":"ops","on":false})";
+    CHECK(f.as("root").ask(revoke)["member"] == crypto::to_text(old));
+}
+
+TEST_CASE("nothing is sealed by name for the key that a reinstalled host had", "[sealed]") {
+    RecipientsFixture f;
+    const crypto::NodeId old = f.add_member("db1", "db1");
+    f.forget(old);
+    f.add_member("db1", "laptop");
+    CHECK(f.sealed_for("db1") == crypto::to_text(old));
+    f.add_member("db1");
+    CHECK(f.sealed_for("db1") == "ambiguous_member");
+    CHECK(f.sealed_for(crypto::short_text(old)) == crypto::to_text(old));
+}
+
 TEST_CASE("a name that is the beginning of another host's key means that host", "[names]") {
     RecipientsFixture f;
     const crypto::NodeId real = f.add_member("db1");
@@ -85,6 +106,15 @@ TEST_CASE("a name that is the beginning of another host's key means that host", 
     f.add_member(crypto::short_text(real));
     CHECK(f.find(crypto::short_text(real), Use::kept) == crypto::to_text(real));
     CHECK(f.sealed_for(crypto::short_text(real)) == crypto::to_text(real));
+    std::string capitals = crypto::short_text(real);
+    for (char& c : capitals) c = static_cast<char>(std::toupper(c));
+    f.add_member(capitals);
+    CHECK(f.find(capitals, Use::kept) == crypto::to_text(real));
+    CHECK(f.sealed_for(capitals) == crypto::to_text(real));
+
+    f.listed(real).standing = gossip::Standing::out;
+    const Json banned = f.as("ann").ask(Json{{"op", "recipients"}, {"to", {capitals}}}.dump());
+    CHECK_THAT(banned["error"]["message"].get<std::string>(), Catch::Contains("network unban"));
 }
 
 TEST_CASE("a message is sealed only for keys, roles and names that the keeper signed", "[sealed]") {

@@ -220,6 +220,39 @@ TEST_CASE("values are listed and watched only by who may read them", "[rights]")
     CHECK(shown[0]["key"] == "service/web");
 }
 
+TEST_CASE("a reload ends the connections that wait for what it denies", "[rights]") {
+    AccountsFixture f;
+    f.as("root").ask(R"({"op":"set","key":"db/password","value":"v"})");
+    const std::pair<std::string, bool> rows[] = {
+        {R"({"op":"subscribe","topics":["news","db/*"]})", true},
+        {R"({"op":"answer","topics":["db/size"]})", true},
+        {R"({"op":"get","keys":["db/other"],"watch":true})", true},
+        {R"({"op":"get","watch":true})", true},  // or it would hear that the value is unset
+        {R"({"op":"subscribe","topics":["*"]})", false},
+        {R"({"op":"get","keys":["news"],"watch":true})", false}};
+    const auto& [request, ends] = rows[GENERATE(0, 1, 2, 3, 4, 5)];
+    CAPTURE(request);
+    auto& ann = f.as("ann");
+    auto& bob = f.as("bob");
+    ann.ask(request);
+    bob.ask(request);
+    f.api().topics = {{"db/*", {"bob"}, {}}};
+    f.hub.handle_reload();
+    CHECK(ann.conversation.is_finished() == ends);
+    CHECK(f.audit.size() == (ends ? 1 : 0));
+    CHECK_FALSE(bob.conversation.is_finished());
+}
+
+TEST_CASE("a reload stops a publish whose payload has yet to come", "[rights]") {
+    AccountsFixture f;
+    auto& ann = f.as("ann");
+    ann.ask(R"({"op":"publish","topic":"t","size":2})");
+    f.api().publishers = {"bob"};
+    f.hub.handle_reload();
+    CHECK(ann.refusal("x") == "forbidden");
+    CHECK(f.target.published.empty());
+}
+
 TEST_CASE("no other program takes the questions of hearsay's own services", "[rights]") {
     const auto [topic, user] =
         GENERATE(std::pair<std::string, std::string>("hearsay/run", "root"),
@@ -277,7 +310,8 @@ TEST_CASE("grants are suspended when a plain member changes a pinned network", "
     CHECK(is_trusted());
 
     f.target.calls.clear();
-    f.as("ann").ask(create);
+    CHECK_THAT(f.as("ann").ask(create)["warnings"][0].get<std::string>(),
+               Catch::Contains("network trust"));
     CHECK(f.target.calls == std::vector<std::string>{"trust ann", "create mine"});
     CHECK_THAT(f.audit.back(), Catch::EndsWith("grants=suspended result=ok"));
     f.as("root").ask(R"({"op":"network.pin"})");
@@ -351,6 +385,17 @@ TEST_CASE("a run is logged once for each host, and without its arguments", "[aud
                                    who + "share file=lab.img to=* result=ok",
                                    who + "share.remove file=lab.img to=" + db1 + " result=ok"});
     CHECK(f.target.published.at(1).letter->user == "ann");
+}
+
+TEST_CASE("no account fills the log by asking to withdraw", "[audit]") {
+    RightsFixture f;
+    auto& web = f.as(kWebUser);
+    for (const std::string message : {"000000", "ffffff"})
+        for (int i = 0; i < 7; ++i) web.ask(R"({"op":"withdraw","message":")" + message + "\"}");
+    CHECK(f.audit.size() == AuditTrail::kRefusalsMax);
+    CHECK(f.as("ann").refusal(R"({"op":"withdraw","message":"000000"})").empty());
+    CHECK_THAT(f.audit.back(), Catch::StartsWith("user=ann uid=1000 pid=4711 op=withdraw") &&
+                                   Catch::Contains("topic=hearsay/run"));
 }
 
 TEST_CASE("refusals are logged up to a limit for each operation, then counted", "[audit]") {
