@@ -10,11 +10,11 @@
 
 namespace hearsay::host {
 
+using Json = nlohmann::json;
+
 // A hub in a network, with several local accounts, an audit trail, and work on another thread that
 // is done when the test says so.
 struct AccountsFixture {
-    using Json = nlohmann::json;
-
     // One connection.
     struct Client {
         Client(ApiHub& hub, uid_t user) : conversation(hub, Peer{user, 50, {}, 4711}) {}
