@@ -440,7 +440,6 @@ void Runner::start(Rule& rule) {
         journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
     const auto run = std::make_shared<Run>(rule, event);
     rule.loop.begin(unix_ms(), event->is_echo);
-    rule.last = {unix_ms(), 0, "", event->topic, event->label, event->id, ""};
     os::Job job = job_for(rule.handler, *event);
     job.on_output = [this, run](std::string_view text) {
         run->output.take(text);
@@ -458,8 +457,8 @@ void Runner::end(Run& run, const os::JobEnd& how) {
     rule.loop.end(unix_ms());
     rule.is_running = false;
     ++rule.runs;
+    rule.last = {run.began_ms, 0, failure, run.event->topic, run.event->label, run.event->id, ""};
     rule.last.seconds = std::chrono::duration<double>(Clock::now() - run.began).count();
-    rule.last.ended = failure;
     rule.last.said = run.output.last_line();
     rule.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
     if (rule.last.killed_leftovers) os::log_warning(run.name + ": " + kLeftoversNote);

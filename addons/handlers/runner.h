@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "addons/handlers/authorizer.h"
+#include "addons/handlers/clock.h"
 #include "addons/handlers/folder.h"
 #include "addons/handlers/journal.h"
 #include "addons/handlers/orders.h"
@@ -77,6 +78,7 @@ private:
         std::string name;  // in the journal: an edit may give the rule another
         Output output;
         Clock::time_point began = Clock::now();
+        std::uint64_t began_ms = unix_ms();
         bool is_answered = false;
     };
 

@@ -289,6 +289,14 @@ class Processes(Case):
         self.pid("beta")
         self.assertNotIn("overlap", heir.output())
 
+    def test_a_handler_that_still_runs_has_not_ended_well(self):
+        job = self.start("handler", self.worker, "busy")
+        eventually(lambda: self.handler_status(job.name)["running"], "the handler to run")
+        self.assertIsNone(self.handler_status(job.name)["last"])
+        os.kill(self.pid("busy"), signal.SIGKILL)
+        last = eventually(lambda: self.handler_status(job.name)["last"], "the handler to end")
+        self.assertNotEqual(last["ended"], "well")
+
     def test_a_background_process_that_is_killed_is_reported(self):
         service, notice = self.service("handlers"), "background.*systemd-run|systemd-run.*background"
         for starter, (text, code, is_left) in itertools.product(("handler", "run"), (

@@ -110,10 +110,12 @@ class Links(Viewed):
         web.get("/healthz")
         time.sleep(10)
         self.assertEqual(len(crowd.questions), 1)  # nobody has looked
+        began = time.monotonic()
         for _ in range(5):
             web.state()
             time.sleep(1.1)
-        self.assertEqual(len(crowd.questions), 2)
+        pauses_passed = int((time.monotonic() - began) / 10)  # none, unless this machine is very busy
+        self.assertIn(len(crowd.questions), range(2, 3 + pauses_passed))
 
     def test_without_answers_the_page_has_all_else(self):
         a, _ = self.network_of("alpha", "beta")
