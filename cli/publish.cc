@@ -105,21 +105,18 @@ std::string publish_to_some(Client& client, const PublishOptions& options, const
                : client.publish_to(options.to, topic, payload, publish_options(options));
 }
 
-// A recipient that cannot open a sealed message is a failure. tell_reach() has named those that
-// are online, and all if it is kept.
+// A recipient that cannot open a sealed message is a failure. tell_reach() has named it.
 void check_recipients_reached(const Client& client, const PublishOptions& options,
                               const Recipients& recipients) {
     if (!options.is_sealed) return;
     std::vector<std::string> offline;
-    Reach unnamed;
     for (const Recipient& host : recipients)
-        if (host.is_offline && !is_to_be_kept(options))
-            (host.is_too_old ? unnamed.too_old : offline).push_back(host.label);
-    tell_too_old(unnamed);
+        if (host.is_offline && !host.is_too_old && !is_to_be_kept(options))
+            offline.push_back(host.label);
     if (!offline.empty())
         advise("hearsay: offline, and may miss it: " + some_of(offline) +
                "; --lifetime 7d keeps it for them\n");
-    if (!unnamed.too_old.empty() || !reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
+    if (!reach_of(client).too_old.empty()) throw Stop{kExitRefused, ""};
 }
 
 // A slow host delays messages and must not cost any, so these are offered again.

@@ -597,7 +597,8 @@ void Conversation::answer_if_complete(const ApiPublish& publish) {
     if (publish.kept && publish.refused == 0)
         publish.kept->write(reply.json());
     else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
-        write_meant(reply.json(), publish.meant);
+        write_meant(reply.json(), publish.meant,
+                    publish.kind == Kind::message && !publish.recipients.empty());
     if (publish.kind != Kind::answer && !publish.recipients.empty()) {
         reply.json().key("recipients").begin_array();
         for (const crypto::NodeId& id : publish.recipients) reply.json().text(crypto::to_text(id));

@@ -81,6 +81,8 @@ def old_recipient_is_named_when_offline(sender: FullHost, old: FullHost, secret:
     eventually(lambda: sender.call("recipients", to=[key])["recipients"][0]["away"], "the old host to be missed")
     done = sender.command("publish", "missed", secret, "--sealed", "--to", key)
     assert done.returncode == 1 and done.stderr.count("not sent to old") == 1, done
+    done = python(sender.build, sender, f"hearsay.Client().publish('missed', {secret!r}, to={key!r}, sealed=True)")
+    assert "TooOld" in done.stderr, done
 
 
 def upgraded_host_opens(new: Build, host: FullHost, secret: str) -> None:

@@ -123,13 +123,13 @@ void answer_recipients(const ApiCall& to) {
     });
 }
 
-void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts) {
+void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline) {
     const auto able = std::ranges::count_if(
         hosts, [](const MeantHost& host) { return host.reads_letters && !host.is_away(); });
     json.key("hosts").number(static_cast<std::uint64_t>(able));
     json.key("too_old").begin_array();
     for (const MeantHost& host : hosts)
-        if (!host.reads_letters && !host.is_away()) json.text(host.label);
+        if (!host.reads_letters && (names_offline || !host.is_away())) json.text(host.label);
     json.end_array();
 }
 

@@ -37,7 +37,8 @@ std::optional<ApiError> find_recipients(const KnownHosts& known,
                                         std::vector<MeantHost>& recipients);
 void answer_recipients(const ApiCall& to);
 
-// "hosts" and "too_old" of those who live, into an object that is open.
-void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts);
+// "hosts" and "too_old" of those who live, into an object that is open. `names_offline`: "too_old"
+// has offline hosts too.
+void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline);
 
 }  // namespace hearsay::host
