@@ -30,6 +30,14 @@ class Stores(Promises):
             set_clock(host.daemon, holds["time"] + 60 - int(time.time()))
             yield host.start(), holds
 
+    def neighbour_of(self, host, holds):
+        newcomer = self.enterContext(FullHost(this_tree(), host.folder.parent, "newcomer"))
+        self.daemons.append(newcomer.daemon)
+        newcomer.daemon.environment = host.daemon.environment
+        newcomer.start().call("network.join", token=holds["token"], seeds=[host.daemon.address()])
+        newcomer.wait_for(host, "alive")
+        return newcomer
+
     def assert_rows(self, rows, recorded):
         """Rows may have gained keys."""
         self.assertEqual([{key: row.get(key) for key in recorded[0]} for row in rows], recorded)
@@ -43,6 +51,7 @@ class Stores(Promises):
         for host, holds in self.opened():
             runs = holds["runs"]
             host.start_runs(*runs["from"])
+            self.neighbour_of(host, holds)  # a host that is alone cannot know whether the sender was banned
 
             def results(run_id, label):
                 done = host.command("run", "--json", "--results", run_id)
@@ -55,11 +64,7 @@ class Stores(Promises):
         for host, holds in self.opened():
             host.start_files()
             self.assert_rows(host.listed("files"), holds["files"])
-            newcomer = self.enterContext(FullHost(this_tree(), host.folder.parent, "newcomer"))
-            self.daemons.append(newcomer.daemon)
-            newcomer.daemon.environment = host.daemon.environment
-            newcomer.start().call("network.join", token=holds["token"], seeds=[host.daemon.address()])
-            newcomer.wait_for(host, "alive")
+            newcomer = self.neighbour_of(host, holds)
             newcomer.start_files()
             for name, text in holds["contents"].items():
                 eventually((newcomer.folder / "files" / name).exists, f"{name} to arrive")

@@ -24,6 +24,7 @@ const std::set<std::string> kExcused{
     "refused_no_role",         "refused_admission", "refused_bad_decision",
     "refused_values",           // nobody sets any here: board_test.cc
     "refused_kept",             // nobody keeps any here: kept_test.cc
+    "refused_sealed",           // nobody seals any here: sealed_test.cc
     "refused_want_rate",        // 50,000 chunks a second: hostile_test.cc
 };
 

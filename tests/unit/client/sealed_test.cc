@@ -81,6 +81,8 @@ TEST_CASE("whether an item is sealed, and its user, are known however it arrives
 TEST_CASE("a recipient that is too old to open a sealed message or question is a failure") {
     for (const std::string verb : {"publish", "ask"}) {
         const FakeDaemon daemon([&](FakeConnection& connection) {
+            if (verb == "publish")
+                connection.answer(connection.line(), R"("ok":true,"recipients":[])");
             connection.answer(
                 connection.line(),
                 R"("ok":true,"message":"u/0","question":"u/0","hosts":1,"too_old":["db2"])");
