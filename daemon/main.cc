@@ -76,7 +76,7 @@ void run(const config::Config& config, const std::string& config_file) {
     Node node(loop, config, config_file);
     Control control(
         loop, node, config, [&node](std::string_view text) { node.log().warning("api", text); },
-        [&node](std::string_view text) { node.log().audit(text); });
+        [&node](std::string_view text) { node.log().audit(text); }, config_file);
     Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
         node.log().warning(

@@ -121,7 +121,7 @@ void Connection::write_some() {
 
 struct Control::Parts {
     Parts(Loop& the_loop, NodeCommands& the_node, const config::Config& config, Warn the_warn,
-          Warn audit);
+          Warn audit, const std::string& config_file);
 
     void listen();
     void keep_file();
@@ -168,7 +168,7 @@ struct Control::Parts {
 };
 
 Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Config& config,
-                      Warn the_warn, Warn audit)
+                      Warn the_warn, Warn audit, const std::string& config_file)
     : loop(the_loop),
       node(the_node),
       warn(std::move(the_warn)),
@@ -176,7 +176,8 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       sealer(loop),
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
-                 [this](auto work) { return sealer.run(std::move(work)); }}),
+                 [this](auto work) { return sealer.run(std::move(work)); },
+                 SetupPlaces::of(config_file)}),
       places(config.api.clients, geteuid()),
       readers_file(loop, config.node.state_dir + "/readers"),
       file_timer(loop, [this] { keep_file(); }),
@@ -390,8 +391,9 @@ void Control::Parts::handle_room() {
 }
 
 Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn,
-                 Warn audit)
-    : parts_(std::make_unique<Parts>(loop, node, config, std::move(warn), std::move(audit))) {
+                 Warn audit, const std::string& config_file)
+    : parts_(std::make_unique<Parts>(loop, node, config, std::move(warn), std::move(audit),
+                                     config_file)) {
     node.on_delivery = [this](const gossip::Delivery& delivery) {
         if (parts_) parts_->hub.handle_delivery(delivery);
     };

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "config/settings/config.h"
@@ -24,7 +25,7 @@ public:
     // Takes the node's callbacks. Throws StartupError when the socket cannot be made. `warn` gets
     // what an operator should know though the daemon runs, `audit` the lines of the audit trail.
     Control(Loop& loop, NodeCommands& node, const config::Config& config, Warn warn,
-            Warn audit = nullptr);
+            Warn audit = nullptr, const std::string& config_file = {});
     ~Control();
     Control(const Control&) = delete;
     Control& operator=(const Control&) = delete;

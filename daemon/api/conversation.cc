@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/api/access/internal_names.h"
+#include "daemon/api/answers/health.h"
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/node/delivery_findings.h"
@@ -44,6 +45,7 @@ std::vector<std::string> subjects_of(const ApiRequest& request) {
     const ApiRight right = request.op->right;
     if (right == read || right == answer) return *request.topics;
     if (right == get) return request.keys.value_or(std::vector<std::string>());
+    if (right == report) return {*request.name};
     return {right == set ? *request.key : ""};
 }
 
@@ -109,6 +111,8 @@ ApiOperations Conversation::operations() {
         {"disconnect", administer, {"member"}, answer_disconnect},
         {"reload", administer, {}, answer_reload},
         {"leave", administer, {}, &Conversation::leave},
+
+        {"health.report", report, {"name"}, answer_health_report},
 
         {"network.show", inspect, {}, answer_network},
         {"network.rules", inspect, {}, answer_rules},

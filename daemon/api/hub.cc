@@ -51,7 +51,8 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
     : target_(target),
       environment_(std::move(environment)),
       access_(target.config().api, environment_.own_user, environment_.names,
-              {environment_.audit, environment_.user_name}) {}
+              {environment_.audit, environment_.user_name}),
+      components_(now().monotonic) {}
 
 void ApiHub::remove(Conversation& conversation) {
     asked_.remove(conversation);
@@ -138,7 +139,7 @@ ApiContext ApiHub::context() {
                 std::ranges::count(use.uncovered, pattern) == 0)
                 use.uncovered.push_back(pattern);
     }
-    return {target_, rates_, topics_, use, now().monotonic};
+    return {target_, rates_, topics_, use, now().monotonic, components_, environment_.places};
 }
 
 const std::string& ApiHub::why_slowed(bool is_refused) {

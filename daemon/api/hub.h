@@ -41,6 +41,7 @@ public:
         AuditTrail::NameOf user_name = nullptr;
         // Does the work on another thread, and what it returns in a later turn. False: it cannot.
         std::function<bool(std::function<Background::Finish()>)> run_aside = nullptr;
+        SetupPlaces places = {};
     };
 
     ApiHub(NodeCommands& target, Environment environment);
@@ -143,6 +144,7 @@ private:
     NodeCommands& target_;
     Environment environment_;
     LocalAccess access_;
+    Components components_;
     std::vector<Conversation*> conversations_;
     std::unordered_map<gossip::PublishTicket, Waiting> waiting_;
     // A request that is answered later.

@@ -36,7 +36,7 @@ bool is_needed_by_files(ApiRight right, std::string_view topic) {
     if (right == publish) return topic == internal::kWholeFileTopic;
     if (right == read || right == read_sealed || right == answer || right == get || right == set)
         return topic == internal::kFiles;
-    return right == pin;
+    return right == pin || (right == report && topic == "files");
 }
 
 // "service*" is the pattern by which the page asks for the first two.
@@ -103,6 +103,7 @@ Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view to
             return deny_reading(peer, right, topic);
         case ApiRight::administer:
         case ApiRight::pin:
+        case ApiRight::report:
             return unless(is_admitted(peer, administrators_), kByAdministrators);
         case ApiRight::keep:
             return deny_keeping(peer);

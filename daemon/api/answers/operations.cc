@@ -6,22 +6,13 @@
 #include "config/show.h"
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"
+#include "daemon/api/answers/health.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
-#include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
 namespace {
-
-std::vector<Finding> findings_of(const ApiCall& to, const NodeFacts& facts) {
-    std::vector<Finding> findings = find_problems(facts, to.context.target.config());
-    if (to.context.use.crowd) findings.push_back(*to.context.use.crowd);
-    if (!to.context.use.uncovered.empty())
-        findings.insert(std::ranges::find(findings, Severity::notice, &Finding::severity),
-                        uncovered_finding(to.context.use.uncovered));
-    return findings;
-}
 
 // With the token, where the sender is to hand it on.
 void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
@@ -75,7 +66,9 @@ void answer_status(const ApiCall& to) {
         for (const auto& host : facts.keeping.hosts)
             if (host.is_keeper) json.text(host.name);
         json.end_array();
-        write_health(json, findings_of(to, facts));
+        const auto components = component_states(to.context);
+        write_components(json, components);
+        write_health(json, all_findings(to.context, facts, components));
     });
 }
 
@@ -83,7 +76,7 @@ void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = to.context.target.facts();
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
-        write_findings(json, findings_of(to, facts));
+        write_findings(json, all_findings(to.context, facts, component_states(to.context)));
     });
 }
 

@@ -8,6 +8,7 @@
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/request.h"
 #include "daemon/api/lines/topics.h"
+#include "daemon/health/components.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {
@@ -19,6 +20,8 @@ struct ApiContext {
     const RecentTopics& topics;
     ApiUse use;
     Instant now;
+    Components& components;
+    const SetupPlaces& places;
 };
 
 // One request being answered: its rights and needed keys have been checked, its reply goes to

@@ -37,6 +37,7 @@ enum class ApiRight {
     keep,        // secrets and the keeper key, and in which network this host is
     pin,         // bind the grants of this host to its network
     trust,       // move them to another
+    report,      // the health of a component
 };
 
 // All there is to know of one operation: a row of Conversation::operations().
@@ -94,6 +95,7 @@ struct ApiRequest {
     std::optional<std::string> value;
     std::optional<std::vector<std::string>> to;
     std::optional<std::vector<std::string>> keys;
+    std::optional<std::vector<std::string>> problems;
 
     bool operator==(const ApiRequest&) const = default;
 };
@@ -144,6 +146,7 @@ inline constexpr ApiKey kApiKeys[] = {
     {"keys", &ApiRequest::keys},
     {"payloads", &ApiRequest::payloads},
     {"brief", &ApiRequest::brief},
+    {"problems", &ApiRequest::problems},
 };
 
 // Why a line is refused. `code` is one of docs/API.md.

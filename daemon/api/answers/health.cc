@@ -1,0 +1,58 @@
+#include "daemon/api/answers/health.h"
+
+#include <algorithm>
+
+#include "daemon/node/delivery_findings.h"
+
+namespace hearsay::host {
+
+void answer_health_report(const ApiCall& to) {
+    const ApiRequest& request = to.request;
+    Components::Report report{request.key.value_or(""),
+                              request.problems.value_or(std::vector<std::string>()), !request.on,
+                              request.failed};
+    if (!to.context.components.take(*request.name, std::move(report), to.context.now))
+        return to.refuse({"bad_request", R"("name" is "handlers", "files" or "services")"});
+    to.done(std::nullopt);
+}
+
+std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
+                                  const std::vector<Components::State>& components) {
+    std::vector<Finding> findings = find_problems(facts, context.target.config());
+    const auto add = [&](Finding finding) {
+        const auto place = std::ranges::find_if(
+            findings, [&](const Finding& other) { return other.severity > finding.severity; });
+        findings.insert(place, std::move(finding));
+    };
+    if (!context.use.uncovered.empty()) add(uncovered_finding(context.use.uncovered));
+    for (Finding& finding : component_findings(components)) add(std::move(finding));
+    if (context.use.crowd) findings.push_back(*context.use.crowd);
+    return findings;
+}
+
+std::vector<Components::State> component_states(const ApiContext& context) {
+    return context.components.states(
+        [&](std::string_view name) {
+            return look_at_component(name, context.places, context.target.config());
+        },
+        context.now);
+}
+
+void write_components(JsonWriter& json, const std::vector<Components::State>& components) {
+    json.key("components").begin_array();
+    for (const Components::State& component : components) {
+        json.begin_object().key("name").text(component.name).key("state").text(component.state);
+        json.key("problems").begin_array();
+        for (const Components::Problem& problem : component.problems)
+            json.begin_object()
+                .key("code")
+                .text(problem.code)
+                .key("text")
+                .text(problem.text)
+                .end_object();
+        json.end_array().end_object();
+    }
+    json.end_array();
+}
+
+}  // namespace hearsay::host

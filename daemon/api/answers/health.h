@@ -1,0 +1,15 @@
+#pragma once
+
+#include "daemon/api/answers/operations.h"
+
+namespace hearsay::host {
+
+void answer_health_report(const ApiCall& to);
+// Everything that is wrong on this host, the gravest first.
+std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
+                                  const std::vector<Components::State>& components);
+std::vector<Components::State> component_states(const ApiContext& context);
+// "components", into an object that is open.
+void write_components(JsonWriter& json, const std::vector<Components::State>& components);
+
+}  // namespace hearsay::host
