@@ -1,17 +1,25 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-// What `hearsay run` and the hosts that run it say to each other: docs/API.md, "run". Each payload
-// is a line of JSON and then bytes, so that words and outputs need be no text.
+// What `hearsay run` and the hosts that run it say to each other: docs/RUN-PROTOCOL.md. Each
+// payload is a line of JSON and then bytes, so that words and outputs need be no text.
 namespace hearsay::client {
 
 inline constexpr const char* kRunTopic = "hearsay/run";
 inline constexpr const char* kRanTopic = "hearsay/ran/";  // and the id
+// After kRanTopic and the id: the kept message that cancels a queued order for its recipients.
+inline constexpr const char* kCancelSuffix = "/stop";
+
+inline constexpr std::size_t kRunQuestionMax = std::size_t{1} << 20;    // any question's limit
+inline constexpr std::size_t kRunKeptOrderMax = std::size_t{64} << 10;  // any kept message's
+inline constexpr std::size_t kRunReadMax = std::size_t{256} << 10;      // of output in one answer
+inline constexpr std::size_t kRunKeyPrefixMin = 16;                     // of a key in `offsets`
 
 // Lower-case hex digits, and "/N" if it is that of a message.
 bool is_run_id(std::string_view id);
@@ -19,15 +27,60 @@ bool is_run_id(std::string_view id);
 // Of `payload_base64` in the daemon's list of kept messages, where reports wait.
 std::string bytes_of_base64(std::string_view text);
 
+// Whether an order may set this variable: a name as in a shell, and none of HEARSAY_*.
+bool is_run_variable(std::string_view name);
+
+// Positions in a command's standard output and standard error, or counts of their bytes.
+struct RunOffsets {
+    std::uint64_t out = 0;
+    std::uint64_t err = 0;
+
+    bool operator==(const RunOffsets&) const = default;
+};
+
+// Preconditions of text(): every string but `words`, `script` and `input` is UTF-8, and no word has
+// a NUL.
 struct RunOrder {
-    std::string step;             // "look", "start", "wait", "stop"
+    std::string step;             // "look", "start", "exec", "wait", "read", "stop"
     std::string id;               // "" in a message, whose own it has
     std::uint64_t timeout_s = 0;  // 0: the host's
     std::vector<std::string> words = {};
 
+    // Only with "exec", which older handlers refuse. They would run "start" without these.
+    std::string input = {};
+    std::string script = {};  // runs in place of words[0], which is then only its name
+    std::string directory = {};
+    std::map<std::string, std::string> environment = {};
+
+    // Hints, which older handlers ignore.
+    bool is_live = false;      // keep the output for "read"
+    bool reboots = false;      // after it, start nothing until the host has rebooted
+    bool is_recorded = false;  // the sender's daemon stores the reports as they arrive
+    std::map<std::string, std::string> hosts = {};  // promised ones: label by key
+
+    // For "read": what the asker has, by key or its first kRunKeyPrefixMin characters.
+    std::map<std::string, RunOffsets> offsets = {};
+    std::uint64_t read_max = 0;  // bytes in one answer; 0: kRunReadMax
+
+    bool starts() const { return step == "start" || step == "exec"; }
+    bool needs_exec() const {
+        return !input.empty() || !script.empty() || !directory.empty() || !environment.empty();
+    }
+    RunOffsets offsets_of(std::string_view key) const;
+
     std::string text() const;
     static std::optional<RunOrder> read(std::string_view text);
     bool operator==(const RunOrder&) const = default;
+};
+
+// A piece of live output.
+struct RunChunk {
+    RunOffsets at = {};  // of its first bytes; beyond those asked for if output was dropped
+    std::string out = {};
+    std::string err = {};
+
+    RunOffsets end() const { return {at.out + out.size(), at.err + err.size()}; }
+    bool operator==(const RunChunk&) const = default;
 };
 
 struct RunReport {
@@ -35,7 +88,19 @@ struct RunReport {
     std::string why = {};
     int exit_code = -1;
     std::string user = {};
-    std::string output = {};
+    std::string output = {};  // empty if there is a `chunk`
+
+    // Older handlers send none of these.
+    std::string cause = {};                  // `why` for programs
+    std::vector<std::string> features = {};  // "exec", "read", "cancel", "reboot"
+    std::string boot = {};                   // the host's boot id now
+    std::string began_boot = {};             // and when the command started
+    std::optional<std::uint64_t> size = {};  // of all that it printed
+    std::uint64_t capped_timeout_s = 0;      // the host's limit, if the order asked for more
+    bool is_receipt = false;                 // a kept report whose output has been dropped
+    std::optional<RunChunk> chunk = {};
+
+    bool has_feature(std::string_view name) const;
 
     std::string text() const;
     static std::optional<RunReport> read(std::string_view text);

@@ -19,7 +19,8 @@ void check_order(std::string_view text) {
     INSIST(RunOrder::read(order->text()) == order);
     // No argument is cut off, dropped or invented.
     INSIST(body_of(order->text()) == body_of(text));
-    INSIST(order->step != "start" || !order->words.empty());
+    INSIST(!order->starts() || !order->words.empty());
+    INSIST(order->step == "exec" || !order->needs_exec());
     // The id becomes part of a topic and of a line in the journal.
     INSIST(order->id.size() <= 40 && order->id.find_first_of(". *\n") == std::string::npos);
 }
@@ -28,7 +29,7 @@ void check_report(std::string_view text) {
     const auto report = RunReport::read(text);
     if (!report) return;
     INSIST(RunReport::read(report->text()) == report);
-    INSIST(report->output == body_of(text));
+    INSIST(body_of(report->text()) == body_of(text));
     INSIST(report->exit_code >= -1 && report->exit_code <= 255);
     INSIST(is_utf8(report->why) && is_utf8(report->user));
 }
