@@ -1,0 +1,1 @@
+hearsay_test(files_tests LABEL unit LINK hearsay_files)
