@@ -9,11 +9,16 @@
 
 namespace hearsay::files {
 
+bool SystemError::is_shortage() const {
+    return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS ||
+           error == EAGAIN || error == EINTR;
+}
+
 void fail(const std::string& what) { fail(what, errno); }
 
 void fail(const std::string& what, int error) {
-    if (error == ENOSPC) throw Trouble("the disk is full");
-    throw Trouble(what + ": " + std::generic_category().message(error));
+    if (error == ENOSPC) throw SystemError("the disk is full", error);
+    throw SystemError(what + ": " + std::generic_category().message(error), error);
 }
 
 FileDescriptor open_file(const std::string& path, int flags, unsigned mode) {
@@ -25,6 +30,7 @@ FileDescriptor open_file(const std::string& path, int flags, unsigned mode) {
 void read_at(const FileDescriptor& file, std::uint64_t offset, MutableBytes into) {
     while (!into.empty()) {
         const ssize_t got = pread(file.get(), into.data(), into.size(), static_cast<off_t>(offset));
+        if (got < 0 && errno == EINTR) continue;
         if (got < 0) fail("cannot read");
         if (got == 0) throw Trouble("a file is shorter than it was");
         offset += static_cast<std::size_t>(got);
@@ -36,10 +42,15 @@ void write_at(const FileDescriptor& file, std::uint64_t offset, ByteView bytes) 
     while (!bytes.empty()) {
         const ssize_t put =
             pwrite(file.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
-        if (put <= 0) fail("cannot write");
+        if (put < 0 && errno == EINTR) continue;
+        if (put <= 0) fail("cannot write", put < 0 ? errno : EIO);
         offset += static_cast<std::size_t>(put);
         bytes = bytes.subspan(static_cast<std::size_t>(put));
     }
+}
+
+void close_written(FileDescriptor file) {
+    if (file.is_open() && close(file.release()) != 0 && errno != EINTR) fail("cannot write");
 }
 
 void move_path(const std::string& from, const std::string& to) {
@@ -47,7 +58,12 @@ void move_path(const std::string& from, const std::string& to) {
 }
 
 void make_durable(const std::string& path) {
-    if (fsync(open_file(path, O_RDONLY).get()) != 0) fail("cannot write " + path);
+    const FileDescriptor file = open_file(path, O_RDONLY);
+    if (fsync(file.get()) == 0) return;
+    const int error = errno;
+    // Linux marks the pages clean all the same: a later check has to read the disk, not the cache.
+    posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+    fail("cannot write " + path, error);
 }
 
 bool is_there(const std::string& path) {

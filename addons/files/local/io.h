@@ -20,7 +20,16 @@ struct Trouble : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-// Throws `what` with the words for errno behind it.
+// A system call has failed.
+struct SystemError : Trouble {
+    SystemError(const std::string& what, int number) : Trouble(what), error(number) {}
+    // Of descriptors or memory: it says nothing about the file, and may work later.
+    bool is_shortage() const;
+
+    int error;
+};
+
+// Throws SystemError: `what` with the words for errno behind it.
 [[noreturn]] void fail(const std::string& what);
 [[noreturn]] void fail(const std::string& what, int error);
 
@@ -28,9 +37,12 @@ struct Trouble : std::runtime_error {
 FileDescriptor open_file(const std::string& path, int flags, unsigned mode = 0644);
 void read_at(const FileDescriptor& file, std::uint64_t offset, MutableBytes into);
 void write_at(const FileDescriptor& file, std::uint64_t offset, ByteView bytes);
+// Of a file that was written: NFS reports a full disk or quota only here.
+void close_written(FileDescriptor file);
 void move_path(const std::string& from, const std::string& to);
 // A file's bytes or a folder's names outlast a loss of power.
 void make_durable(const std::string& path);
+// Also true if that cannot be told.
 bool is_there(const std::string& path);
 
 bool is_zeros(ByteView bytes);

@@ -35,6 +35,11 @@ public:
     Line(FileDescriptor socket, std::chrono::seconds patience);
 
     void send(ByteView parcel);
+    // A parcel of `head` and `size` bytes of `file`, which the kernel hands over without a copy:
+    // the other side gets them as they are when it reads them.
+    void send(ByteView head, const FileDescriptor& file, std::uint64_t offset, std::size_t size);
+    // Until the other side has read all that was sent.
+    void drain();
     // Good until the next call.
     ByteView receive(std::size_t size_max = 16 << 20);
 
@@ -43,6 +48,7 @@ private:
     void read(std::size_t size);
 
     FileDescriptor socket_;
+    std::chrono::seconds patience_;
     Bytes received_;
 };
 

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <cerrno>
 #include <climits>
@@ -15,13 +16,16 @@ std::vector<std::string> sorted_names_in(const std::string& folder) {
     DIR* const names = opendir(folder.c_str());
     if (names == nullptr) fail("cannot read " + folder);
     std::vector<std::string> sorted;
-    errno = 0;
-    while (const dirent* const each = readdir(names))
+    while (true) {
+        errno = 0;
+        const dirent* const each = readdir(names);
+        if (each == nullptr) break;
         if (const std::string_view name = each->d_name; name != "." && name != "..")
             sorted.emplace_back(name);
-    const bool has_failed = errno != 0;
+    }
+    const int error = errno;
     closedir(names);
-    if (has_failed) fail("cannot read " + folder);
+    if (error != 0) fail("cannot read " + folder, error);
     std::sort(sorted.begin(), sorted.end());
     return sorted;
 }
@@ -40,12 +44,34 @@ Entry entry_for(const std::string& top, const std::string& path, const struct st
     return {Entry::Kind::link, 0, path, std::string(target, static_cast<std::size_t>(size))};
 }
 
-// Holes and blocks of zeros are left out.
+// The kernel makes up the content of files in /proc and /sys, and reports a size of 0 or 4,096.
+void require_true_size(const FileDescriptor& file, const std::string& path, std::uint64_t size) {
+    std::array<std::uint8_t, 2> end{};
+    const ssize_t expected = size == 0 ? 0 : 1;
+    const ssize_t got =
+        pread(file.get(), end.data(), end.size(), static_cast<off_t>(size) - expected);
+    if (got < 0) fail("cannot read " + path);
+    if (got != expected)
+        throw Trouble(path + " does not have the " + std::to_string(size) +
+                      " bytes that its size says, like files in /proc and /sys: share a copy made "
+                      "with cat");
+}
+
+// A lock file of another user, say: on a real disk there is nothing to read in it.
+bool is_closed_and_empty(const std::string& path, std::uint64_t size) {
+    struct statvfs disk {};
+    return size == 0 && access(path.c_str(), R_OK) != 0 && errno == EACCES &&
+           statvfs(path.c_str(), &disk) == 0 && disk.f_blocks != 0;
+}
+
+// Holes are left out.
 void send_bytes(Line& line, const std::string& path, std::uint64_t size,
                 const std::function<void(std::uint64_t)>& tell) {
+    if (is_closed_and_empty(path, size)) return;
     const FileDescriptor file = open_file(path, O_RDONLY);
-    Bytes parcel;
+    require_true_size(file, path, size);
     for (std::uint64_t offset = 0; offset < size; offset += Line::kBytesMax) {
+        // After any other error the holes are read as zeros.
         const off_t data = lseek(file.get(), static_cast<off_t>(offset), SEEK_DATA);
         if (data < 0 && errno == ENXIO) return;
         if (data > 0) offset = std::min(size, static_cast<std::uint64_t>(data));
@@ -53,10 +79,11 @@ void send_bytes(Line& line, const std::string& path, std::uint64_t size,
             static_cast<std::size_t>(std::min<std::uint64_t>(Line::kBytesMax, size - offset));
         Bytes head{Line::kBytes};
         ByteWriter(head).u64(offset);
-        parcel.resize(head.size() + count);
-        std::copy(head.begin(), head.end(), parcel.begin());
-        read_at(file, offset, MutableBytes(parcel).last(count));
-        if (!is_zeros(ByteView(parcel).last(count))) line.send(parcel);
+        try {
+            line.send(head, file, offset, count);
+        } catch (const SystemError& error) {
+            throw Trouble(path + ": " + error.what());
+        }
         tell(offset + count);
     }
 }
@@ -80,11 +107,12 @@ void Original::send(Line& line, const std::function<void(std::uint64_t)>& tell) 
             Bytes parcel{Line::kEntry};
             entry.write(parcel);
             line.send(parcel);
-            if (entry.size == 0) return;
+            if (!entry.has_bytes()) return;
             send_bytes(line, top_ + entry.path, entry.size,
                        [&](std::uint64_t offset) { tell(done + offset); });
             done += entry.size;
         });
+        line.drain();  // until then a write to the original would still reach the copy
     } catch (const Trouble&) {
         refuse_if_changed();  // the better explanation
         throw;

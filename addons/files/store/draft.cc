@@ -8,12 +8,13 @@ Draft::Draft(Places places)
     : places_(std::move(places)),
       index_(open_file(places_.index(), O_RDWR | O_CREAT)),
       listing_(open_file(places_.work + "/listing", O_RDWR | O_CREAT)) {
-    unlink((places_.work + "/listing").c_str());
+    if (unlink((places_.work + "/listing").c_str()) != 0) fail("cannot write in " + places_.work);
 }
 
 void Draft::add(const Entry& entry) {
     file_begin_ = check_.size();
     check_.add(entry);
+    close_written(std::move(file_));
     file_ = create_entry(places_.part(), entry, places_.is_private);
     Bytes written;
     entry.write(written);
@@ -27,12 +28,13 @@ void Draft::add(std::uint64_t offset, ByteView bytes) {
     if (offset > kSharedSizeMax || begin < shape_.size + begun_.size() ||
         begin + bytes.size() > check_.size())
         throw Trouble("bytes came that have no place");
-    write_at(file_, offset, bytes);
+    if (!is_zeros(bytes)) write_at(file_, offset, bytes);
     cut_zeros_until(begin);
     cut(bytes);
 }
 
 Shape Draft::finish() {
+    close_written(std::move(file_));
     cut_zeros_until(check_.size());
     if (!begun_.empty()) note_piece(hash_of(begun_), begun_.size());
     if (!shape_.is_possible()) throw Trouble("its list of files is too long: pack it with tar");
@@ -45,15 +47,21 @@ Shape Draft::finish() {
     for (Piece piece = 1; piece < shape_.first_of_content(); ++piece)
         write_at(index_, shape_.offset_of_hash(piece), hash_of_piece(piece).view());
     shape_.root = hash_of_piece(0);
+    close_written(std::move(index_));
     return shape_;
 }
 
 void Draft::cut(ByteView bytes) {
     while (!bytes.empty()) {
         const std::size_t taken = std::min(bytes.size(), kPieceSize - begun_.size());
-        begun_.insert(begun_.end(), bytes.data(), bytes.data() + taken);
+        if (taken == kPieceSize) {
+            note_piece(is_zeros(bytes.first(taken)) ? hash_of_zeros() : hash_of(bytes.first(taken)),
+                       kPieceSize);
+        } else {
+            begun_.insert(begun_.end(), bytes.data(), bytes.data() + taken);
+            if (begun_.size() == kPieceSize) note_piece(hash_of(begun_), kPieceSize);
+        }
         bytes = bytes.subspan(taken);
-        if (begun_.size() == kPieceSize) note_piece(hash_of(begun_), kPieceSize);
     }
 }
 
