@@ -9,10 +9,27 @@
 #include "config/text/duration.h"
 
 namespace hearsay::files {
+namespace {
+
+// False if the disk is at fault. A shortage says nothing about the disk, and is thrown on.
+bool disk_does(const std::function<void()>& work) try {
+    work();
+    return true;
+} catch (const SystemError& error) {
+    if (error.is_shortage()) throw;
+    return false;
+} catch (const Trouble&) {
+    return false;
+}
+
+}  // namespace
 
 void need_disk(const std::string& folder, std::uint64_t size) {
     struct statvfs disk {};
-    if (statvfs(folder.c_str(), &disk) != 0 || disk.f_blocks == 0 || size == 0) return;
+    if (size == 0) return;
+    if (statvfs(folder.c_str(), &disk) != 0 && errno != ENOSYS)
+        fail("cannot tell the free space in " + folder);
+    if (disk.f_blocks == 0) return;  // this file system does not say
     // The daemon's kept messages may take 64 MiB, mostly of the same disk.
     const auto spared = std::min<std::uint64_t>(128 << 20, disk.f_blocks * disk.f_frsize / 20);
     const std::uint64_t left = disk.f_bavail * disk.f_frsize;
@@ -67,8 +84,37 @@ bool Pieces::read(Piece piece, Bytes& into) {
 
 bool Pieces::check(Piece piece) {
     Bytes bytes;
-    if (read(piece, bytes) && hash_of(bytes) != hash_for(piece)) is_damaged_ = true;
+    Hash expected;
+    if (read(piece, bytes) &&
+        (!disk_does([&] { expected = hash_for(piece); }) || hash_of(bytes) != expected))
+        is_damaged_ = true;
     return !is_damaged_;
+}
+
+bool Pieces::peek(Section section, std::uint64_t offset, MutableBytes into) {
+    const std::shared_lock lock(top_mutex_);
+    // Checked after reading: by then a sealed file may have taken the name.
+    return disk_does([&] { read_section(top_, section, offset, into); }) && !is_abandoned_;
+}
+
+bool Pieces::is_hole(Piece piece) const {
+    Hash hash;
+    return disk_does([&] { hash = hash_for(piece); }) && hash == hash_of_zeros();
+}
+
+std::vector<Chunk> Pieces::chunks_of(Piece piece, ByteView bytes) {
+    const Section section = section_of(piece);
+    std::vector<std::size_t> lengths{bytes.size()};
+    if (section == Section::content &&
+        !disk_does([&] { lengths = tree().file_lengths(shape_.offset_of(piece), bytes.size()); }))
+        return {};
+    std::vector<Chunk> chunks;
+    for (const std::size_t length : lengths) {
+        cut_into_chunks(bytes.first(length), section, chunks);
+        if (chunks.size() > kChunksMax) return {};
+        bytes = bytes.subspan(length);
+    }
+    return chunks;
 }
 
 Piece Pieces::prepare() {
@@ -88,12 +134,27 @@ Piece Pieces::prepare() {
 
 bool Pieces::add(Piece piece, ByteView bytes) {
     if (hash_of(bytes) != hash_for(piece)) return false;
-    if (piece < shape_.first_of_content())
-        write_at(open_file(places_.index(), O_WRONLY | O_CREAT), shape_.offset_of(piece), bytes);
-    else
+    if (piece < shape_.first_of_content()) {
+        FileDescriptor index = open_file(places_.index(), O_WRONLY | O_CREAT);
+        write_at(index, shape_.offset_of(piece), bytes);
+        close_written(std::move(index));
+    } else {
         tree().write(places_.part(), shape_.offset_of(piece), bytes);
+    }
     note(piece);
     return true;
+}
+
+void Pieces::set_older(std::weak_ptr<Pieces> older) {
+    const std::lock_guard lock(mutex_);
+    older_ = std::move(older);
+}
+
+std::shared_ptr<Pieces> Pieces::older() const {
+    std::unique_lock lock(mutex_);
+    const std::shared_ptr<Pieces> older = older_.lock();
+    lock.unlock();
+    return may_reuse_ && older && older->is_whole() && !older->is_abandoned() ? older : nullptr;
 }
 
 std::string Pieces::top() const {
@@ -101,34 +162,52 @@ std::string Pieces::top() const {
     return top_;
 }
 
-void Pieces::flush() {
+void Pieces::flush() try {
     const std::shared_lock lock(top_mutex_);
-    const FileDescriptor part = open_file(top_, O_RDONLY);
-    // One call for a folder, where one for each of 100,000 files would take minutes.
-    if ((shape_.entries == 1 ? fsync(part.get()) : syncfs(part.get())) != 0) {
-        is_damaged_ = true;  // a second call would succeed, and mean nothing
-        fail("cannot write");
-    }
+    // One call for a folder, where one for each of 100,000 files would take minutes. But syncfs
+    // reports the errors of all files on that disk, so only fsync can tell whether they are ours.
+    if (shape_.entries == 1)
+        make_durable(top_);
+    else if (syncfs(open_file(top_, O_RDONLY).get()) != 0)
+        tree().sync(top_);
     make_durable(places_.index());
+} catch (const SystemError& error) {
+    if (!error.is_shortage()) is_damaged_ = true;  // a second call would succeed, and mean nothing
+    throw;
 }
 
 void Pieces::land() {
     const std::unique_lock lock(top_mutex_);
     // By way of "earlier": after a crash no older version may be taken for a part of this one.
     const std::string earlier = places_.earlier();
-    if (top_ == places_.name) return;
-    if (top_ != earlier) move_path(top_, earlier);
-    top_ = earlier;
-    if (renameat2(AT_FDCWD, earlier.c_str(), AT_FDCWD, places_.name.c_str(), RENAME_EXCHANGE) !=
-            0 &&
-        std::rename(earlier.c_str(), places_.name.c_str()) != 0) {
-        // NFS exchanges nothing: there the name of a folder is missing for a moment.
-        const std::string aside = earlier + ".aside";
-        if (is_there(places_.name)) move_path(places_.name, aside);
-        move_path(earlier, places_.name);
-        std::rename(aside.c_str(), earlier.c_str());
+    if (top_ != places_.name) {
+        if (top_ != earlier) move_path(top_, earlier);
+        top_ = earlier;
+        replace_name();
+        top_ = places_.name;
     }
-    top_ = places_.name;
+    if (is_there(places_.aside())) move_path(places_.aside(), earlier);
+}
+
+void Pieces::require_wanted() const {
+    if (is_abandoned_) throw Trouble("it is wanted no more");
+}
+
+void Pieces::replace_name() {
+    const std::string earlier = places_.earlier();
+    const std::string& name = places_.name;
+    if (renameat2(AT_FDCWD, earlier.c_str(), AT_FDCWD, name.c_str(), RENAME_EXCHANGE) == 0) return;
+    if (errno != ENOENT && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
+        fail("cannot replace " + name);
+    if (std::rename(earlier.c_str(), name.c_str()) == 0) return;
+    if (errno != ENOTEMPTY && errno != EEXIST && errno != EISDIR && errno != ENOTDIR)
+        fail("cannot replace " + name);
+    // NFS exchanges nothing: there the name of a folder is missing for a moment.
+    move_path(name, places_.aside());
+    if (std::rename(earlier.c_str(), name.c_str()) == 0) return;
+    const int error = errno;
+    move_path(places_.aside(), name);
+    fail("cannot replace " + name, error);
 }
 
 const Tree& Pieces::tree() {
@@ -144,15 +223,21 @@ Hash Pieces::hash_for(Piece piece) const {
     return hash;
 }
 
-bool Pieces::read_below(const std::string& top, Piece piece, Bytes& into) try {
+bool Pieces::read_below(const std::string& top, Piece piece, Bytes& into) {
     into.resize(shape_.size_of(piece));
-    if (piece < shape_.first_of_content())
-        read_at(open_file(places_.index(), O_RDONLY), shape_.offset_of(piece), into);
+    return disk_does([&] { read_section(top, section_of(piece), shape_.offset_of(piece), into); });
+}
+
+void Pieces::read_section(const std::string& top, Section section, std::uint64_t offset,
+                          MutableBytes into) {
+    if (section == Section::index)
+        read_at(open_file(places_.index(), O_RDONLY), offset, into);
     else
-        tree().read(top, shape_.offset_of(piece), into);
-    return true;
-} catch (const Trouble&) {
-    return false;
+        tree().read(top, offset, into);
+}
+
+Section Pieces::section_of(Piece piece) const {
+    return piece < shape_.first_of_content() ? Section::index : Section::content;
 }
 
 void Pieces::note(Piece piece) {
@@ -199,7 +284,7 @@ void Pieces::note_zeros() {
 void Pieces::take_from(const std::string& top, Piece end) {
     Bytes bytes;
     for (Piece piece = next_missing(); piece < end; piece = next_missing(piece + 1)) {
-        if (is_abandoned_) throw Trouble("it is wanted no more");
+        require_wanted();
         if (!read_below(top, piece, bytes)) continue;
         if (bytes.size() == kPieceSize && is_zeros(bytes)) continue;  // has not come yet
         if (top != places_.part())

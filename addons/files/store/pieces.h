@@ -2,10 +2,12 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <shared_mutex>
 
+#include "addons/files/store/chunks.h"
 #include "addons/files/store/tree.h"
 
 namespace hearsay::files {
@@ -19,6 +21,7 @@ struct Places {
     std::string index() const { return work + "/index"; }
     std::string part() const { return work + "/part"; }        // the content until it lands
     std::string earlier() const { return work + "/earlier"; }  // what is only good to take from
+    std::string aside() const { return work + "/earlier.aside"; }  // the same, on its way there
     std::string record() const { return work + "/record"; }
 };
 
@@ -28,7 +31,8 @@ void need_disk(const std::string& folder, std::uint64_t size);
 // The pieces of one share on this disk. One thread adds to them, any number read.
 //
 // Which ones are here is never written down but found by their hashes: after a loss of power
-// nothing is believed that is not so. Holds no descriptor between calls.
+// nothing is believed that is not so. Holds no descriptor between calls. A shortage of descriptors
+// or memory is never taken for damage: the call throws SystemError.
 class Pieces {
 public:
     enum class Found { nothing, in_part, under_name };
@@ -47,7 +51,14 @@ public:
     bool read(Piece piece, Bytes& into);
     // The same if it is not what it was.
     bool check(Piece piece);
+    void mark_damaged() { is_damaged_ = true; }
     bool is_damaged() const { return is_damaged_; }
+    // Unverified, for a newer version; offsets as in Shape. False is no sign of damage.
+    bool peek(Section section, std::uint64_t offset, MutableBytes into);
+    // Whether it is a full piece of zeros.
+    bool is_hole(Piece piece) const;
+    // Of a piece with these bytes; no chunk spans two files. None if they exceed kChunksMax.
+    std::vector<Chunk> chunks_of(Piece piece, ByteView bytes);
 
     // Makes ready for the missing pieces that can be proved next, and takes those that this disk
     // has somewhere. Returns where they end.
@@ -56,6 +67,10 @@ public:
     bool add(Piece piece, ByteView bytes);
     // Lets prepare() take pieces from what has the name.
     void allow_reuse(bool is_allowed) { may_reuse_ = is_allowed; }
+    // The version that has the name, if all who may have these pieces may have its bytes too.
+    void set_older(std::weak_ptr<Pieces> older);
+    // Null unless there is one, it is whole, and reuse is allowed.
+    std::shared_ptr<Pieces> older() const;
     // Where the content is now.
     std::string top() const;
     // Precondition of both: is_whole().
@@ -66,6 +81,8 @@ public:
     // Whoever works on these pieces shall stop.
     void abandon() { is_abandoned_ = true; }
     bool is_abandoned() const { return is_abandoned_; }
+    // Throws if is_abandoned().
+    void require_wanted() const;
 
 private:
     // A line of 100 hosts is not longer, and brings a piece sooner.
@@ -75,6 +92,10 @@ private:
     const Tree& tree();
     Hash hash_for(Piece piece) const;
     bool read_below(const std::string& top, Piece piece, Bytes& into);
+    void read_section(const std::string& top, Section section, std::uint64_t offset,
+                      MutableBytes into);
+    Section section_of(Piece piece) const;
+    void replace_name();
     void note(Piece piece);
     void prepare_content();
     void note_zeros();
@@ -96,6 +117,7 @@ private:
     mutable std::mutex mutex_;
     mutable std::condition_variable grown_;
     std::vector<bool> is_here_;  // empty once all are
+    std::weak_ptr<Pieces> older_;
     Piece first_missing_;
     Piece count_here_;
     Clock::time_point grown_at_ = Clock::now();

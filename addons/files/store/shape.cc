@@ -3,7 +3,6 @@
 #include <openssl/evp.h>
 
 #include "addons/files/local/io.h"
-#include "base/insist.h"
 
 namespace hearsay::files {
 namespace {
@@ -17,8 +16,10 @@ Piece pieces_for(std::uint64_t size) {
 Hash hash_of(ByteView bytes) {
     static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
     Hash hash;
-    INSIST(EVP_Digest(bytes.data(), bytes.size(), hash.bytes.data(), nullptr, sha256, nullptr) ==
-           1);
+    if (sha256 == nullptr)
+        throw Trouble("OpenSSL has no SHA-256: check its providers in openssl.cnf");
+    if (EVP_Digest(bytes.data(), bytes.size(), hash.bytes.data(), nullptr, sha256, nullptr) != 1)
+        fail("OpenSSL cannot compute SHA-256", ENOMEM);
     return hash;
 }
 

@@ -7,6 +7,7 @@ namespace hearsay::files {
 namespace {
 
 // The disk works while the cable does, so that little is left to wait for at the end.
+// Only a hint: an error of the disk is kept for fsync.
 void write_behind(const FileDescriptor& file, std::uint64_t end) {
     constexpr std::uint64_t kStride = 4 << 20;
     if (end >= kStride && end % kStride < kPieceSize)
@@ -16,10 +17,15 @@ void write_behind(const FileDescriptor& file, std::uint64_t end) {
 bool is_made(const std::string& top, const Entry& entry) {
     struct stat status {};
     const std::string path = top + entry.path;
-    if (lstat(path.c_str(), &status) != 0) return false;
+    if (lstat(path.c_str(), &status) != 0) {
+        if (errno != ENOENT) fail("cannot read " + path);
+        return false;
+    }
     if (entry.kind == Entry::Kind::folder) return S_ISDIR(status.st_mode);
     if (entry.kind == Entry::Kind::link) return S_ISLNK(status.st_mode);
-    return S_ISREG(status.st_mode) && truncate(path.c_str(), static_cast<off_t>(entry.size)) == 0;
+    if (!S_ISREG(status.st_mode)) return false;
+    if (truncate(path.c_str(), static_cast<off_t>(entry.size)) != 0) fail("cannot make " + path);
+    return true;
 }
 
 }  // namespace
@@ -70,9 +76,23 @@ void Tree::read(const std::string& top, std::uint64_t offset, MutableBytes into)
 
 void Tree::write(const std::string& top, std::uint64_t offset, ByteView bytes) const {
     for_extents(offset, bytes.size(), [&](const Extent& extent) {
-        const FileDescriptor file = open_file(top + extent.path, O_WRONLY);
+        FileDescriptor file = open_file(top + extent.path, O_WRONLY);
         write_at(file, extent.offset, bytes.subspan(extent.skipped, extent.size));
         write_behind(file, extent.offset + extent.size);
+        close_written(std::move(file));
+    });
+}
+
+std::vector<std::size_t> Tree::file_lengths(std::uint64_t offset, std::size_t size) const {
+    std::vector<std::size_t> lengths;
+    for_extents(offset, size, [&](const Extent& extent) { lengths.push_back(extent.size); });
+    return lengths;
+}
+
+void Tree::sync(const std::string& top) const {
+    scan(marks_.front(), [&](const Entry& entry, Mark) {
+        if (entry.kind != Entry::Kind::link) make_durable(top + entry.path);
+        return true;
     });
 }
 

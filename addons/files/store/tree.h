@@ -23,6 +23,10 @@ public:
     void create(const std::string& top, bool is_private = false) const;
     void read(const std::string& top, std::uint64_t offset, MutableBytes into) const;
     void write(const std::string& top, std::uint64_t offset, ByteView bytes) const;
+    // The lengths of the files, or parts of files, that so many bytes consist of.
+    std::vector<std::size_t> file_lengths(std::uint64_t offset, std::size_t size) const;
+    // make_durable() for each file and directory.
+    void sync(const std::string& top) const;
 
 private:
     static constexpr std::uint64_t kMarkEvery = 128;

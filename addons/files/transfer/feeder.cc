@@ -1,5 +1,10 @@
 #include "addons/files/transfer/feeder.h"
 
+#include <system_error>
+
+#include "addons/files/transfer/delta_format.h"
+#include "os/service_log.h"
+
 namespace hearsay::files {
 namespace {
 
@@ -9,10 +14,50 @@ void say(Stream& stream, Verdict verdict, const PeerKey& other = {}) {
     stream.send(said);
 }
 
+struct PieceRequest {
+    Piece piece = 0;
+    Want want = Want::whole;
+    BlockMap blocks;
+};
+
+PieceRequest receive_request(Stream& stream) {
+    std::array<std::uint8_t, 5> head{};
+    stream.receive(MutableBytes(head).first(stream.has_delta() ? 5 : 4));
+    ByteReader reader(head);
+    PieceRequest request;
+    request.piece = reader.u32();
+    request.want = static_cast<Want>(reader.u8());
+    if (request.want > Want::blocks) throw Stream::Broken("its request is of an unknown kind");
+    if (request.want == Want::blocks) stream.receive(request.blocks.bits);
+    return request;
+}
+
+// Turns the bytes of the piece into what was asked of it.
+void reduce_to_reply(Pieces& pieces, const PieceRequest& request, Bytes& bytes) {
+    if (request.want == Want::chunks) {
+        const std::vector<Chunk> chunks = pieces.chunks_of(request.piece, bytes);
+        bytes.clear();
+        write_chunks(chunks, bytes);
+    } else if (request.want == Want::blocks) {
+        std::size_t kept = 0;
+        request.blocks.for_runs(bytes.size(), [&](std::size_t offset, std::size_t size) {
+            std::memmove(bytes.data() + kept, bytes.data() + offset, size);
+            kept += size;
+        });
+        bytes.resize(kept);
+    }
+}
+
 }  // namespace
 
-void Feeder::serve(FileDescriptor socket) {
+void Feeder::serve(FileDescriptor socket) try {
     Stream stream = Stream::accept(cable_.tls, cable_.peers, std::move(socket));
+    answer(stream);
+} catch (const SystemError& error) {
+    log_failure(error);
+}
+
+void Feeder::answer(Stream& stream) {
     std::array<std::uint8_t, kKnockSize> knock{};
     stream.receive(knock);
     ByteReader reader(knock);
@@ -32,11 +77,23 @@ void Feeder::serve(FileDescriptor socket) {
     if (!taken) return say(stream, Verdict::busy, other);
     // Only who is ahead says yes, so no line is a ring. Only this piece is proved before it is
     // sent: whoever gets a wrong one knocks for it.
-    if (!pieces->wait_for(piece, kKnockWait) || !pieces->check(piece))
-        return say(stream, Verdict::no);
+    try {
+        if (!pieces->wait_for(piece, kKnockWait) || !pieces->check(piece))
+            return say(stream, Verdict::no);
+    } catch (const SystemError& error) {
+        log_failure(error);
+        return say(stream, Verdict::failed);
+    }
     say(stream, Verdict::yes);
     stream.give_way();
     feed(stream, *pieces, *taken);
+}
+
+// Without what(), whose path may be in a sealed share.
+void Feeder::log_failure(const SystemError& error) {
+    const std::lock_guard lock(mutex_);
+    os::log_new_warning(
+        complaint_, "cannot serve other hosts: " + std::generic_category().message(error.error));
 }
 
 Feeder::Seat Feeder::seat(Follower follower, Manner manner, PeerKey& other) {
@@ -77,13 +134,13 @@ void Feeder::feed(Stream& stream, Pieces& pieces, const Follower& follower) {
     Bytes bytes;
     bytes.reserve(kPieceSize + 1);
     while (true) {
-        std::array<std::uint8_t, 4> asked{};
-        stream.receive(asked);
-        const Piece piece = ByteReader(asked).u32();
+        const PieceRequest request = receive_request(stream);
+        const Piece piece = request.piece;
         // Checked after reading: by then a sealed file may have taken the name.
         if (!pieces.wait_for(piece, kPieceWait) || !pieces.read(piece, bytes) ||
             pieces.is_abandoned())
             return;
+        reduce_to_reply(pieces, request, bytes);
         bytes.push_back(count_beside(follower));
         cable_.out.spend(bytes.size());
         stream.send(bytes);

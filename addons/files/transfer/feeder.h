@@ -30,6 +30,8 @@ private:
     // A follower for as long as it is held.
     using Seat = std::shared_ptr<const Follower>;
 
+    void answer(Stream& stream);
+    void log_failure(const SystemError& error);
     // Null if there is none; `other` is then who has it.
     Seat seat(Follower follower, Manner manner, PeerKey& other);
     // Who has come just before it. When all begin at once each is sent straight to that one, the
@@ -46,6 +48,7 @@ private:
     std::list<std::weak_ptr<const Follower>> followers_;  // newest first
     Clock::time_point next_trial_;
     Follower newcomer_;
+    std::string complaint_;  // that was logged last
 };
 
 }  // namespace hearsay::files

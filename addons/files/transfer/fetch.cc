@@ -7,14 +7,16 @@ namespace hearsay::files {
 void Fetch::run() {
     while (!pieces_.is_whole()) {
         end_ = pieces_.prepare();
+        may_begin_delta_ = end_ > 1;
         while (pieces_.next_missing() < end_) step();
+        delta_.reset();
     }
     source_.reset();
     pieces_.flush();
 }
 
 void Fetch::step() {
-    if (pieces_.is_abandoned()) throw Trouble("it is wanted no more");
+    pieces_.require_wanted();
     if (!source_) {
         auto found = scout().find_any(pieces_.next_missing());
         if (!found) throw NobodyFeeds(scout_.excuse());
@@ -22,6 +24,11 @@ void Fetch::step() {
         rate_ = 0;
         look_after_ = kLookAfterMin;
         next_look_ = Clock::now() + look_after_;
+    }
+    if (source_->stream.has_delta() && std::exchange(may_begin_delta_, false)) {
+        begin_delta();
+        // Indexing may outlast the source's patience, and then its hanging up is no fault.
+        if (delta_) source_->has_given = true;
     }
     const auto rate = pull(*source_, Stream::kPatience);
     if (!rate) return source_.reset();
@@ -55,35 +62,109 @@ std::optional<double> Fetch::pull(Source& source, Clock::duration patience) try 
 
 void Fetch::ask(Source& source) {
     // What comes in a tenth of a second: more than a round trip, and little to lose by leaving.
-    const auto window = static_cast<std::size_t>(std::clamp(rate_ / 10, 4.0, 64.0));
-    Bytes numbers;
-    while (source.asked.size() < window) {
-        const Piece piece =
-            pieces_.next_missing(source.asked.empty() ? 0 : source.asked.back() + 1);
-        if (piece >= end_) break;
-        source.asked.push_back(piece);
-        ByteWriter(numbers).u32(piece);
+    auto window = static_cast<std::size_t>(std::clamp(rate_ / 10, 4.0, 64.0));
+    Want want = Want::whole;
+    if (delta_ && source.stream.has_delta()) {
+        want = delta_->wants_chunks() ? Want::chunks : Want::whole;
+        window = want == Want::chunks ? delta_->window() : std::min(window, delta_->window());
     }
-    if (!numbers.empty()) source.stream.send(numbers);
+    if (source.asked.empty()) source.next = 0;
+    while (source.asked.size() < window) {
+        const Piece piece = pieces_.next_missing(source.next);
+        if (piece >= end_) break;
+        source.next = piece + 1;
+        send_request(source, {piece, want});
+    }
+}
+
+void Fetch::send_request(Source& source, Request request) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.u32(request.piece);
+    if (source.stream.has_delta()) writer.u8(static_cast<std::uint8_t>(request.want));
+    if (request.want == Want::blocks)
+        writer.bytes(
+            BlockMap::outside(request.matches, pieces_.shape().size_of(request.piece)).bits);
+    source.asked.push_back(std::move(request));
+    source.stream.send(bytes);
 }
 
 bool Fetch::take(Source& source, Clock::duration patience) {
-    const Piece piece = source.asked.front();
+    const Request request = std::move(source.asked.front());
     source.asked.pop_front();
-    bytes_.resize(pieces_.shape().size_of(piece) + 1);
-    source.stream.receive(bytes_, patience);
-    source.is_shared = bytes_.back() != 0;
-    cable_.in.spend(bytes_.size());
-    if (pieces_.next_missing(piece) != piece) return false;
-    if (!pieces_.add(piece, ByteView(bytes_).first(bytes_.size() - 1))) {
-        // Or the hash that this host has for it is what is damaged.
-        if (piece != 0)
-            pieces_.check(static_cast<Piece>(pieces_.shape().offset_of_hash(piece) / kPieceSize));
-        scout().complain(source.stream.peer(), piece);
-        throw Stream::Broken("it has sent a wrong piece");
+    const bool has_added = request.want == Want::chunks
+                               ? take_chunks(source, request.piece, patience)
+                               : take_bytes(source, request, patience);
+    if (has_added) source.has_given = true;
+    return has_added;
+}
+
+bool Fetch::take_chunks(Source& source, Piece piece, Clock::duration patience) {
+    const std::size_t size = pieces_.shape().size_of(piece);
+    const std::vector<Chunk> chunks = receive_chunks(source.stream, size, patience);
+    end_reply(source, chunks.size() * kChunkWireSize, patience);
+    if (!delta_ || pieces_.next_missing(piece) != piece) return false;
+    std::vector<Basis::Match> matches = delta_->match(chunks);
+    if (BlockMap::outside(matches, size).is_empty()) {
+        bytes_.resize(size);
+        delta_->fill(matches, bytes_);
+        if (pieces_.add(piece, bytes_)) {
+            source.has_given = true;
+            delta_->follow(piece, matches.back().from + matches.back().size);
+            return true;
+        }
+        matches.clear();
     }
-    source.has_given = true;
-    return true;
+    const Want want = matches.empty() ? Want::whole : Want::blocks;
+    send_request(source, {piece, want, std::move(matches)});
+    return false;
+}
+
+bool Fetch::take_bytes(Source& source, const Request& request, Clock::duration patience) {
+    const Piece piece = request.piece;
+    const bool is_missing = pieces_.next_missing(piece) == piece;
+    bytes_.resize(pieces_.shape().size_of(piece));
+    std::size_t received = 0;
+    const auto receive = [&](std::size_t offset, std::size_t size) {
+        source.stream.receive(MutableBytes(bytes_).subspan(offset, size), patience);
+        received += size;
+    };
+    if (request.want == Want::whole) {
+        receive(0, bytes_.size());
+    } else {
+        if (is_missing && delta_) delta_->fill(request.matches, bytes_);
+        BlockMap::outside(request.matches, bytes_.size()).for_runs(bytes_.size(), receive);
+    }
+    end_reply(source, received, patience);
+    if (!is_missing) return false;
+    if (pieces_.add(piece, bytes_)) {
+        if (delta_ && request.want == Want::whole) delta_->note_whole(piece, bytes_);
+        return true;
+    }
+    if (request.want == Want::blocks) {
+        // The old version may have changed since it was indexed: only a whole piece shows a fault.
+        send_request(source, {piece, Want::whole});
+        return false;
+    }
+    // Or the hash that this host has for it is what is damaged.
+    if (piece != 0)
+        pieces_.check(static_cast<Piece>(pieces_.shape().offset_of_hash(piece) / kPieceSize));
+    scout().complain(source.stream.peer(), piece);
+    throw Stream::Broken("it has sent a wrong piece");
+}
+
+void Fetch::end_reply(Source& source, std::size_t size, Clock::duration patience) {
+    std::uint8_t others = 0;
+    source.stream.receive({&others, 1}, patience);
+    source.is_shared = others != 0;
+    cable_.in.spend(size + 1);
+}
+
+void Fetch::begin_delta() {
+    const bool is_index = pieces_.next_missing() < pieces_.shape().first_of_content();
+    const Section section = is_index ? Section::index : Section::content;
+    if (auto older = pieces_.older(); older && Delta::is_worthwhile(pieces_, *older, section))
+        delta_.emplace(pieces_, std::move(older), section);
 }
 
 void Fetch::look_around() {

@@ -4,6 +4,8 @@
 #include <future>
 
 #include "addons/files/store/pieces.h"
+#include "addons/files/transfer/delta.h"
+#include "addons/files/transfer/delta_format.h"
 #include "addons/files/transfer/scout.h"
 
 namespace hearsay::files {
@@ -36,9 +38,15 @@ private:
     static constexpr double kClearlyFaster = 1.5;
     static constexpr double kAsFast = 0.9;
 
+    struct Request {
+        Piece piece;
+        Want want;
+        std::vector<Basis::Match> matches{};  // of Want::blocks: the rest of the piece
+    };
     struct Source {
         Stream stream;
-        std::deque<Piece> asked{};
+        std::deque<Request> asked{};
+        Piece next = 0;          // behind all that are asked for
         bool is_shared = false;  // it feeds others too
         bool has_given = false;
     };
@@ -47,8 +55,13 @@ private:
     // Pieces a second; nullopt: that source is of no more use.
     std::optional<double> pull(Source& source, Clock::duration patience);
     void ask(Source& source);
-    // False: it was here already.
+    void send_request(Source& source, Request request);
+    // Reads the next reply. Whether that has added a piece.
     bool take(Source& source, Clock::duration patience);
+    bool take_chunks(Source& source, Piece piece, Clock::duration patience);
+    bool take_bytes(Source& source, const Request& request, Clock::duration patience);
+    void end_reply(Source& source, std::size_t size, Clock::duration patience);
+    void begin_delta();
     void look_around();
     void try_out(Source other);
     // When it is back from looking around.
@@ -58,6 +71,8 @@ private:
     Pieces& pieces_;
     Scout scout_;
     Piece end_ = 0;  // of what can be proved
+    bool may_begin_delta_ = false;
+    std::optional<Delta> delta_;  // for the pieces up to end_
     Bytes bytes_;
     std::optional<Source> source_;
     double rate_ = 0;

@@ -16,6 +16,9 @@ struct Peer {
     std::string host;  // its key in the network
     std::string label;
     std::vector<Endpoint> addresses;
+    // The daemon has a link to it, at the first address; and that is not one of its own.
+    bool is_linked = false;
+    bool is_behind_nat = false;
 
     bool operator==(const Peer&) const = default;
 };

@@ -2,6 +2,8 @@
 
 #include <random>
 
+#include "addons/files/transfer/unreachable.h"
+
 namespace hearsay::files {
 
 std::optional<Stream> Scout::find_any(Piece piece) {
@@ -77,6 +79,8 @@ Scout::Reply Scout::knock(const PeerKey& key, const Peer& peer, Manner manner, P
     writer.u8(static_cast<std::uint8_t>(manner));
     writer.bytes(root_.view());
     writer.u32(piece);
+    using Cause = Stream::Broken::Cause;
+    std::optional<std::pair<Endpoint, Stream::Broken>> failure;
     for (const Endpoint& address : peer.addresses) {
         std::optional<Stream> stream;
         try {
@@ -88,16 +92,26 @@ Scout::Reply Scout::knock(const PeerKey& key, const Peer& peer, Manner manner, P
             const auto verdict = static_cast<Verdict>(reader.u8());
             if (verdict == Verdict::yes) return {std::move(stream), std::nullopt};
             if (verdict == Verdict::busy) return {std::nullopt, reader.fixed<PeerKey>()};
+            if (verdict == Verdict::failed)
+                note_excuse(peer, peer.label + " is out of file descriptors or memory: see the " +
+                                      "log of its hearsay-files");
             return {};
-        } catch (const Stream::Broken&) {
-            if (stream) return {};  // it may not have heard of this host yet
+        } catch (const Stream::Broken& error) {
+            // In TLS 1.3 a client learns only after the handshake that its certificate is refused.
+            if (stream && error.cause != Cause::tls) return {};  // it may not know this host yet
+            // The first address is the best, unless there is no way there at all.
+            if (!failure || error.cause == Cause::tls ||
+                (failure->second.cause == Cause::no_route && error.cause == Cause::dropped))
+                failure.emplace(address, error);
         }
     }
-    if (!peer.addresses.empty() && (unreachable_.empty() || peer.host == publisher_))
-        unreachable_ = "cannot reach " + peer.label + ": its firewall has to let in TCP port " +
-                       std::to_string(peer.addresses.front().port);
+    if (failure) note_excuse(peer, why_unreachable(peer, failure->first, failure->second));
     shun(key);
     return {};
+}
+
+void Scout::note_excuse(const Peer& peer, std::string excuse) {
+    if (unreachable_.empty() || peer.host == publisher_) unreachable_ = std::move(excuse);
 }
 
 }  // namespace hearsay::files

@@ -45,6 +45,7 @@ private:
     PeerKey choose(const Round& round, bool prefers_publisher) const;
     std::optional<Stream> walk(Round& round, PeerKey from, Manner manner, Piece piece);
     Reply knock(const PeerKey& key, const Peer& peer, Manner manner, Piece piece);
+    void note_excuse(const Peer& peer, std::string excuse);
 
     const Cable& cable_;
     const Hash root_;

@@ -15,7 +15,9 @@ namespace hearsay::files {
 // there is no authority, no date and no file.
 class Tls {
 public:
-    Tls();
+    // Without `has_delta` it speaks like a service that sends only whole pieces.
+    explicit Tls(bool has_delta);
+    Tls() : Tls(true) {}
     const PeerKey& key() const { return key_; }
 
 private:
@@ -29,15 +31,30 @@ class Stream {
 public:
     // The other side's fault, or the way's.
     struct Broken : Trouble {
-        using Trouble::Trouble;
+        enum class Cause : std::uint8_t {
+            ended,       // it has hung up, is silent, or breaks the protocol
+            dropped,     // no answer to the SYN
+            refused,     // a reset
+            no_route,    // ICMP, or this host's own routes and filters
+            other_peer,  // with another key than the one that was dialled
+            tls,         // what() is OpenSSL's reason
+        };
+        explicit Broken(const std::string& what, Cause why = Cause::ended)
+            : Trouble(what), cause(why) {}
+
+        Cause cause;
     };
 
+    // Both throw SystemError for a shortage on this host.
     static Stream dial(const Tls& tls, const Peers& peers, const PeerKey& key,
                        const Endpoint& address);
     static Stream accept(const Tls& tls, const Peers& peers, FileDescriptor socket);
 
     const PeerKey& peer() const { return *peer_; }
-    // From now on what is sent goes last in this host's queue, and on Wi-Fi (RFC 8325).
+    // Whether both sides know delta_format.h; agreed by ALPN, which older services ignore.
+    bool has_delta() const;
+    // From now on pieces are sent: each in one system call, and last in this host's queue and on
+    // Wi-Fi (RFC 8325).
     void give_way();
     void send(ByteView bytes);
     void receive(MutableBytes into, Clock::duration patience = kPatience);
@@ -48,6 +65,8 @@ private:
     Stream(const Tls& tls, const Peers& peers, FileDescriptor socket);
     void shake_hands(int (*step)(SSL*));
     void repeat(Clock::time_point deadline, const std::function<int()>& step);
+    void require_member() const;
+    void await(short events, Clock::time_point deadline) const;
 
     const Peers* peers_;
     FileDescriptor socket_;

@@ -1,0 +1,45 @@
+#include "addons/files/transfer/unreachable.h"
+
+#include <algorithm>
+
+#include "config/text/endpoint.h"
+
+namespace hearsay::files {
+
+bool is_translated(const Endpoint& seen, const std::vector<std::string>& advertised) {
+    const auto is_seen = [&](const std::string& text) {
+        const auto address = config::parse_endpoint(text);
+        return address && address->address == seen.address;
+    };
+    return seen.is_ipv4() && !seen.is_loopback() && !advertised.empty() &&
+           std::ranges::none_of(advertised, is_seen);
+}
+
+std::string why_unreachable(const Peer& peer, const Endpoint& address,
+                            const Stream::Broken& error) {
+    using Cause = Stream::Broken::Cause;
+    const std::string port = "TCP port " + std::to_string(address.port);
+    const std::string start = "cannot reach " + peer.label + ": ";
+    if (error.cause == Cause::tls)
+        return "TLS with " + peer.label + " has failed (" + error.what() +
+               "): the OpenSSL policy of both hosts has to allow TLS 1.3 with Ed25519 and a common "
+               "cipher";
+    if (peer.is_behind_nat && error.cause != Cause::ended)
+        return start + "it is behind NAT (" + config::address_text(peer.addresses.front()) +
+               "); forward " + port + " to it, or share from a host that others can dial";
+    if (error.cause == Cause::dropped)
+        return start + "its firewall has to let in " + port +
+               (peer.is_linked ? "" : ", or it is behind NAT");
+    if (error.cause == Cause::refused)
+        return start + port + " refuses connections; its hearsay-files has stopped, or a " +
+               "firewall rejects them";
+    if (error.cause == Cause::no_route)
+        return start + error.what() + " (" + config::to_text(address) +
+               "); check the route, and any packet filter on the way";
+    if (error.cause == Cause::other_peer)
+        return start + "another hearsay-files answers at " + config::to_text(address);
+    return start + "its " + port + " is open, but " + error.what() +
+           "; see the log of its hearsay-files";
+}
+
+}  // namespace hearsay::files
