@@ -1,26 +1,19 @@
 // `config harden`: leaves to root the rights that no list of [api] restricts yet.
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
-#include <optional>
 
 #include "base/installation.h"
 #include "cli/doctor/local_access.h"
+#include "cli/drop_in.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/read_files.h"
-#include "config/text/hint.h"
-#include "os/atomic_file.h"
 
 namespace hearsay::client {
 namespace {
@@ -67,10 +60,10 @@ public:
         : globals_(std::move(globals)),
           main_file_(options.file.empty() ? Installation::current().config_file()
                                           : config::main_file_of(options.file)),
-          need_(options.file.empty() ? config::MainFile::optional : config::MainFile::required),
-          folder_(std::filesystem::path(main_file_).parent_path() / "conf.d"),
-          drop_in_(folder_ / kDropInName),
-          loaded_(load()),
+          loaded_(load_before_change(main_file_, options.file.empty()
+                                                     ? config::MainFile::optional
+                                                     : config::MainFile::required)),
+          drop_in_(std::filesystem::path(main_file_).parent_path() / "conf.d" / kDropInName),
           wanted_(loaded_.config.api) {
         // Only empty lists are set, and to root alone, who is always allowed: nobody gains a right.
         for (const auto& [name, list] : kHardenedLists)
@@ -85,28 +78,20 @@ public:
             std::printf(
                 "Nothing to write: api.administrators, api.runners and api.keepers are set.\n");
             // The files may have been edited without a reload.
-            if (!is_dry_run && !(is_daemon_running() && is_in_force())) apply();
+            if (!is_dry_run && !(is_daemon_running(globals_) && is_in_force())) apply();
             return;
         }
         refuse_later_files();
         const std::string text = new_text();
         if (!is_dry_run) write_and_apply(text);
-        std::printf("%s %s:\n", is_dry_run ? "Would write" : "Wrote", printable(drop_in_).c_str());
+        std::printf("%s %s:\n", is_dry_run ? "Would write" : "Wrote",
+                    printable(drop_in_.path()).c_str());
         for (const auto& [name, list] : kHardenedLists)
             if ((loaded_.config.api.*list).empty()) std::printf("    api.%s = [\"root\"]\n", name);
         print_losses(is_dry_run);
     }
 
 private:
-    config::Loaded load() const {
-        config::Loaded loaded = config::load_files(main_file_, need_);
-        for (const config::Problem& problem : loaded.problems)
-            advise(config::to_text(problem) + "\n");
-        if (!loaded.is_good())
-            throw Stop{kExitRefused, "nothing was changed: fix the configuration first"};
-        return loaded;
-    }
-
     // One that sets a list to [] would undo the drop-in.
     void refuse_later_files() const {
         for (const std::string& file : loaded_.files) {
@@ -126,14 +111,13 @@ private:
     }
 
     // Keeps the names that an operator has put into the drop-in.
-    std::string new_text() {
+    std::string new_text() const {
         config::Api lists;
-        if (access(drop_in_.c_str(), F_OK) == 0) {
-            old_text_ = config::read_file(drop_in_).text;
-            lists = config::load_text(*old_text_, drop_in_).config.api;
-            if (*old_text_ != drop_in_text(lists))
+        if (const auto& old_text = drop_in_.old_text()) {
+            lists = config::load_text(*old_text, drop_in_.path()).config.api;
+            if (*old_text != drop_in_text(lists))
                 throw Stop{kExitRefused,
-                           "nothing was changed: " + printable(drop_in_) +
+                           "nothing was changed: " + printable(drop_in_.path()) +
                                " has lines that would be lost; give it another name, or delete it"};
         }
         for (const auto& [name, list] : kHardenedLists)
@@ -141,59 +125,27 @@ private:
         return drop_in_text(lists);
     }
 
-    void write_and_apply(const std::string& text) {
-        umask(022);  // the daemon is not root, and has to read it
-        std::error_code error;
-        std::filesystem::create_directories(folder_, error);
-        if (!error) error = os::replace_file(drop_in_, text, 0644, os::Durability::synced);
-        if (error)
-            throw Stop{kExitRefused, "cannot write " + printable(drop_in_) + ": " +
-                                         error.message() + (geteuid() == 0 ? "" : "; use sudo")};
+    void write_and_apply(const std::string& text) const {
+        drop_in_.write(text);
         try {
             apply();
         } catch (const Stop& stop) {
-            throw Stop{stop.exit_code, stop.text + "\n" + take_back()};
-        }
-    }
-
-    // A daemon that refuses the file now would not start with it either.
-    std::string take_back() const {
-        std::error_code error;
-        if (old_text_)
-            error = os::replace_file(drop_in_, *old_text_, 0644, os::Durability::synced);
-        else
-            std::filesystem::remove(drop_in_, error);
-        if (!error) return "The files are as they were.";
-        return "Cannot undo the change of " + printable(drop_in_) + ": " + error.message();
-    }
-
-    bool is_daemon_running() const {
-        try {
-            Client().connect(globals_.socket);
-            return true;
-        } catch (const Error& error) {
-            if (error.code() == HEARSAY_NOT_RUNNING) return false;
-            throw stop_for(error, globals_.socket);
+            // A daemon that refuses the file now would not start with it either.
+            const std::string failure = drop_in_.take_back();
+            throw Stop{
+                stop.exit_code,
+                stop.text + "\n" + (failure.empty() ? "The files are as they were." : failure)};
         }
     }
 
     bool is_in_force() const {
-        const Json reply = Visit(globals_).ask("config.show");
-        const config::Loaded shown = config::load_text(reply.value("text", ""), "hearsayd");
-        return first_difference(shown.config.api, wanted_) == nullptr;
+        return first_difference(running_config(globals_).api, wanted_) == nullptr;
     }
 
     void apply() const {
-        if (!is_daemon_running())
+        if (!is_daemon_running(globals_))
             return advise("hearsayd is not running; the lists take effect when it starts.\n");
-        Json reply;
-        try {
-            reply = Visit(globals_).ask("reload");
-        } catch (const Stop& stop) {
-            throw Stop{stop.exit_code,
-                       "hearsayd has not reloaded: " + stop.text +
-                           "\nIf it is older than this command: " + config::hint::restart_daemon()};
-        }
+        const Json reply = reload_daemon(globals_);
         if (!is_in_force())
             throw Stop{kExitRefused, "hearsayd has reloaded, but does not read " +
                                          printable(main_file_) +
@@ -226,12 +178,9 @@ private:
 
     Globals globals_;
     std::string main_file_;
-    config::MainFile need_;
-    std::filesystem::path folder_;
-    std::string drop_in_;
     config::Loaded loaded_;
+    DropIn drop_in_;
     config::Api wanted_;
-    std::optional<std::string> old_text_;
 };
 
 }  // namespace
