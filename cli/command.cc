@@ -42,7 +42,7 @@ void group_verbs(CLI::App& app) {
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},
         {"File distribution", "share files"},
-        {"This host", "key leave version config reload prepare-image"}};
+        {"This host", "setup key leave version config reload prepare-image"}};
     for (const auto& [group, verbs] : kGroups) {
         std::istringstream names(verbs);
         for (std::string name; names >> name;) app.get_subcommand(name)->group(group);
@@ -80,6 +80,7 @@ void build(CLI::App& app, Globals& globals) {
     add_files(app, globals);
     add_network(app, globals);
     add_control(app, globals);
+    add_setup(app, globals);
     add_config(app, globals);
     add_prepare_image(app, globals);
     add_doctor(app, globals);
@@ -115,6 +116,7 @@ std::string suggestion_by_meaning(const std::string& word) {
         {"kv", R"("set", "get" or "unset")"},
         {"lock", R"("hold" or "once")"},
         {"nodes", R"("members")"},
+        {"init", R"("setup")"},
         {"sysprep", R"("prepare-image")"},
         {"revoke", R"("network ban" or "network role --remove")"}};
     for (const auto& [theirs, ours] : kSynonyms)

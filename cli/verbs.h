@@ -26,6 +26,7 @@ void add_network(CLI::App& app, Globals& globals);
 // To the verbs of `network`: ban, unban, accept, role, allow, rules, keeper.
 void add_keeping(CLI::App& network, Globals& globals);
 void add_rotate(CLI::App& network, Globals& globals);
+void add_setup(CLI::App& app, Globals& globals);
 void add_config(CLI::App& app, Globals& globals);  // config, reload
 void add_harden(CLI::App& config, Globals& globals);
 void add_prepare_image(CLI::App& app, Globals& globals);

@@ -9,10 +9,10 @@ _hearsay()
         kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
-    verbs+=" services duties once hold prepare-image"
+    verbs+=" services duties once hold prepare-image setup"
 
     case $prev in
-        --socket | --config)
+        --socket | --config | --token-file)
             _filedir
             return
             ;;
@@ -40,6 +40,15 @@ _hearsay()
             mapfile -t COMPREPLY < <(compgen -W "12h 1d 7d 30d" -- "$cur")
             return
             ;;
+        --enable)
+            mapfile -t COMPREPLY < <(compgen -W "files services dns web hosts" -- "$cur")
+            return
+            ;;
+        --run-as)
+            mapfile -t COMPREPLY < <(compgen -u -- "$cur")
+            return
+            ;;
+        --create | --tag | --allow-run | --allow-files) return ;;
         --at-once | --results | --stop) return ;;
         --count | --members | --exec-jobs)
             return
@@ -163,6 +172,10 @@ _hearsay()
                     _filedir toml
                     ;;
             esac
+            ;;
+        setup)
+            choices="--create --join --token-file --seed --tag --allow-run --run-as --allow-files --enable
+                --no-start --dry-run --json"
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --user --config" ;;
         wait) choices="--members --timeout" ;;

@@ -75,6 +75,7 @@ complete -c hearsay -n __hearsay_verb_is -a duties -d 'Who holds what, and who r
 complete -c hearsay -n __hearsay_verb_is -a once -d 'One of all hosts runs a command'
 complete -c hearsay -n __hearsay_verb_is -a hold -d 'One host runs a command, the next when it fails'
 complete -c hearsay -n __hearsay_verb_is -a network -d 'Create or join a network, and control access to it'
+complete -c hearsay -n __hearsay_verb_is -a setup -d 'Join a network, set tags, allow runs and files'
 complete -c hearsay -n __hearsay_verb_is -a config -d 'Check, show and harden the configuration'
 complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state and shared files, for cloning'
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive'
@@ -83,7 +84,7 @@ complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration 
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Show the versions of this command and the daemon'
 
-for verb in status share files doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
+for verb in setup status share files doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
@@ -166,6 +167,18 @@ complete -c hearsay -n '__hearsay_is_behind key' -a show -d 'The public key'
 complete -c hearsay -n '__hearsay_verb_is wait' -l members -x -d 'How many'
 complete -c hearsay -n '__hearsay_verb_is wait' -l timeout -x -a '10s 30s 1min'
 complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when fewer are alive'
+
+complete -c hearsay -n '__hearsay_verb_is setup' -l create -x -d 'Create this network'
+complete -c hearsay -n '__hearsay_verb_is setup' -l join -d 'Join with a token'
+complete -c hearsay -n '__hearsay_verb_is setup' -l token-file -r -F -d 'Read the token there, or with --create write it'
+complete -c hearsay -n '__hearsay_verb_is setup' -l seed -x -a '(__fish_print_hostnames)' -d 'A member to dial'
+complete -c hearsay -n '__hearsay_verb_is setup' -l tag -x -d 'A persistent tag'
+complete -c hearsay -n '__hearsay_verb_is setup' -l allow-run -x -d 'Let a role run commands here'
+complete -c hearsay -n '__hearsay_verb_is setup' -l run-as -x -a '(__fish_complete_users)' -d 'The account that runs them'
+complete -c hearsay -n '__hearsay_verb_is setup' -l allow-files -x -d 'Accept the files of a role'
+complete -c hearsay -n '__hearsay_verb_is setup' -l enable -x -a 'files services dns web hosts' -d 'Also start this'
+complete -c hearsay -n '__hearsay_verb_is setup' -l no-start -d 'Start nothing'
+complete -c hearsay -n '__hearsay_verb_is setup' -l dry-run -d 'Only print what would change'
 
 complete -c hearsay -n '__hearsay_is_behind network' -a create -d 'Begin one and print its token'
 complete -c hearsay -n '__hearsay_is_behind network' -a open -d 'Join an open one'

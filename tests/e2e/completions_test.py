@@ -36,7 +36,8 @@ class Completions(Case):
         at = f"--socket {alpha.folder}/api"
         wanted = {"": verbs, "network ": ["create", "ban", "trust"], "network rotate ": ["promote"],
                   "files --e": ["--everywhere"], "config ": ["harden"], "config harden --d": ["--dry-run"],
-                  "prepare-image --k": ["--keep-token"],
+                  "prepare-image --k": ["--keep-token"], "setup --allow-": ["--allow-run", "--allow-files"],
+                  "setup --enable ": ["web"],
                   **{f"{verb} --sea": ["--sealed"] for verb in ("publish", "ask", "run", "share")},
                   f"{at} ping ": ["beta"], f"{at} get ": ["db/primary"], f"{at} network ban ": ["beta"],
                   f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"], "share se": ["setup"]}

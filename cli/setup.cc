@@ -1,0 +1,147 @@
+// `setup`: takes a host from the installed package to a working member (docs/decisions/0058).
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <exception>
+
+#include "base/installation.h"
+#include "cli/drop_in.h"
+#include "cli/setup/membership.h"
+#include "cli/setup/run_grant.h"
+#include "cli/setup/settings.h"
+#include "cli/setup/units.h"
+#include "cli/shared/arguments.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace setup {
+namespace {
+
+// The files that setup writes are those of the installation's own daemon.
+Globals with_own_socket(Globals globals, const config::Config& config) {
+    const char* const variable = std::getenv("HEARSAY_SOCKET");
+    if (globals.socket.empty() && variable != nullptr) globals.socket = variable;
+    if (!globals.socket.empty() && globals.socket != config.api.socket)
+        throw Stop{kExitUsage, printable(globals.socket) +
+                                   " is not the socket of the daemon that " + "reads " +
+                                   printable(Installation::current().config_file()) +
+                                   ", and setup configures no other"};
+    globals.socket = config.api.socket;
+    return globals;
+}
+
+void add_ports(const config::Config& config, const Request& request, Report& report) {
+    if (config.listen.port != 0) report.add_port(config.listen.port, "udp", "hearsayd");
+    if (config.discovery.beacon && config.listen.port != config::kDefaultPort)
+        report.add_port(config::kDefaultPort, "udp", "discovery");
+    const bool has_files =
+        !config.files.senders.empty() || std::ranges::count(request.components, "files") > 0;
+    if (has_files && config.files.port != 0)
+        report.add_port(config.files.port, "tcp", "hearsay-files");
+}
+
+void set_up(const Globals& given, const Options& options, Report& report) {
+    const Request request(options);
+    const Installation& installation = Installation::current();
+    if (!installation.is_of_user && geteuid() != 0 && !options.is_dry_run)
+        throw Stop{kExitRefused, "setup needs root; use sudo"};
+    const config::Config loaded =
+        load_before_change(installation.config_file(), config::MainFile::optional).config;
+    const Globals globals = with_own_socket(given, loaded);
+
+    // Whatever can be refused is refused before the first change.
+    const Settings settings(request, installation.config_file(), loaded);
+    const auto run_grant = plan_run_grant(request, installation.handlers_folder(), report);
+    Membership membership(options);
+    const bool starts_units = has_units() && !options.is_no_start;
+    if (starts_units) {
+        check_units(request.components);
+        start_daemon(report);  // only it knows the network
+    }
+    const bool is_to_start = starts_units && options.is_dry_run;
+    const bool needs_daemon = !is_to_start && (membership.is_asked() || !options.is_no_start);
+    const bool has_daemon = needs_daemon || is_daemon_running(globals);
+    if (has_daemon) {
+        Visit visit(globals);
+        membership.inspect(visit);
+    } else if (membership.is_asked()) {
+        report.add_note("hearsayd is not running, so this host may be in a network already.");
+    }
+
+    // Tags before the network, so that no other host sees this one without them. Grants after it,
+    // so that the services bind them to this network.
+    settings.apply(globals, has_daemon, report);
+    membership.apply(globals, report);
+    if (run_grant) {
+        if (!options.is_dry_run) run_grant->write();
+        run_grant->add_to(report);
+    }
+    if (starts_units) start_components(request.components, report);
+    add_ports(settings.config(), request, report);
+
+    if (!options.is_dry_run && !options.is_no_start)
+        await_components(globals, request.components, report.has_changes());
+    if (has_daemon && !(options.is_dry_run && report.has_changes())) {
+        Visit visit(globals);
+        check_grants(visit, request, report);
+    }
+}
+
+void set_up_and_report(const Globals& globals, const Options& options) {
+    Report report(options.is_dry_run, options.is_json);
+    try {
+        set_up(globals, options, report);
+    } catch (const Stop& stop) {
+        report.print_failure(stop.text);
+        throw;
+    } catch (const std::exception& error) {
+        report.print_failure(error.what());
+        throw;
+    }
+    report.print_success();
+}
+
+// An unset variable of the shell must not pass for an option that was not given.
+std::string refuse_empty(const std::string& value) { return value.empty() ? "it is empty" : ""; }
+
+}  // namespace
+}  // namespace setup
+
+void add_setup(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<setup::Options>();
+    CLI::App& verb = *app.add_subcommand(
+        "setup", "Join a network, set tags, allow runs and files, and start the services");
+    CLI::Option* const create =
+        verb.add_option("--create", options->create, "Create this network, on the first host")
+            ->type_name("NAME")
+            ->check(setup::refuse_empty);
+    verb.add_flag("--join", options->joins, "Join with a token, asked for or from standard input")
+        ->excludes(create);
+    verb.add_option("--token-file", options->token_file,
+                    "Join with the token in it; with --create, write the token there")
+        ->type_name("FILE")
+        ->check(setup::refuse_empty);
+    verb.add_option("--seed", options->seeds, "A member to dial, if none is on this LAN")
+        ->type_name("HOST[:PORT]");
+    verb.add_option("--tag", options->tags, "A persistent tag")->type_name("KEY=VALUE");
+    CLI::Option* const allow_run =
+        verb.add_option("--allow-run", options->run_from, "Let a role, or a key, run commands here")
+            ->type_name("@ROLE");
+    verb.add_option("--run-as", options->run_user, "The account that runs them (nobody)")
+        ->type_name("USER")
+        ->needs(allow_run);
+    verb.add_option("--allow-files", options->files_from, "Accept the files of a role, or a key")
+        ->type_name("@ROLE");
+    CLI::Option* const enable = verb.add_option("--enable", options->components,
+                                                "Also start files, services, dns, web or hosts")
+                                    ->type_name("COMPONENT");
+    verb.add_flag("--no-start", options->is_no_start, "Start nothing, as in a container or image")
+        ->excludes(enable);
+    verb.add_flag("--dry-run", options->is_dry_run, "Only print what would change");
+    add_json_flag(verb, options->is_json);
+    on_run(verb, options,
+           [&globals](const setup::Options& chosen) { setup::set_up_and_report(globals, chosen); });
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,143 @@
+#include "cli/setup/membership.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+
+#include "cli/shared/token_input.h"
+#include "config/text/hint.h"
+#include "config/text/problem.h"
+#include "os/atomic_file.h"
+
+namespace hearsay::client::setup {
+namespace {
+
+std::string network_command(const std::string& words) {
+    return "`" + config::hint::sudo() + "hearsay network " + words + "`";
+}
+
+std::string own_token(Visit& visit) { return visit.ask("network.token").value("token", ""); }
+
+bool has_role_holder(const Json& rules, const std::string& role) {
+    return std::ranges::any_of(rules["hosts"], [&](const Json& host) {
+        return std::count(host["roles"].begin(), host["roles"].end(), role) > 0;
+    });
+}
+
+}  // namespace
+
+Membership::Membership(const Options& options)
+    : creates_(!options.create.empty()), name_(options.create), token_file_(options.token_file) {
+    if (creates_) {
+        if (!config::is_network_name(name_))
+            throw Stop{kExitUsage, "--create " + config::in_quotes(name_) +
+                                       ": a name has 1 to 32 characters of a-z 0-9 -"};
+        if (token_file_ == "-")
+            throw Stop{kExitUsage, "setup prints no token; " + network_command("token") + " does"};
+        if (token_file_.empty() || !std::filesystem::exists(token_file_)) return;
+        const std::string text = read_secret_line(token_file_, "Token");
+        given_ = config::digest_of_token(text);
+        if (!given_ && (!text.empty() || !std::filesystem::is_regular_file(token_file_)))
+            throw Stop{kExitRefused, printable(token_file_) +
+                                         " exists and holds no token; name a new file for it"};
+    } else if (options.joins || !token_file_.empty()) {
+        token_ = read_token(token_file_);
+        given_ = config::digest_of_token(token_);
+        if (!given_)
+            throw Stop{kExitRefused, "this is no token, or a damaged one; " +
+                                         network_command("token") + " on a member prints it"};
+        name_ = given_->name;
+    }
+}
+
+void Membership::inspect(Visit& visit) {
+    if (!is_asked()) return;
+    if (const Json network = visit.ask("network.show")["network"]; !network.is_null()) {
+        current_ = config::digest_of_token(own_token(visit));
+        if (!current_) throw Stop{kExitRefused, "hearsayd is newer than this command"};
+        is_waiting_ = visit.ask("network.rules").value("own", "") == "waiting";
+        const bool is_same =
+            current_->name == name_ && (creates_ || (given_ && current_->id == given_->id));
+        if (!is_same)
+            throw Stop{kExitRefused, "this host is in another network, \"" + current_->name +
+                                         "\"; " + network_command("leave") + " leaves it"};
+        if (creates_ && network.value("open", false))
+            throw Stop{kExitRefused, "this host is in the open network \"" + name_ +
+                                         "\", which anybody can join; " + network_command("leave") +
+                                         " leaves it"};
+    }
+    // As after reinstalling the first host: a second network of that name would split the fleet.
+    if (creates_ && given_ && (!current_ || current_->id != given_->id))
+        throw Stop{kExitRefused, printable(token_file_) + " holds the token of a network \"" +
+                                     given_->name +
+                                     "\" that this host is not in; omit --create to join it, or "
+                                     "delete the file"};
+}
+
+void Membership::apply(const Globals& globals, Report& report) const {
+    if (is_asked()) creates_ ? create(globals, report) : join(globals, report);
+}
+
+void Membership::create(const Globals& globals, Report& report) const {
+    if (!current_) {
+        if (!report.is_dry_run()) Visit(globals).ask("network.create", {{"name", name_}});
+        report.add_change("create", "network " + name_);
+        if (token_file_.empty())
+            report.add_note("The other hosts need the token that " + network_command("token") +
+                            " prints.");
+        report.add_note("Store the recovery line offline, in case this host is lost: " +
+                        network_command("keeper export") + " prints it.");
+    }
+    if (token_file_.empty() || (given_ && current_ && given_->secrets == current_->secrets)) return;
+    if (!report.is_dry_run()) {
+        Visit visit(globals);
+        if (const std::error_code error = os::replace_file(token_file_, own_token(visit) + "\n",
+                                                           0600, os::Durability::synced))
+            throw Stop{kExitRefused,
+                       "cannot write " + printable(token_file_) + ": " + error.message()};
+    }
+    report.add_change("write", token_file_, "the token; whoever has it can join");
+}
+
+void Membership::join(const Globals& globals, Report& report) const {
+    const bool admits = is_waiting_ && given_ && given_->is_invitation;
+    if (current_ && given_ && current_->secrets == given_->secrets && !admits) return;
+    if (!report.is_dry_run()) {
+        Visit visit(globals);
+        visit.ask("network.join", {{"token", token_}});
+        // The daemon ignores a token from before `network rotate`.
+        const auto now = config::digest_of_token(own_token(visit));
+        if (current_ && now && now->secrets == current_->secrets && !admits) return;
+    }
+    report.add_change("join", "network " + name_, current_ ? "with another token" : "");
+}
+
+void check_grants(Visit& visit, const Request& request, Report& report) {
+    const Json network = visit.ask("network.show")["network"];
+    if (network.is_null())
+        return report.add_note("This host is in no network yet: add --create NAME or --join.");
+    const Json rules = visit.ask("network.rules");
+    if (rules.value("own", "") == "waiting")
+        report.add_note("This host waits for admission: " + network_command("accept HOST") +
+                        " on a keeper.");
+    if (rules.value("own", "") == "out")
+        throw Stop{kExitRefused, "this host is banned from the network: " +
+                                     network_command("unban HOST") + " on a keeper"};
+    std::set<std::string> roles;
+    for (const auto* list : {&request.run_from, &request.files_from})
+        for (const std::string& word : *list)
+            if (word.starts_with('@')) roles.insert(word.substr(1));
+    if (roles.empty()) return;
+    if (rules.contains("untrusted"))
+        throw Stop{kExitRefused, printable(rules.value("untrusted", ""))};
+    if (network.value("open", false) && rules.value("keeper", Json()).is_null())
+        return report.add_note("This network has no keeper, so no host has a role.");
+    // A host that has just joined does not know the roles yet.
+    if (!rules.value("is_keeper", false) && !rules.value("compared", false)) return;
+    for (const std::string& role : roles)
+        if (!has_role_holder(rules, role))
+            report.add_note("No host has the role " + role + " yet: " +
+                            network_command("role " + role + " HOST") + " on a keeper grants it.");
+}
+
+}  // namespace hearsay::client::setup

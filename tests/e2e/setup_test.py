@@ -1,0 +1,189 @@
+"""`hearsay setup` on users' installations. tests/package/setup.sh has the part that needs systemd."""
+import json
+import os
+import pathlib
+import pwd
+import subprocess
+import unittest
+
+from support.harness import HEARSAY, HEARSAYD, Case
+from support.host import BUILD, end_with_parent
+from support.waiting import PATIENCE, eventually
+
+ME = pwd.getpwuid(os.getuid()).pw_name
+QUIET = '[listen]\naddresses = ["127.0.0.1"]\nport = 0\n[discovery]\nbeacon = false\n'
+GRANTS = f"--allow-run @ops --run-as {ME} --allow-files @ops --no-start"
+
+
+class Home:
+    def __init__(self, case, name):
+        self.case = case
+        self.path = pathlib.Path(case.folder) / name
+        self.etc = self.path / ".config/hearsay"
+        self.write("hearsay.toml", f'[node]\nname = "{name}"\n{QUIET}')
+        (self.path / "run").mkdir(0o700)
+        self.environment = {**{key: value for key, value in os.environ.items() if not key.startswith("XDG_")},
+                            "HOME": str(self.path), "XDG_RUNTIME_DIR": f"{self.path}/run",
+                            "HEARSAY_SOCKET": f"{self.path}/run/hearsay/hearsay.sock"}
+
+    def write(self, name, text):
+        file = self.etc / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+        return file
+
+    def files(self):
+        return {str(file.relative_to(self.etc)): (file.read_text(), file.stat().st_ino)
+                for file in self.etc.rglob("*") if file.is_file()}
+
+    def begin(self, *words):
+        process = subprocess.Popen([*words, "--user"], env=self.environment, stdout=subprocess.DEVNULL,
+                                   stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        self.case.addCleanup(process.wait)
+        self.case.addCleanup(process.kill)
+        return process
+
+    def start(self, *options):
+        self.daemon = self.begin(HEARSAYD, *options)
+        eventually(lambda: self.run("key show").returncode == 0, "the daemon")
+        return self
+
+    def run(self, words, typed=""):
+        return subprocess.run([HEARSAY, *(words.split() if isinstance(words, str) else words)], env=self.environment,
+                              input=typed, capture_output=True, text=True, timeout=PATIENCE, check=False)
+
+    def ask(self, words, typed="", code=0):
+        done = self.run(f"{words} --json", typed)
+        self.case.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return json.loads(done.stdout)
+
+    def changes(self, options, typed=""):
+        report = self.ask(f"setup {options}", typed)
+        self.case.assertEqual(report["changed"], bool(report["changes"]))
+        return [f"{change['action']} {change['target'].replace(f'{self.etc}/', '')}" for change in report["changes"]]
+
+    def refuses(self, options, words, code=1, typed=""):
+        before = self.files()
+        report = self.ask(f"setup {options}", typed, code)
+        self.case.assertRegex(report["error"], words)
+        self.case.assertEqual((report["changed"], self.files()), (False, before))
+
+
+class Setup(Case):
+    def test_one_command_for_each_host_gives_a_working_run(self):
+        alpha, beta = Home(self, "alpha").start(), Home(self, "beta").start()
+        token = alpha.path / "token"
+        created = alpha.run(f"setup --create office --token-file {token}")
+        self.assertEqual(created.returncode, 0, created.stderr)
+        self.assertIn("changed: create network office\n", created.stdout)
+        self.assertNotRegex(created.stdout + created.stderr, "hearsay(-keeper)?1-")
+        self.assertEqual(token.stat().st_mode & 0o777, 0o600)
+        self.assertEqual(alpha.changes(f"--create office --token-file {token}"), [])
+
+        seed = alpha.ask("status")["self"]["addresses"][0]
+        options = f"--token-file {token} --seed {seed} --tag app=web --tag zone=b {GRANTS}"
+        before = beta.files()
+        planned = beta.changes(f"{options} --dry-run")
+        self.assertEqual((beta.files(), beta.ask("network show")["network"]), (before, None))
+        self.assertEqual(beta.changes(options), planned)
+        self.assertEqual(planned, ["write conf.d/50-setup-tags.toml", "write conf.d/50-setup-seeds.toml",
+                                   "write conf.d/50-setup-files.toml", "reload hearsayd", "join network office",
+                                   "write handlers.d/setup-run.toml"])
+        self.assertIn('senders = ["@ops"]', beta.run("config show").stdout)
+
+        # The same in other words, with the token as a mail client passes it on.
+        before = beta.files()
+        again = f"--tag zone=b --tag app=web --join --seed {seed} {GRANTS.replace('@ops', 'Ops,@ops')}"
+        self.assertEqual(beta.changes(again, f"> {token.read_text().strip()}\r\n"), [])
+        self.assertEqual(beta.files(), before)
+        self.assertEqual(beta.ask("setup")["ports"], [{"port": 4327, "protocol": "tcp", "purpose": "hearsay-files"}])
+
+        beta.daemon.terminate()
+        beta.daemon.wait(PATIENCE)
+        beta.start().begin(BUILD / "handlers/hearsay-handlers")
+        self.assertEqual(beta.ask("tags")["tags"], {"app": "web", "zone": "b"})
+        self.assertEqual(alpha.run("network role ops alpha").returncode, 0)
+        eventually(lambda: "it-works" in alpha.run("run --to app=web -- echo it-works").stdout, "the run")
+
+    def test_options_replace_their_own_part_and_leave_the_rest(self):
+        host = Home(self, "alpha").start()
+        host.changes(f"--create office --tag app=web --tag zone=b {GRANTS}")
+        before = host.files()
+        report = host.ask(f"setup --tag app=db --allow-run dev --run-as {ME} --no-start")
+        self.assertEqual([change["detail"] for change in report["changes"]], [
+            'node.tags = { app = "db" } (was { app = "web", zone = "b" })', "",
+            f'runs from ["@dev"] as {ME} (was runs from ["@ops"] as {ME})'])
+        self.assertRegex(" ".join(report["notes"]), "No host has the role dev")
+        self.assertEqual(host.files()["conf.d/50-setup-files.toml"], before["conf.d/50-setup-files.toml"])
+        for override in ("set app=cache", "remove app"):
+            self.assertEqual(host.run(f"tags {override}").returncode, 0)
+            self.assertEqual(host.changes("--tag app=db"), ["set tag"])
+            self.assertEqual(host.ask("tags")["tags"], {"app": "db"})
+        host.daemon.terminate()
+        host.daemon.wait(PATIENCE)
+        self.assertEqual(host.start().changes("--tag app=db"), [])
+
+    def test_runs_are_nobodys_unless_an_account_is_named(self):
+        host = Home(self, "alpha")
+        self.assertEqual(host.changes("--allow-run ops --no-start"), ["write handlers.d/setup-run.toml"])
+        self.assertRegex(host.files()["handlers.d/setup-run.toml"][0], r'\nfrom = \["@ops"\]\nuser = "nobody"\n\Z')
+
+    def test_hand_written_files_are_neither_replaced_nor_overridden(self):
+        host = Home(self, "alpha").start()
+        for name, text, same, other in (
+                ("conf.d/00-early.toml", '[files]\nsenders = ["dev"]\n', "--allow-files @dev", "--allow-files @ops"),
+                ("conf.d/late.toml", '[node]\ntags = { app = "db" }\n', "--tag app=db", "--tag app=web"),
+                ("conf.d/50-setup-tags.toml", '[node]\ntags = { a = "b" }\n', "--tag a=b", "--tag a=c"),
+                ("conf.d/late.toml", "[files]\nsenders = []\n", "", "--allow-files @ops"),
+                ("handlers.d/run.toml", '[[run]]\nfrom = ["@ops"]\nuser = "root"\n',
+                 "--allow-run ops --run-as root", "--allow-run ops")):
+            with self.subTest(text):
+                file = host.write(name, text)
+                host.refuses(f"--create office {other} --no-start", name)
+                self.assertEqual(set(host.changes(f"{same} --no-start")) - {"reload hearsayd"}, set())
+                file.unlink()
+        host.changes("--allow-run ops --no-start")
+        with (host.etc / "handlers.d/setup-run.toml").open("a") as file:
+            file.write('timeout = "2h"\n')
+        self.assertEqual(host.changes("--allow-run ops --no-start"), [])
+        host.refuses("--allow-run dev --no-start", "edited by hand")
+        self.assertIsNone(host.ask("network show")["network"])
+
+    def test_mistakes_are_refused_before_anything_changes(self):
+        host, other = Home(self, "alpha").start(), Home(self, "beta").start()
+        token = other.path / "token"
+        other.changes(f"--create office --token-file {token}")
+        for options, words, code in (
+                ("--allow-run *", "name a role", 2), ("--allow-files app=web", "tags and names grant nothing", 2),
+                ("--tag zone", "KEY=VALUE", 2), ("--tag a=b,c=d", "of its own", 2), ("--tag Zone=b", "node.tags", 2),
+                ("--tag app=db", "twice", 2), ("--create Office!", "1 to 32", 2), ("--seed a:b", "--seed", 2),
+                ("--enable wep", 'did you mean "web"', 2), ("--socket /nowhere", "not the socket", 2),
+                ("--allow-run ops --run-as no-such-user", "no user", 1), ("--join", "no token", 1),
+                (f"--create office --token-file {token}", "omit --create", 1),
+                (f"--create office --token-file {host.etc}/hearsay.toml", "holds no token", 1)):
+            with self.subTest(options):
+                host.refuses(f"--tag app=web {options}", words, code)
+        host.refuses("--tag app=web --join", "damaged", typed=token.read_text()[:-5])
+        for option in ("--create", "--token-file", "--allow-run"):
+            self.assertEqual(host.run(["setup", option, ""]).returncode, 2, option)
+        host.changes("--create office")
+        host.refuses(f"--tag app=web --token-file {token}", "another network")
+        host.refuses("--tag app=web --create lab", "another network")
+
+    def test_a_step_that_fails_fails_the_command(self):
+        host = Home(self, "alpha")
+        host.refuses("--tag app=web", "hearsayd is not running", code=3)
+        host.start()
+        report = host.ask("setup --allow-files ops", code=1)
+        self.assertRegex(report["error"], "^hearsay-files is not running.*hearsay-files --user")
+        self.assertTrue(report["changed"])
+        # A daemon that reads other files.
+        host.daemon.terminate()
+        host.daemon.wait(PATIENCE)
+        elsewhere = host.path / "elsewhere.toml"
+        elsewhere.write_text(QUIET)
+        host.start("--config", elsewhere).refuses("--tag app=web", "reads other files")
+
+
+if __name__ == "__main__":
+    unittest.main()
