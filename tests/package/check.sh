@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Everything a package must prove before anybody installs it: lintian, the sandbox of its service,
 # and its whole life on two clean Debian hosts that talk to each other.
-# Usage: check.sh [codec|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb; codec:
-# only what is built from them; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
+# Usage: check.sh [codec|setup|rolling|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
+# codec, setup, rolling: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/package
@@ -85,9 +85,21 @@ check_codec() {
     fi
 }
 
+services_root() { make_root services-root systemd systemd-sysv dbus sudo adduser iproute2 bind9-dnsutils iputils-ping; }
+
+# check_fleet SCRIPT HEADING
+check_fleet() {
+    local root debs=("$deb" "$packages"/hearsay-services_*.deb)
+    heading "$2"
+    root=$(services_root) || { fail "mmdebstrap could not make a root for services"; return; }
+    "$here/world.sh" "$here/$1" "$root" "${debs[@]}" || fail "$1 has ended early"
+}
+check_setup() { check_fleet setup.sh "three fresh hosts, two commands each; health; removal"; }
+check_rolling() { check_fleet rolling.sh "one command upgrades and reboots hosts one at a time"; }
+
 check_services() {
     local root mode debs=("$deb" "$packages"/hearsay-services_*.deb)
-    root=$(make_root services-root systemd systemd-sysv dbus sudo adduser iproute2 bind9-dnsutils iputils-ping) ||
+    root=$(services_root) ||
         { fail "mmdebstrap could not make a root for services"; return; }
     for mode in plain booted; do
         heading "services by name on two $mode hosts"
@@ -157,17 +169,20 @@ if [ "${1:-}" = repo ]; then
     closing_line
     exit
 fi
-if [ "${1:-}" = codec ]; then
-    check_codec
-    closing_line
-    exit
-fi
+case ${1:-} in
+    codec | setup | rolling)
+        "check_$1"
+        closing_line
+        exit ;;
+esac
 check_lintian
 check_sandbox hearsay.service
 check_sandbox hearsay-web.service
 check_sandbox hearsay-files.service
 check_codec
 check_services
+check_setup
+check_rolling
 heading "a clean Debian root"
 if root=$(clean_root); then
     pass "$suite, $(du -sh "$root" | cut -f1)"

@@ -4,6 +4,7 @@
 
 declare -A leader=()  # of each host: the process whose namespaces are the host's
 declare -A disk=()    # of each host: its root folder, seen from here
+declare -A nspawn_of=()  # of each booted host: its systemd-nspawn, which exits with 133 for a reboot
 operator=pat          # the person who types: not root, may use sudo
 
 # make_bridge: the wire that joins the hosts.
@@ -35,6 +36,8 @@ lay_disk() {
 # boot_host NAME: false when no init came up within a minute; the console is in NAME.console.
 boot_host() {
     local name=$1 root=${disk[$1]} nspawn
+    # What an earlier boot has left would keep processes out.
+    [ ! -d "/sys/fs/cgroup/$name" ] || find "/sys/fs/cgroup/$name" -depth -type d -exec rmdir {} +
     mkdir -p "/sys/fs/cgroup/$name"
     (
         echo "$BASHPID" >"/sys/fs/cgroup/$name/cgroup.procs"
@@ -43,6 +46,8 @@ boot_host() {
             --network-bridge=hearsay-lan --console=pipe </dev/null
     ) >"$root.console" 2>&1 &
     nspawn=$!
+    # shellcheck disable=SC2034
+    nspawn_of[$name]=$nspawn
     wait_for 60 has_booted "$name" "$nspawn" && return
     kill -KILL "$nspawn" || true
     return 1
@@ -97,7 +102,7 @@ on_root() { enter "$1" bash -c "$2"; }
 enter() {
     local name=$1
     shift
-    timeout --kill-after=5 120 nsenter --target "${leader[$name]}" --mount --net --pid --uts --ipc --cgroup --root --wd \
+    timeout --kill-after=5 "${enter_seconds:-120}" nsenter --target "${leader[$name]}" --mount --net --pid --uts --ipc --cgroup --root --wd \
         env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 "$@"
 }
 

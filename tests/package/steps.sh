@@ -22,10 +22,27 @@ expect() {
     return 1
 }
 
+# check WHAT COMMAND...: one on which no later check depends.
+check() { expect "$@" || true; }
+# says WORDS COMMAND...: it succeeds and prints them.
+says() { ends_with 0 "$@"; }
+refuses() { ends_with 1 "$@"; }
+ends_with() {
+    local said code=0
+    said=$("${@:3}" 2>&1) || code=$?
+    printf '%s\nexit code %s\n' "$said" "$code"
+    [[ $code =~ ^$1$ ]] && grep -qE -- "$2" <<<"$said"
+}
+# soon COMMAND...: within 30 seconds; else it shows the last attempt.
+soon() { wait_for 30 "$@" || "$@"; }
+
+# hosts_are_up [NAME...]: by default a and b. Their addresses are 10.43.27.1 and so on.
+# shellcheck disable=SC2120
 hosts_are_up() {
     make_bridge
-    local name
-    for name in a b; do
+    local name number=0
+    [ $# -gt 0 ] || set -- a b
+    for name; do
         if ! lay_disk "$name" "$clean" "$place" || ! "${mode/booted/boot}_host" "$name"; then
             tail -n 5 "${disk[$name]}.console" 2>/dev/null || true
             if [ "$mode" = plain ]; then
@@ -36,8 +53,7 @@ hosts_are_up() {
             return 1
         fi
     done
-    give_address a 10.43.27.1/24
-    give_address b 10.43.27.2/24
+    for name; do give_address "$name" "10.43.27.$((++number))/24"; done
 }
 
 service_starts() {

@@ -14,21 +14,8 @@ shift
 
 marker=words-of-a-later-run
 
-# check WHAT COMMAND...: one on which no later check depends.
-check() { expect "$@" || true; }
 # as HOST USER LINE: also for accounts without a shell.
 as() { enter "$1" runuser -u "$2" -- bash -c "cd / && $3" </dev/null; }
-# says WORDS COMMAND...: it succeeds and prints them.
-says() { ends_with 0 "$@"; }
-refuses() { ends_with 1 "$@"; }
-ends_with() {
-    local said code=0
-    said=$("${@:3}" 2>&1) || code=$?
-    printf '%s\nexit code %s\n' "$said" "$code"
-    [ "$code" = "$1" ] && grep -qE -- "$2" <<<"$said"
-}
-# soon COMMAND...: within 30 seconds; else it shows the last attempt.
-soon() { wait_for 30 "$@" || "$@"; }
 
 # ann is a plain member of the group hearsay, without sudo; dan may read sealed files.
 installs() {
