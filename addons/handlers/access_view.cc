@@ -24,7 +24,8 @@ AccessView AccessView::unavailable(std::string why) {
 
 AccessView AccessView::without_rules() { return {}; }
 
-AccessView AccessView::of(std::string_view rules, std::string self, bool is_starting) {
+AccessView AccessView::of(std::string_view rules, std::string self, bool is_starting,
+                          std::uint64_t started_ms) {
     AccessView view;
     view.network_.take_rules(rules);
     view.self_ = std::move(self);
@@ -33,12 +34,24 @@ AccessView AccessView::of(std::string_view rules, std::string self, bool is_star
     const std::string_view compared = client::json_member(rules, "compared");
     view.reports_comparison_ = !compared.empty();
     view.has_compared_ = compared != "false";
-    if (!view.has_compared_ && is_starting) {
+    view.is_starting_ = is_starting;
+    view.started_ms_ = started_ms;
+    if (!view.has_compared_) {
         const bool has_remote_keeper =
             !platform::text_at(rules, "keeper").empty() && !platform::flag_at(rules, "is_keeper");
-        view.expects_neighbour_ = has_remote_keeper || platform::list_at(rules, "hosts").size() > 1;
+        view.knows_others_ = has_remote_keeper || platform::list_at(rules, "hosts").size() > 1;
     }
     return view;
+}
+
+// A host that finds no neighbour still runs what it has sent itself. But not an order from before
+// its start: after a restore, only the others know whether that has run.
+bool AccessView::awaits_neighbour(const config::Handler& handler, const Event& event) const {
+    if (has_compared_) return false;
+    if (event.publisher != self_) return true;
+    const bool is_old_order =
+        handler.takes_orders && event.is_kept() && event.created_ms < started_ms_;
+    return knows_others_ && (is_starting_ || is_old_order);
 }
 
 bool AccessView::is_listed(const Event& event) const {
@@ -48,7 +61,8 @@ bool AccessView::is_listed(const Event& event) const {
 Choice AccessView::choose(std::list<Rule>& rules, const Event& event, Rule* rule) const {
     if (rule != nullptr) return {rule, judge(rule->handler, event)};
     const bool is_order = event.topic == client::kRunTopic;
-    Choice refusal{nullptr, {Verdict::Kind::not_selected, "this host has no [[run]] table"}};
+    Choice refusal{nullptr,
+                   {Verdict::Kind::not_selected, "this host has no [[run]] table", "no_run_table"}};
     for (Rule& each : rules) {
         if (each.is_removed || !each.handler.answer || each.handler.takes_orders != is_order ||
             !is_for(each.handler, event))
@@ -71,12 +85,11 @@ Verdict AccessView::judge(const config::Handler& handler, const Event& event) co
     const bool is_selected = std::ranges::any_of(handler.from, [&](const std::string& word) {
         return network_.selects(policy_of(handler), word, sender);
     });
-    if (!is_selected && !network_.distrust().empty()) return {not_selected, network_.distrust()};
-    if (network_.is_banned(event.publisher)) return {denied, "the sender is banned"};
+    if (!is_selected && !network_.distrust().empty())
+        return {not_selected, network_.distrust(), "untrusted_network"};
+    if (network_.is_banned(event.publisher)) return {denied, "the sender is banned", "banned"};
 
-    // A host that finds no neighbour still runs what it has sent itself.
-    const bool is_own = event.publisher == self_;
-    if (!has_compared_ && (!is_own || expects_neighbour_))
+    if (awaits_neighbour(handler, event))
         return {unknown_network, "hearsayd has not yet compared roles and bans with another host"};
     if (!is_admitted_) return {unknown_network, "this host is not admitted to the network"};
     if (network_.is_outsider(event.publisher))
@@ -84,10 +97,12 @@ Verdict AccessView::judge(const config::Handler& handler, const Event& event) co
 
     if (!is_selected) return judge_unselected(handler, event);
     if (!network_.allows(event.publisher, event.acl_topic()))
-        return is_listed(event) ? Verdict{denied, "the sender lacks a role that the topic needs"}
-                                : Verdict{unknown_sender, "the sender's roles are not known yet"};
+        return is_listed(event)
+                   ? Verdict{denied, "the sender lacks a role that the topic needs", "acl"}
+                   : Verdict{unknown_sender, "the sender's roles are not known yet"};
     if (handler.sealed && !event.is_sealed)
-        return {denied, "only sealed requests are accepted: repeat it with --sealed"};
+        return {denied, "only sealed requests are accepted: repeat it with --sealed",
+                "needs_sealed"};
     return {};
 }
 
@@ -104,7 +119,7 @@ Verdict AccessView::judge_unselected(const config::Handler& handler, const Event
         if (is_bare && event.name.empty() && word.size() != event.publisher.size())
             return {unknown_sender, "the sender's name is not known yet"};
     }
-    return {not_selected, "the sender's key or role is not in `from`"};
+    return {not_selected, "the sender's key or role is not in `from`", "not_in_from"};
 }
 
 }  // namespace hearsay::handlers

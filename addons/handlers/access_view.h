@@ -22,6 +22,7 @@ struct Verdict {
 
     Kind kind = Kind::allowed;
     std::string why;  // for people, also on the sender's host
+    const char* cause = "";  // of a denial, for programs: docs/RUN-PROTOCOL.md
 
     bool is_allowed() const { return kind == Kind::allowed; }
     bool is_denied() const { return kind == Kind::not_selected || kind == Kind::denied; }
@@ -46,7 +47,9 @@ public:
     static AccessView without_rules();
     // `rules`: a reply to `network.rules`. `self`: this host's key. `is_starting`: the daemon may
     // still be looking for its neighbours.
-    static AccessView of(std::string_view rules, std::string self, bool is_starting);
+    // `started_ms`: since when the daemon is known to run, in Unix time.
+    static AccessView of(std::string_view rules, std::string self, bool is_starting,
+                         std::uint64_t started_ms = 0);
 
     Verdict judge(const config::Handler& handler, const Event& event) const;
     // For `rule`; if that is null, for the first of `rules` that takes this question or order from
@@ -56,8 +59,10 @@ public:
     platform::NetworkState& network() { return network_; }
     const platform::NetworkState& network() const { return network_; }
     bool is_available() const { return unavailable_.empty(); }
+    bool has_compared() const { return has_compared_; }
 
 private:
+    bool awaits_neighbour(const config::Handler& handler, const Event& event) const;
     bool is_listed(const Event& event) const;
     Verdict judge_unselected(const config::Handler& handler, const Event& event) const;
 
@@ -68,7 +73,9 @@ private:
     bool is_admitted_ = true;
     bool reports_comparison_ = false;
     bool has_compared_ = true;
-    bool expects_neighbour_ = false;
+    bool knows_others_ = false;  // said only while it has not compared
+    bool is_starting_ = false;
+    std::uint64_t started_ms_ = 0;
 };
 
 }  // namespace hearsay::handlers

@@ -35,6 +35,8 @@ bool Authorizer::connect() try {
     pin();
     self_ = platform::text_at(daemon_->request(R"({"op":"key"})"), "node");
     connected_at_ = Clock::now();
+    connected_ms_ = unix_ms();
+    has_compared_ = false;
     cached_until_ = next_check_ = {};
     on_connected_(self_);
     return true;
@@ -63,10 +65,12 @@ AccessView Authorizer::ask(const std::string& only_host) {
     const bool is_starting = Clock::now() < connected_at_ + kStartup;
     platform::Fields request = platform::Fields().text("op", "network.rules");
     // Only the whole list tells whether a neighbour is to be expected.
-    const bool is_partial = !only_host.empty() && !(is_starting && only_host == self_);
+    const bool is_partial = !only_host.empty() && (has_compared_ || only_host != self_);
     if (is_partial) request.text("member", only_host);
     try {
-        AccessView view = AccessView::of(daemon_->request(request.object()), self_, is_starting);
+        AccessView view =
+            AccessView::of(daemon_->request(request.object()), self_, is_starting, connected_ms_);
+        has_compared_ = view.has_compared();
         note_distrust(view.network().distrust());
         if (view.network().has_rules()) return view;
         // This host is always listed if it is in a network; the sender may not be.

@@ -60,6 +60,8 @@ private:
     AccessView one_;
     Clock::time_point cached_until_;
     Clock::time_point connected_at_;
+    std::uint64_t connected_ms_ = 0;  // the same in Unix time
+    bool has_compared_ = false;
     Clock::time_point next_connect_;
     Clock::time_point next_check_;
 };

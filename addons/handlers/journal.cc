@@ -38,6 +38,12 @@ bool write_whole(int fd, const std::string& text) {
 
 }  // namespace
 
+std::string Journal::Run::lines(const std::string& key) const {
+    const std::string text = lines_of(key, expires_ms, state);
+    if (outcome.empty()) return text;
+    return text + "outcome " + std::to_string(expires_ms) + " " + outcome + " " + key + "\n";
+}
+
 Journal::Journal(std::string file, std::uint64_t now_ms) : file_(std::move(file)) {
     read();
     forget_expired(now_ms);
@@ -55,8 +61,11 @@ void Journal::read() {
         std::string what;
         std::uint64_t expires_ms = 0;
         Key key;
-        if (!(words >> what >> expires_ms) || words.get() != ' ' || !std::getline(words, key))
+        std::string outcome;
+        if (!(words >> what >> expires_ms) || (what == "outcome" && !(words >> outcome)) ||
+            words.get() != ' ' || !std::getline(words, key))
             continue;
+        if (const auto run = runs_.find(key); run != runs_.end()) run->second.outcome = outcome;
         if (const State state = state_of(what); state != State::unknown)
             runs_.insert_or_assign(key, Run{expires_ms, state});
     }
@@ -69,20 +78,25 @@ Journal::State Journal::find(const std::string& id, const std::string& handler) 
     return found->second.state;
 }
 
+std::string Journal::outcome_of(const std::string& id, const std::string& handler) const {
+    const auto found = runs_.find(id + " " + handler);
+    return found == runs_.end() ? "" : found->second.outcome;
+}
+
 void Journal::begin(const std::string& id, const std::string& handler, std::uint64_t now_ms,
-                    std::uint64_t lifetime_ms) {
+                    std::uint64_t lifetime_ms, const std::string& outcome) {
     forget_expired(now_ms);
     const Key key = id + " " + handler;
-    const Run run{now_ms + lifetime_ms, State::begun};
+    const Run run{now_ms + lifetime_ms, State::begun, outcome};
     note(key, run);
     append(key, run);
 }
 
 void Journal::refuse(const std::string& id, const std::string& handler, std::uint64_t now_ms,
-                     std::uint64_t lifetime_ms) {
+                     std::uint64_t lifetime_ms, const std::string& outcome) {
     forget_expired(now_ms);
     const Key key = id + " " + handler;
-    const Run run{now_ms + lifetime_ms, State::refused};
+    const Run run{now_ms + lifetime_ms, State::refused, outcome};
     note(key, run);
     append(key, run);
 }
@@ -90,13 +104,13 @@ void Journal::refuse(const std::string& id, const std::string& handler, std::uin
 void Journal::inherit(const std::string& handler) {
     for (auto& [key, run] : runs_)
         if (run.state != State::refused && key.substr(key.find(' ') + 1) == handler)
-            run.state = State::inherited;
+            run = {run.expires_ms, State::inherited};
     write_anew();
 }
 
 void Journal::begin_surely(const std::string& id, const std::string& handler, std::uint64_t now_ms,
-                           std::uint64_t lifetime_ms) {
-    begin(id, handler, now_ms, lifetime_ms);
+                           std::uint64_t lifetime_ms, const std::string& outcome) {
+    begin(id, handler, now_ms, lifetime_ms, outcome);
     sync();
 }
 
@@ -105,10 +119,11 @@ void Journal::sync() {
         problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
 }
 
-void Journal::end(const std::string& id, const std::string& handler) {
+void Journal::end(const std::string& id, const std::string& handler, const std::string& outcome) {
     const auto found = runs_.find(id + " " + handler);
     if (found == runs_.end() || found->second.state != State::begun) return;
     found->second.state = State::ended;
+    found->second.outcome = outcome;
     append(found->first, found->second);
 }
 
@@ -123,8 +138,11 @@ std::vector<std::string> Journal::take_lost(std::uint64_t now_ms) {
     return lost;
 }
 
-Journal::ByExpiry& Journal::index_of(const Run& run) {
-    return run.state == State::refused ? refused_by_expiry_ : by_expiry_;
+Journal::ByExpiry& Journal::index_of(const Key& key, const Run& run) {
+    if (run.state == State::refused) return refused_by_expiry_;
+    const std::size_t space = key.find(' ');
+    const bool is_queued = key.find('/') < space && key.substr(space + 1) == kOrders;
+    return is_queued ? queued_by_expiry_ : by_expiry_;
 }
 
 void Journal::forget_first(ByExpiry& index) {
@@ -132,32 +150,33 @@ void Journal::forget_first(ByExpiry& index) {
     index.erase(index.begin());
 }
 
-void Journal::note(const Key& key, Run run) {
+void Journal::note(const Key& key, const Run& run) {
     if (const auto old = runs_.find(key); old != runs_.end())
-        index_of(old->second).erase({old->second.expires_ms, key});
+        index_of(key, old->second).erase({old->second.expires_ms, key});
     runs_.insert_or_assign(key, run);
-    index_of(run).emplace(run.expires_ms, key);
+    index_of(key, run).emplace(run.expires_ms, key);
     if (by_expiry_.size() > kCountMax) forget_first(by_expiry_);
+    if (queued_by_expiry_.size() > kCountMax) forget_first(queued_by_expiry_);
     if (refused_by_expiry_.size() > kRefusedMax) forget_first(refused_by_expiry_);
 }
 
 void Journal::append(const Key& key, const Run& run) {
     if (lines_ > kLinesMin + 4 * runs_.size()) return write_anew();
     ++lines_;
-    const bool is_good = fd_ >= 0 && write_whole(fd_, lines_of(key, run.expires_ms, run.state));
+    const bool is_good = fd_ >= 0 && write_whole(fd_, run.lines(key));
     problem_ = is_good ? "" : "cannot write " + file_ + ": " + std::strerror(errno);
     if (!is_good) lines_ = SIZE_MAX / 2;  // written anew as soon as that can be done
 }
 
 void Journal::forget_expired(std::uint64_t now_ms) {
-    for (ByExpiry* const index : {&by_expiry_, &refused_by_expiry_})
+    for (ByExpiry* const index : {&by_expiry_, &queued_by_expiry_, &refused_by_expiry_})
         while (!index->empty() && index->begin()->first + kClocksApartMs < now_ms)
             forget_first(*index);
 }
 
 void Journal::write_anew() {
     std::string text;
-    for (const auto& [key, run] : runs_) text += lines_of(key, run.expires_ms, run.state);
+    for (const auto& [key, run] : runs_) text += run.lines(key);
     const auto error = os::replace_file(file_, text, 0600, os::Durability::synced);
     const int fd = error ? -1 : open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
     if (fd < 0) {

@@ -1,6 +1,8 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include <cstdlib>
+
 #include "addons/handlers/service.h"
 #include "config/for_user.h"
 #include "os/file_descriptor.h"
@@ -22,21 +24,31 @@ struct Arguments {
     std::optional<std::string> socket;
 };
 
-void serve(const Arguments& arguments) try {
-    os::log_losslessly_to_stdout();
+void serve(const Arguments& arguments, platform::HealthReport& health) {
+    const char* const system_root = std::getenv("HEARSAY_SYSTEM_ROOT");
     const Installation& own = Installation::current();
     const Places places{arguments.handlers.value_or(own.handlers_folder()),
                         arguments.state.value_or(own.handlers_state()),
-                        arguments.run.value_or(own.handlers_run()), arguments.socket.value_or("")};
+                        arguments.run.value_or(own.handlers_run()), arguments.socket.value_or(""),
+                        system_root == nullptr ? "" : system_root};
     if (own.is_of_user)
         for (const std::string& folder : {places.state, places.run})
             config::make_private_folder(folder);
     // Tells a tool that clears the state that it is in use. A missing directory is reported later.
     const os::FileDescriptor state(open(places.state.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     flock(state.get(), LOCK_EX | LOCK_NB);
-    Service(places).run();
-} catch (const os::JobPool::Terminated&) {
-    return;  // a signal has asked for it
+    Service(places, health).run();
+}
+
+void serve_and_report(const Arguments& arguments) {
+    os::log_losslessly_to_stdout();
+    platform::HealthReport health(arguments.socket.value_or(""), "handlers");
+    try {
+        serve(arguments, health);
+    } catch (const std::exception& error) {
+        health.fail(error.what());
+        throw;
+    }
 }
 
 int start(int count, char** words) {
@@ -45,7 +57,7 @@ int start(int count, char** words) {
         os::text_option("handlers", arguments.handlers), os::text_option("state", arguments.state),
         os::text_option("run", arguments.run), os::text_option("socket", arguments.socket)};
     return os::service_main({"hearsay-handlers", kUsage, options}, count, words,
-                            [&] { serve(arguments); });
+                            [&] { serve_and_report(arguments); });
 }
 
 }  // namespace

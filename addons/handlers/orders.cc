@@ -1,13 +1,16 @@
 #include "addons/handlers/orders.h"
 
 #include <algorithm>
+#include <csignal>
 #include <fstream>
 
-#include "client/json_scan.h"
+#include "addons/handlers/causes.h"
+#include "addons/handlers/excerpt.h"
+#include "addons/handlers/order_command.h"
 #include "config/text/escape.h"
 #include "os/atomic_file.h"
+#include "os/process/program.h"
 #include "os/service_log.h"
-#include "platform/fields.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -15,75 +18,68 @@ namespace {
 using client::RunOrder;
 using client::RunReport;
 
-// In the journal, in the place of a handler: whichever file allows a run, it is the same one.
-constexpr const char* kOrderName = "run";
-constexpr const char* kCutOff = "was cut off by a restart of the host or of hearsay-handlers";
+constexpr const char* kOrderName = Journal::kOrders;
 constexpr std::size_t kRefusalLinesMax = 10;  // a guess: what a person types in a minute
-
-// Leaves `most` bytes, the beginning and the end. Returns how many have gone.
-std::size_t cut_middle(std::string& text, std::size_t most) {
-    const std::size_t over = text.size() - std::min(text.size(), most);
-    if (over > 0) text.erase(most / 2, over);
-    return over;
-}
-
-// Says so where they were, in the place of what is left of a character on either side.
-void mark_cut(std::string& text, std::uint64_t left_out) {
-    if (left_out == 0) return;
-    const auto continues = [&](std::size_t at) { return (text[at] & 0xc0) == 0x80; };
-    const std::size_t middle = text.size() / 2;
-    std::size_t begin = middle - 1;
-    std::size_t end = middle;
-    while (middle - begin < 4 && continues(begin)) --begin;
-    while (end - middle < 3 && continues(end)) ++end;
-    text.replace(begin, end - begin,
-                 "\n[" + std::to_string(left_out + end - begin) + " bytes left out]\n");
-}
+// A stop does not say how long its order lives, which is 30 days at most.
+constexpr std::uint64_t kOrderLifetimeMaxMs = 30 * 86'400'000ULL;
 
 std::string sealed_sender(const Event& event) { return event.is_sealed ? event.publisher : ""; }
 
 // Why a host may not see or stop this run; empty: it may.
 std::string why_hidden(const Reports::Entry& run, const std::string& user,
                        const std::string& sealed_asker) {
-    if (!run.sealed_to.empty() && run.sealed_to != sealed_asker)
-        return "the run is sealed: only the host that started it may ask, with --sealed";
+    if (!run.sealed_to.empty() && run.sealed_to != sealed_asker) return Reports::kSealedWhy;
     if (!run.report.user.empty() && run.report.user != user) return "it ran as another user";
     return "";
 }
 
-// The arguments of a sealed command are part of its secret.
-std::string command_text(const RunOrder& order, bool is_sealed) {
-    if (is_sealed) return " " + config::shell_word(order.words.at(0)) + " (sealed)";
-    std::string line;
-    for (const std::string& word : order.words) line += " " + config::shell_word(word);
-    return line;
+RunReport refusal_report(const Verdict& verdict) {
+    return {.status = "refused", .why = verdict.why, .cause = verdict.cause};
 }
 
-// Any member can have an order refused, so those reports get only half of this host's share of
-// kept messages. Throws client::Error.
-bool has_room_for_refusal(client::Client& daemon) {
-    const std::string status = daemon.request(R"({"op":"status"})");
-    const std::string_view kept = client::json_member(status, "kept");
-    return 2 * platform::number_at(kept, "own_messages") <=
-           platform::number_at(kept, "own_messages_max");
+// The handler's limit in seconds if the order asks for more, else 0.
+std::uint64_t capped_timeout(const RunOrder& order, const config::Handler& handler) {
+    const auto limit = static_cast<std::uint64_t>(handler.timeout / std::chrono::seconds(1));
+    return order.timeout_s > limit ? limit : 0;
+}
+
+KeptReports::Job report_job(const Event& message, Rule* busy_rule, std::function<void()> on_done) {
+    const auto order = RunOrder::read(message.job.input);
+    return {.run = message.id,
+            .asker = message.publisher,
+            .is_sealed = message.is_sealed,
+            .is_recorded = order && order->is_recorded,
+            .lifetime_ms = message.lifetime_ms,
+            .expires_ms = message.created_ms + message.lifetime_ms,
+            .busy_rule = busy_rule,
+            .on_done = std::move(on_done)};
 }
 
 }  // namespace
 
-Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool,
+Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool, SystemState& system,
                const std::string& state, std::function<bool(const std::string&)> is_queued)
     : client_(client),
       journal_(journal),
       pool_(pool),
+      system_(system),
       identity_file_(state + "/identity"),
       is_queued_(std::move(is_queued)),
       reports_(state),
+      kept_reports_(client,
+                    [this](const std::string& id) -> std::optional<Reports::Entry> {
+                        if (running_.contains(id)) return std::nullopt;
+                        Reports::Entry run = report_of(id);
+                        run.report.boot = system_.boot();
+                        return run;
+                    }),
       refusals_("refused runs", kRefusalLinesMax,
                 [](const std::string& line) { os::log_warning("audit: " + line); }) {
     std::getline(std::ifstream(identity_file_), identity_);
 }
 
 void Orders::set_identity(const std::string& key) {
+    kept_reports_.set_identity(key);
     if (key == identity_) return;
     if (!identity_.empty()) {
         os::log_warning("this host's key was " + identity_ +
@@ -97,31 +93,36 @@ void Orders::set_identity(const std::string& key) {
         os::log_warning("cannot write " + identity_file_ + ": " + error.message());
 }
 
+// ---- questions
+
 void Orders::answer(const Event& question, Rule& rule) {
     const auto order = RunOrder::read(question.job.input);
     if (!order || order->id.empty())
-        return reply(question.id, {"failed", "the order is not understood"});
+        return reply(question.id, report_with_cause("failed", "bad_order"));
     const Reports::Entry run = report_of(order->id);
-    const RunReport& before = run.report;
     const std::string why = why_hidden(run, rule.handler.user, sealed_sender(question));
-    if (!why.empty()) return refuse(question, why);
-    const bool is_queued = before.status == "new" && is_queued_(order->id);
-    if (order->step == "look") return reply(question.id, is_queued ? RunReport{"running"} : before);
-    if (order->step == "stop") {
-        if (const auto found = running_.find(order->id);
-            before.status == "new" || (found != running_.end() && !found->second.is_stopped))
-            os::log_info("audit: run " + order->id + " is stopped by " + question.sender_text());
-        stop(order->id);
+    if (!why.empty()) return refuse(question, {Verdict::Kind::denied, why, "hidden"});
+    const bool is_new = run.report.status == "new";
+    if (order->step == "look") {
+        RunReport report = is_new ? report_of_new(order->id) : run.report;
+        if (is_new) report.capped_timeout_s = capped_timeout(*order, rule.handler);
+        return reply(question.id, std::move(report));
     }
-    if (order->step == "start" && before.status == "new") begin(*order, question, rule);
+    if (order->step == "stop") stop(order->id, question);
+    if (order->starts() && is_new) begin(*order, question, rule);
+    std::optional<client::RunOffsets> offsets;
+    if (order->step == "read" || (order->starts() && order->is_live))
+        offsets = order->offsets_of(identity_);
+    if (const auto live = live_.find(order->id); offsets && live != live_.end())
+        live->second.output.acknowledge(question.publisher, *offsets, Clock::now());
     held_.push_back({question.id, order->id, rule.handler.user, sealed_sender(question),
-                     Clock::now() + kHold, is_queued});
+                     Clock::now() + kHold, offsets, order->read_max});
 }
 
-void Orders::refuse(const Event& question, const std::string& why) {
+void Orders::refuse(const Event& question, const Verdict& verdict) {
     const auto order = RunOrder::read(question.job.input);
-    log_refusal(question, order && !order->id.empty() ? order->id : question.id, why);
-    reply(question.id, {"refused", why});
+    log_refusal(question, order && !order->id.empty() ? order->id : question.id, verdict.why);
+    reply(question.id, refusal_report(verdict));
 }
 
 void Orders::log_refusal(const Event& event, const std::string& id, const std::string& why) {
@@ -129,149 +130,232 @@ void Orders::log_refusal(const Event& event, const std::string& id, const std::s
                   Clock::now());
 }
 
-// Nullopt: there is none. Empty: it is sealed, or withheld. Throws client::Error.
-std::optional<std::string> Orders::own_published_report(const std::string& id) {
-    const std::string reply = client_.request(platform::Fields()
-                                                  .text("op", "kept")
-                                                  .flag("payloads", true)
-                                                  .texts("topics", {client::kRanTopic + id})
-                                                  .object());
-    for (const std::string_view kept : platform::list_at(reply, "kept"))
-        if (platform::text_at(kept, "publisher") == identity_)
-            return client::bytes_of_base64(platform::text_at(kept, "payload_base64"));
-    return std::nullopt;
+// False: not yet.
+bool Orders::answer_held(const Held& held) {
+    const bool is_patient = Clock::now() < held.until;
+    const auto live = held.offsets ? live_.find(held.run) : live_.end();
+    std::optional<client::RunChunk> chunk;
+    if (held.offsets && live != live_.end())
+        chunk = live->second.output.read(*held.offsets, held.read_max);
+    if (is_patient && running_.contains(held.run) && (!chunk || chunk->end() == chunk->at))
+        return false;
+    // A run that was queued has got its user and its seal since the question came.
+    Reports::Entry run = report_of(held.run);
+    RunReport& report = run.report;
+    if (const std::string why = why_hidden(run, held.user, held.sealed_asker); !why.empty()) {
+        report = refusal_report({Verdict::Kind::denied, why, "hidden"});
+    } else if (report.status == "new") {
+        report = report_of_new(held.run);
+        if (is_patient && report.status == "running") return false;
+    } else if (chunk) {
+        if (chunk->end() != live->second.output.end()) {
+            report.status = "running";
+            report.exit_code = -1;
+            report.why = report.cause = "";
+        }
+        live->second.is_sent |= report.status != "running";
+        report.output.clear();
+        report.chunk = std::move(chunk);
+    }
+    reply(held.question, std::move(report));
+    return true;
+}
+
+// Who gets no answer asks again.
+void Orders::reply(const std::string& question, RunReport report) {
+    if (report.status != "refused") {  // who may run nothing learns nothing
+        report.features = {"exec", "read", "cancel", "reboot"};
+        report.boot = system_.boot();
+    }
+    const std::string text = report.text();
+    if (client_.fd() >= 0)
+        hearsay_reply(client_.get(), question.c_str(), text.data(), text.size(), 0);
+}
+
+// ---- queued orders
+
+bool Orders::is_new(const Event& message) const {
+    return report_of(message.id).report.status == "new";
 }
 
 bool Orders::recall(const Event& message) try {
-    if (!message.is_kept() || report_of(message.id).report.status != "new") return true;
+    if (!message.is_kept() || !is_new(message)) return true;
     if (client_.fd() < 0) return false;
-    const auto published = own_published_report(message.id);
-    if (!published) return true;
-    os::log_info("run " + message.id + " does not start: this host has reported on it before");
-    const RunReport unknown{"failed",
-                            "was dealt with before this host was restored, and how it "
-                            "ended is no longer known here"};
-    journal_.begin(message.id, kOrderName, unix_ms(), message.remembered_ms());
-    save(message.id, {RunReport::read(*published).value_or(unknown), sealed_sender(message)});
+    const KeptReports::Traces traces = kept_reports_.traces_of(message);
+    if (traces.report) {
+        os::log_info("run " + message.id + " does not start: this host has reported on it before");
+        RunReport unknown = report_with_cause("failed", "forgotten");
+        unknown.why =
+            "was dealt with before this host was restored, and how it ended is no longer known "
+            "here";
+        settle(message.id,
+               {RunReport::read(*traces.report).value_or(unknown), sealed_sender(message)},
+               message.remembered_ms());
+    } else if (traces.is_cancelled) {
+        os::log_info("audit: run " + message.id + " is cancelled by " + message.sender_text());
+        settle(message.id, {report_with_cause("skipped", "cancelled")}, message.remembered_ms());
+    }
     return true;
 } catch (const client::Error&) {
     return false;
 }
 
-void Orders::begin_kept(const Event& message, Rule& rule, std::function<void()> on_told) {
+void Orders::begin_kept(const Event& message, Rule& rule, std::function<void()> on_done) {
     auto order = RunOrder::read(message.job.input);
-    if (!order || order->step != "start") return on_told();
-    order->id = message.id;
-    if (report_of(order->id).report.status == "new") begin(*order, message, rule);
+    if (order && !order->starts()) return on_done();
+    if (order) order->id = message.id;
+    // One of a later release, perhaps. Its publisher must not wait for it in vain.
+    if (is_new(message) && !order)
+        settle(message.id, {report_with_cause("failed", "bad_order"), sealed_sender(message)},
+               message.remembered_ms());
+    if (is_new(message) && order) begin(*order, message, rule);
     rule.is_running = true;
-    tell_later(message, &rule, std::move(on_told));
+    kept_reports_.add(report_job(message, &rule, std::move(on_done)));
 }
 
-bool Orders::refuse_kept(const Event& message, const std::string& why,
-                         std::function<void()> on_told) {
-    const bool is_new = report_of(message.id).report.status == "new";
-    Untold& untold = tell_later(message, nullptr, std::move(on_told));
-    if (!is_new) return false;
-    untold.refusal = why;
-    journal_.refuse(message.id, kOrderName, unix_ms(), message.remembered_ms());
+bool Orders::refuse_kept(const Event& message, const Verdict& verdict,
+                         std::function<void()> on_done) {
+    const bool was_new = is_new(message);
+    KeptReports::Job job = report_job(message, nullptr, std::move(on_done));
+    if (was_new) job.refusal = verdict.why;
+    kept_reports_.add(std::move(job));
+    if (!was_new) return false;
+    journal_.refuse(message.id, kOrderName, unix_ms(), message.remembered_ms(), verdict.cause);
     if (message.is_kept()) journal_.sync();
-    log_refusal(message, message.id, why);
+    log_refusal(message, message.id, verdict.why);
     return true;
 }
 
-Orders::Untold& Orders::tell_later(const Event& message, Rule* busy_rule,
-                                   std::function<void()> on_told) {
-    untold_.push_back({message.id, message.publisher, message.is_sealed,
-                       static_cast<std::uint32_t>(message.lifetime_ms),
-                       Clock::now() + std::chrono::milliseconds(message.lifetime_ms), busy_rule,
-                       std::move(on_told)});
-    return untold_.back();
-}
-
-bool Orders::has_waiting() const {
-    return !held_.empty() || std::ranges::any_of(untold_, [](const Untold& untold) {
-        return untold.try_at <= Clock::now();
-    });
+bool Orders::holds_queue() {
+    return ending_cause_ != nullptr ||
+           std::ranges::any_of(running_, [](const auto& each) { return each.second.reboots; }) ||
+           system_.holds_queue(Clock::now());
 }
 
 void Orders::advance() {
     refusals_.advance(Clock::now());
-    std::erase_if(held_, [&](const Held& held) {
-        const bool goes_on =
-            running_.contains(held.run) ||
-            (held.is_queued && journal_.find(held.run, kOrderName) == Journal::State::unknown);
-        if (goes_on && Clock::now() < held.until) return false;
-        // A run that was queued has got its user and its seal since the question came.
-        const Reports::Entry run = report_of(held.run);
-        const std::string why = why_hidden(run, held.user, held.sealed_asker);
-        if (!why.empty())
-            reply(held.question, {"refused", why});
-        else
-            reply(held.question, goes_on ? RunReport{"running"} : run.report);
-        return true;
-    });
-    std::erase_if(untold_, [&](Untold& untold) { return tell_asker(untold); });
+    std::erase_if(held_, [&](const Held& held) { return answer_held(held); });
+    forget_live_output();
+    has_news_ |= kept_reports_.advance();
+}
+
+// ---- commands
+
+// The cause, or null. A queued order has waited until there is none.
+const char* Orders::why_not_now(const Event& event) {
+    if (!journal_.problem().empty()) return "no_journal";
+    if (!event.is_question) return nullptr;
+    if (running_.size() >= kRunningMax || !pool_.has_room()) return "busy";
+    return system_.is_going_down(Clock::now()) ? "shutting_down" : nullptr;
 }
 
 void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
-    const std::string sealed_to = sealed_sender(event);
-    const auto fail = [&](const std::string& why) {
-        log_refusal(event, order.id, why);
-        save(order.id, {{"failed", why}, sealed_to});
+    const config::Handler& handler = rule.handler;
+    Reports::Entry entry{report_with_cause("failed", "interrupted"), sealed_sender(event)};
+    entry.report.user = handler.user;
+    entry.report.began_boot = system_.boot();
+    // As the next process is to report it, if this one ends first.
+    journal_.begin_surely(order.id, kOrderName, unix_ms(), event.remembered_ms(),
+                          Reports::outcome_of(entry));
+    const auto fail = [&](const char* cause, const std::string& detail) {
+        RunReport report = report_with_cause("failed", cause);
+        if (!detail.empty()) report.why += ": " + config::printable(detail);
+        log_refusal(event, order.id, report.why);
+        save(order.id, {report, entry.sealed_to});
     };
-    journal_.begin_surely(order.id, kOrderName, unix_ms(), event.remembered_ms());
-    if (!journal_.problem().empty())
-        return fail("not begun, as it might run twice: " + config::printable(journal_.problem()));
-    if (event.is_question && (running_.size() >= kRunningMax || !pool_.has_room()))
-        return fail("not begun: too many commands run here");
-    // So that the next process knows whose it is, if this one ends first.
-    if (event.is_sealed) reports_.save(order.id, {{"failed", kCutOff}, sealed_to});
-    os::log_info("audit: " + rule.handler.name + ": run " + order.id + " of " +
-                 event.sender_text() + ", as " + rule.handler.user + ":" +
-                 command_text(order, event.is_sealed));
-    Running& running =
-        running_[order.id] = {&rule,
-                              {"running", "", -1, rule.handler.user},
-                              sealed_to,
-                              {unix_ms(), 0, "", event.topic, event.label, order.id, ""}};
+    if (const char* const cause = why_not_now(event)) return fail(cause, journal_.problem());
+    os::ChildOptions child{};
+    try {
+        child = child_for_order(order, handler);
+    } catch (const std::runtime_error& error) {
+        return fail("cannot_start", error.what());
+    }
+    // An older release does not read the journal's outcome, and has to know whose run it is.
+    if (event.is_sealed) reports_.save(order.id, entry);
+    os::log_info("audit: " + handler.name + ": run " + order.id + " of " + event.sender_text() +
+                 ", as " + handler.user + ":" + command_text(order, event.is_sealed));
+    entry.report = {.status = "running",
+                    .user = handler.user,
+                    .began_boot = system_.boot(),
+                    .capped_timeout_s = capped_timeout(order, handler)};
+    const bool has_own_timeout = order.timeout_s != 0 && entry.report.capped_timeout_s == 0;
+    const Duration timeout =
+        has_own_timeout ? std::chrono::seconds(order.timeout_s) : handler.timeout;
+    Running& running = running_[order.id] = {
+        &rule, std::move(entry), LastRun{unix_ms(), 0, "", event.topic, event.label, order.id, ""},
+        asks_for_reboot(order), system_.schedule()};
+    ++rule.orders_running;
+    has_news_ = true;
+    pool_.start(job_for_order(order, event, running), std::move(child), timeout);
+}
+
+os::Job Orders::job_for_order(const RunOrder& order, const Event& event, Running& running) {
     os::Job job;
+    job.input = order.input;
     job.environment = {{"HEARSAY_KIND", "run"},
                        {"HEARSAY_ID", order.id},
                        {"HEARSAY_PUBLISHER", event.publisher},
                        {"HEARSAY_NAME", event.label},
                        {"HEARSAY_USER", config::printable(event.user)},
                        {"HEARSAY_SEALED", event.is_sealed ? "1" : "0"}};
+    job.environment.insert(job.environment.end(), order.environment.begin(),
+                           order.environment.end());
     job.about = order.id;
-    Duration timeout = rule.handler.timeout;
-    if (order.timeout_s != 0 &&
-        order.timeout_s <= static_cast<std::uint64_t>(timeout / std::chrono::seconds(1)))
-        timeout = std::chrono::seconds(order.timeout_s);
-    job.on_output = [&running](std::string_view text) {
-        running.left_out += cut_middle(running.report.output += text, kOutputMax);
-        return true;
+    LiveOutput* live = nullptr;
+    if (order.is_live) {
+        const auto asked_at = event.is_question ? std::optional(Clock::now()) : std::nullopt;
+        live = &live_.insert_or_assign(order.id, Live{{event.publisher, asked_at}})
+                    .first->second.output;
+    }
+    const auto reader = [&running, live](bool is_error) {
+        return [&running, live, is_error](std::string_view text) {
+            running.size += text.size();
+            cut_middle(running.entry.report.output += text, kOutputMax);
+            if (live != nullptr) live->add(text, is_error, Clock::now());
+            return true;
+        };
     };
+    job.on_output = reader(false);
+    // Otherwise one pipe, which alone keeps the order of the two streams.
+    if (live != nullptr) {
+        job.on_errors = reader(true);
+        job.has_room = [live] { return live->has_room(Clock::now()); };
+    }
     job.on_end = [this, id = order.id](const os::JobEnd& how) { end(id, how); };
-    ++rule.orders_running;
-    has_news_ = true;
-    pool_.start(std::move(job), child_for(rule.handler, order.words), timeout);
+    return job;
+}
+
+// Empty: it has exited by itself.
+const char* Orders::cause_of(const Running& run, const os::JobEnd& how) {
+    if (run.is_stopped && !how.failure.empty()) return "stopped";
+    if (how.is_stopped) return ending_cause_ != nullptr ? ending_cause_ : "timeout";
+    if (!how.exit) return "cannot_start";
+    // The shutdown may get to the command before it gets to us.
+    const int signal = how.exit->code - os::kExitBySignal;
+    return (signal == SIGTERM || signal == SIGKILL) && system_.is_stopping_now() ? "shutdown" : "";
 }
 
 void Orders::end(const std::string& id, const os::JobEnd& how) {
     Running run = std::move(running_.extract(id).mapped());
-    run.report.status = how.failure.empty() ? "ok" : "failed";
-    run.report.why = run.last.ended = run.is_stopped ? "was stopped" : how.failure;
-    run.report.exit_code = how.exit ? how.exit->code : -1;
+    RunReport& report = run.entry.report;
+    report.status = how.failure.empty() ? "ok" : "failed";
+    report.cause = cause_of(run, how);
+    report.why = run.last.ended = report.cause.empty() || report.cause == "cannot_start"
+                                      ? how.failure
+                                      : text_of_cause(report.cause);
+    report.exit_code = how.exit && report.cause.empty() ? how.exit->code : -1;
     run.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
     if (run.last.killed_leftovers)
-        run.report.why += std::string(how.failure.empty() ? "" : " and ") + kLeftoversNote;
-    mark_cut(run.report.output, run.left_out);
-    if (journal_.find(id, kOrderName) != Journal::State::inherited)
-        save(id, {run.report, run.sealed_to});
+        report.why += std::string(how.failure.empty() ? "" : " and ") + kLeftoversNote;
+    report.size = run.size;
+    mark_cut(report.output, run.size);
+    system_.note_end(run.reboots && how.failure.empty(), run.schedule_before, Clock::now());
+    if (journal_.find(id, kOrderName) != Journal::State::inherited) save(id, run.entry);
+    if (const auto live = live_.find(id); live != live_.end()) live->second.ended_at = Clock::now();
     Rule& rule = *run.rule;
     const std::string title = rule.handler.name + ": run " + id + " ";
-    if (how.failure.empty())
-        os::log_info(title + "ended well");
-    if (!run.report.why.empty()) os::log_warning(title + run.report.why);
+    if (how.failure.empty()) os::log_info(title + "ended well");
+    if (!report.why.empty()) os::log_warning(title + report.why);
     --rule.orders_running;
     ++rule.runs;
     if (!how.failure.empty()) ++rule.failed;
@@ -281,91 +365,90 @@ void Orders::end(const std::string& id, const os::JobEnd& how) {
     has_news_ = true;
 }
 
-void Orders::stop(const std::string& id) {
+void Orders::stop(const std::string& id, const Event& question) {
     if (const auto found = running_.find(id); found != running_.end()) {
-        found->second.is_stopped = true;
+        if (std::exchange(found->second.is_stopped, true)) return;
         pool_.stop(id);
     } else if (report_of(id).report.status == "new") {  // the order to start may be on its way
-        save(id, {{"skipped"}});
+        const bool may_be_queued = id.find('/') != std::string::npos;
+        settle(id, {report_with_cause("skipped", "cancelled")},
+               question.remembered_ms() + (may_be_queued ? kOrderLifetimeMaxMs : 0));
+    } else {
+        return;
     }
+    os::log_info("audit: run " + id + " is stopped by " + question.sender_text());
+}
+
+// ---- what is known of runs
+
+bool Orders::has_unread_output() const {
+    return std::ranges::any_of(live_, [](const auto& each) {
+        return !each.second.is_sent && each.second.output.has_reader(Clock::now());
+    });
+}
+
+// Even what has been sent stays for a while, since an answer may be lost.
+void Orders::forget_live_output() {
+    const Clock::time_point now = Clock::now();
+    std::erase_if(live_, [&](const auto& each) {
+        const Live& live = each.second;
+        return live.ended_at && now >= *live.ended_at + LiveOutput::kPatience &&
+               !live.output.has_reader(now);
+    });
+    const auto worth = [](const auto& each) {
+        return std::tuple(!each.second.ended_at, !each.second.is_sent, each.second.ended_at);
+    };
+    while (live_.size() > running_.size() + kRunningMax)
+        live_.erase(std::ranges::min_element(live_, {}, worth));
+}
+
+// Of a run that has not been dealt with.
+RunReport Orders::report_of_new(const std::string& id) {
+    const bool is_queued = is_queued_(id);
+    const bool is_message = id.find('/') != std::string::npos;
+    // While the command that is to reboot still runs, it may yet fail.
+    if (is_message ? system_.holds_queue(Clock::now()) : system_.is_going_down(Clock::now()))
+        return report_with_cause("new", "shutting_down");
+    return is_queued ? report_with_cause("running", "queued") : RunReport{"new"};
 }
 
 Reports::Entry Orders::report_of(const std::string& id) const {
     const Journal::State state = journal_.find(id, kOrderName);
-    if (state == Journal::State::inherited)
-        return {{"skipped", "it ran before this host got its present key"}};
+    const std::string outcome = journal_.outcome_of(id, kOrderName);
+    if (state == Journal::State::inherited) return {report_with_cause("skipped", "inherited")};
     if (state == Journal::State::refused)
-        return {{"refused", "it was not allowed when its turn came, and will not run"}};
-    if (const auto found = running_.find(id); found != running_.end())
-        return {{"running", "", -1, found->second.report.user}, found->second.sealed_to};
-    if (const auto saved = reports_.find(id)) return *saved;
+        return {{.status = "refused",
+                 .why = "it was not allowed when its turn came, and will not run",
+                 .cause = outcome.empty() ? "denied" : outcome}};
+    if (const auto found = running_.find(id); found != running_.end()) {
+        const Reports::Entry& run = found->second.entry;
+        return {{.status = "running",
+                 .user = run.report.user,
+                 .began_boot = run.report.began_boot,
+                 .capped_timeout_s = run.report.capped_timeout_s},
+                run.sealed_to};
+    }
+    if (auto saved = reports_.find(id)) return std::move(*saved);
     if (state == Journal::State::unknown) return {{"new"}};
-    return {{"failed", state == Journal::State::begun
-                           ? kCutOff
-                           : "has run, and how it ended is no longer known"}};
+    if (auto brief = Reports::from_outcome(outcome)) {
+        // No fuller report has ever been made of one that was cut off.
+        brief->report.is_receipt = state != Journal::State::begun;
+        return std::move(*brief);
+    }
+    return {
+        report_with_cause("failed", state == Journal::State::begun ? "interrupted" : "forgotten")};
 }
 
 void Orders::save(const std::string& id, const Reports::Entry& entry) {
     reports_.save(id, entry);
-    journal_.end(id, kOrderName);
+    journal_.end(id, kOrderName, Reports::outcome_of(entry));
 }
 
-// Who gets no answer asks again.
-void Orders::reply(const std::string& question, const RunReport& report) {
-    const std::string text = report.text();
-    if (client_.fd() >= 0)
-        hearsay_reply(client_.get(), question.c_str(), text.data(), text.size(), 0);
-}
-
-// So that it has the report though this host is off again. False: not yet.
-bool Orders::tell_asker(Untold& untold) {
-    if (running_.contains(untold.run) || client_.fd() < 0 || Clock::now() < untold.try_at)
-        return false;
-    try {
-        publish_report(untold);
-    } catch (const client::Error& error) {
-        const bool is_first = untold.try_at == Clock::time_point{};
-        untold.try_at = Clock::now() + kHold;
-        if (error.code() != HEARSAY_REFUSED || error.name() == "leaving") return false;
-        // The daemon seals only to hosts that it knows, and the asker may be off for days.
-        if (untold.is_sealed && Clock::now() < untold.expires) {
-            if (is_first)
-                os::log_warning("the sealed report of run " + untold.run +
-                                " waits: " + error.what());
-            release_rule(untold);
-            return false;
-        }
-        os::log_warning("the report of run " + untold.run +
-                        " is on this host alone: " + error.what());
-    }
-    release_rule(untold);
-    untold.on_told();
-    return true;
-}
-
-void Orders::release_rule(Untold& untold) {
-    if (Rule* const rule = std::exchange(untold.busy_rule, nullptr)) rule->is_running = false;
-    has_news_ = true;
-}
-
-// Throws client::Error.
-void Orders::publish_report(const Untold& untold) {
-    constexpr std::uint32_t kUnkeptMaxMs = 3'600'000;
-    const bool is_kept = untold.lifetime_ms > kUnkeptMaxMs;
-    if (is_kept && own_published_report(untold.run)) return;
-    const Reports::Entry run = report_of(untold.run);
-    RunReport report = run.report;
-    // A sealed question has started a run with the id of this order.
-    if (!run.sealed_to.empty() && (run.sealed_to != untold.asker || !untold.is_sealed))
-        report = {"refused", why_hidden(run, "", "")};
-    if (!untold.refusal.empty()) report.why = untold.refusal;
-    if (report.status == "refused" && is_kept && !has_room_for_refusal(client_)) return;
-    mark_cut(report.output, cut_middle(report.output, kKeptOutputMax));
-    const std::string topic = client::kRanTopic + untold.run;
-    if (untold.is_sealed)
-        client_.publish_sealed({untold.asker}, topic, report.text(), {untold.lifetime_ms, 0});
-    else
-        client_.publish_to({untold.asker}, topic, report.text(), {untold.lifetime_ms, 0});
+// Ends a run that has not begun here. The reports alone would forget it.
+void Orders::settle(const std::string& id, const Reports::Entry& entry,
+                    std::uint64_t remembered_ms) {
+    journal_.begin_surely(id, kOrderName, unix_ms(), remembered_ms, Reports::outcome_of(entry));
+    save(id, entry);
 }
 
 }  // namespace hearsay::handlers

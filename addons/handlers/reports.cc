@@ -3,14 +3,41 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 
+#include "addons/handlers/causes.h"
 #include "os/atomic_file.h"
 #include "os/service_log.h"
 
 namespace hearsay::handlers {
+
+// A user's name with white space is cut there, which only hides the run from that user.
+std::string Reports::outcome_of(const Entry& entry) {
+    const client::RunReport& report = entry.report;
+    const std::string word = report.status + "," + std::to_string(report.exit_code) + "," +
+                             report.cause + "," + report.began_boot + "," + entry.sealed_to + "," +
+                             report.user;
+    return word.substr(0, word.find_first_of(" \t\n\v\f\r"));
+}
+
+std::optional<Reports::Entry> Reports::from_outcome(const std::string& word) {
+    Entry entry;
+    client::RunReport& report = entry.report;
+    std::string code;
+    std::istringstream fields(word);
+    for (std::string* const field :
+         {&report.status, &code, &report.cause, &report.began_boot, &entry.sealed_to})
+        if (!std::getline(fields, *field, ',')) return std::nullopt;
+    std::getline(fields, report.user);
+    std::from_chars(code.data(), code.data() + code.size(), report.exit_code);
+    report.is_receipt = true;
+    report.why = report.exit_code > 0 && report.cause.empty() ? "ended with " + code
+                                                              : text_of_cause(report.cause);
+    return entry;
+}
 
 std::string Reports::file_of(std::string id, bool is_sealed) const {
     std::ranges::replace(id, '/', '-');

@@ -17,11 +17,18 @@ class Reports {
 public:
     static constexpr std::size_t kCountMax = 128;
     static constexpr std::size_t kUnsavedMax = 16;
+    static constexpr const char* kSealedWhy =
+        "the run is sealed: only the host that started it may ask, with --sealed";
 
     struct Entry {
         client::RunReport report;
         std::string sealed_to = {};  // empty: the run was not sealed
     };
+
+    // The entry without its texts, in one word for the journal, which outlasts the files. And back,
+    // as a receipt; nullopt: it is no such word.
+    static std::string outcome_of(const Entry& entry);
+    static std::optional<Entry> from_outcome(const std::string& word);
 
     explicit Reports(const std::string& state) : folder_(state + "/reports/") {}
 

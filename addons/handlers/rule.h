@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -89,6 +90,7 @@ struct Rule {
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;  // there was no room for them
     std::uint64_t cut_off = 0;  // by an end of this program or of the host
+    std::optional<Clock::time_point> dropped_at;  // the last time for lack of room
     std::uint64_t denied = 0;
     std::string last_denial;
     std::string unavailable;  // why permission for the next one cannot be checked; empty: it can

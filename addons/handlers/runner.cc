@@ -53,14 +53,15 @@ bool is_run_question(const Event& event) {
 
 }  // namespace
 
-Runner::Runner(client::Client& client, Journal& journal, const std::string& state,
-               const std::string& socket)
+Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
+               const std::string& state, const std::string& socket)
     : client_(client),
       journal_(journal),
+      system_(system),
       authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
       denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
-      orders_(client, journal, pool_, state, [this](const std::string& id) {
+      orders_(client, journal, pool_, system, state, [this](const std::string& id) {
           const auto found = open_.find(id);
           return found != open_.end() && found->second->is_open_order;
       }) {}
@@ -140,6 +141,11 @@ void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
     if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
     event->is_followed |= since_ms == 0;
     hand_out(event, since_ms);
+}
+
+void Runner::take_queued_order(const hearsay_item& item) {
+    const auto event = open_.try_emplace(item.id, std::make_shared<Event>(item)).first->second;
+    if (!std::exchange(event->is_open_order, true)) offer({event});
 }
 
 void Runner::warn_of_ambiguous_words() {
@@ -244,14 +250,14 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
     Event& event = *entry.event;
     const std::string& why = choice.verdict.why;
     if (is_run_question(event)) {
-        orders_.refuse(event, why);
+        orders_.refuse(event, choice.verdict);
         // What its sender now takes for refused must not start when the role comes back.
         for (Rule& rule : rules_)
             if (rule.handler.takes_orders) judge_anew(rule, event.publisher);
     } else if (entry.rule == nullptr && !event.is_question) {
         if (!orders_.recall(event)) return false;
-        const auto on_told = [this, order = entry.event] { finish_order(*order); };
-        if (!orders_.refuse_kept(event, why, on_told)) return true;
+        const auto on_done = [this, order = entry.event] { finish_order(*order); };
+        if (!orders_.refuse_kept(event, choice.verdict, on_done)) return true;
     } else if (event.is_question) {
         const bool has_cause = choice.verdict.kind == Verdict::Kind::denied ||
                                (choice.rule != nullptr && why == distrust());
@@ -343,6 +349,7 @@ void Runner::drop(Rule& rule) {
     ++rule.dropped;
     has_news_ = true;
     const auto now = Clock::now();
+    rule.dropped_at = now;
     if (now - told_drops_ < 1s) return;
     told_drops_ = now;
     os::log_warning(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
@@ -413,11 +420,19 @@ void Runner::retry_in(std::chrono::milliseconds pause) {
     next_start_ = std::min(pause, next_start_.value_or(pause));
 }
 
+// Only what comes again after the boot: anything else has its one chance now.
+bool Runner::waits_for_boot(const Rule& rule, const Event& event) {
+    if (rule.handler.takes_orders) return orders_.is_new(event) && orders_.holds_queue();
+    return (event.is_kept() || !event.file.empty()) && orders_.holds_queue();
+}
+
 void Runner::try_start(Rule& rule) {
     if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
         return retry_in(pause);
     if (!drop_stale(rule)) return set_unavailable(rule, kNoAnswer);
     if (rule.waiting.empty()) return;
+    if (waits_for_boot(rule, *rule.waiting.front()))
+        return set_unavailable(rule, "the host is about to shut down");
     // Also before the claim: what this host takes, no other runs.
     if (rule.bids && (!is_next_allowed(rule, authorizer_.cached()) || !is_next_ours(rule))) return;
     const Event& next = *rule.waiting.front();
@@ -439,6 +454,7 @@ void Runner::start(Rule& rule) {
     else if (!event->is_question)
         journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
     const auto run = std::make_shared<Run>(rule, event);
+    run->schedule_before = system_.schedule();
     rule.loop.begin(unix_ms(), event->is_echo);
     os::Job job = job_for(rule.handler, *event);
     job.on_output = [this, run](std::string_view text) {
@@ -452,7 +468,9 @@ void Runner::start(Rule& rule) {
 
 void Runner::end(Run& run, const os::JobEnd& how) {
     const std::string& failure = how.failure;
+    if (is_ending_ && how.is_stopped) return;  // the next process finds it cut off
     Rule& rule = run.rule;
+    system_.note_end(false, run.schedule_before, Clock::now());
     run.output.finish();
     rule.loop.end(unix_ms());
     rule.is_running = false;
@@ -529,6 +547,36 @@ void Runner::advance(bool may_start) {
     for (Rule& rule : rules_)
         if (!rule.is_running && !rule.is_held && !rule.waiting.empty() && pool_.has_room())
             try_start(rule);
+}
+
+void Runner::shut_down() {
+    const bool is_stopping =
+        !pool_.is_idle() && (system_.is_stopping_now() || system_.is_going_down(Clock::now()));
+    if (is_stopping) wait_for_commands(Clock::now() + kShutdownGrace);
+    is_ending_ = true;
+    orders_.set_ending(is_stopping ? "shutdown" : "interrupted");
+    pool_.stop_all();
+    while (!pool_.is_idle()) {
+        wait_for_commands(Clock::time_point::max());
+        pool_.stop_all();
+    }
+    orders_.advance();
+}
+
+// Or until another signal comes.
+void Runner::wait_for_commands(Clock::time_point until) try {
+    while (!pool_.is_idle() && Clock::now() < until) {
+        std::vector<pollfd> descriptors;
+        pool_.add_descriptors(descriptors);
+        const int most_ms = static_cast<int>(kRetryPause.count());
+        const int pool_ms = pool_.wait_ms();
+        poll(descriptors.data(), descriptors.size(),
+             pool_ms < 0 ? most_ms : std::min(pool_ms, most_ms));
+        pool_.advance();
+        orders_.advance();
+    }
+} catch (const os::JobPool::Terminated&) {
+    return;
 }
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {

@@ -15,6 +15,7 @@
 #include "addons/handlers/output.h"
 #include "addons/handlers/refusal_log.h"
 #include "addons/handlers/rule.h"
+#include "addons/handlers/system_state.h"
 #include "addons/handlers/undecided.h"
 #include "client/hearsay.hpp"
 #include "os/process/job_pool.h"
@@ -40,7 +41,10 @@ public:
     static constexpr std::size_t kWaitingBytesMax = std::size_t{12} << 20;
     static constexpr std::size_t kJobsMax = 64;  // at once
 
-    Runner(client::Client& client, Journal& journal, const std::string& state,
+    // For a command to exit by itself when the system shuts down, as `reboot` is about to.
+    static constexpr std::chrono::seconds kShutdownGrace{2};
+
+    Runner(client::Client& client, Journal& journal, SystemState& system, const std::string& state,
            const std::string& socket);
 
     // What waits for a handler that was edited gets the new command, behind the one that runs. What
@@ -48,19 +52,24 @@ public:
     void set_handlers(const std::vector<Listed>& handlers);
     // With `since_ms` it came before the rules that have this one were read, and is for them alone.
     void take(const hearsay_item& item, std::uint64_t since_ms = 0);
+    // For the [[run]] tables alone, whenever it came.
+    void take_queued_order(const hearsay_item& item);
     void end_missed(std::uint64_t since_ms);
     // Whether an end of this program would lose one of those.
     bool owes_missed() const;
     // Takes leave of commands that have ended, and starts others unless told otherwise. Throws
     // os::JobPool::Terminated when this program is told to end.
     void advance(bool may_start);
+    // After that: ends all commands, and reports the runs among them as far as the daemon is there.
+    void shut_down();
 
     void add_descriptors(std::vector<pollfd>& descriptors) const;
     int wait_ms() const;
-    bool is_running() const { return !pool_.is_idle(); }
+    bool is_running() const { return !pool_.is_idle() || orders_.has_unread_output(); }
     const std::list<Rule>& rules() const { return rules_; }
     const Undecided& undecided() const { return undecided_; }
     const std::string& distrust() const { return authorizer_.distrust(); }
+    std::string report_problem() const { return orders_.report_problem(); }
     // Whether something has changed since it was last taken.
     bool has_news() const { return has_news_; }
     bool take_news() { return std::exchange(has_news_, false); }
@@ -79,6 +88,7 @@ private:
         Output output;
         Clock::time_point began = Clock::now();
         std::uint64_t began_ms = unix_ms();
+        std::uint64_t schedule_before = 0;  // see SystemState
         bool is_answered = false;
     };
 
@@ -105,6 +115,8 @@ private:
     void advance_bids(Rule& rule, bool may_start);
     bool is_next_ours(Rule& rule);
     void try_start(Rule& rule);
+    bool waits_for_boot(const Rule& rule, const Event& event);
+    void wait_for_commands(Clock::time_point until);
     void retry_in(std::chrono::milliseconds pause);
     void start(Rule& rule);
     void end(Run& run, const os::JobEnd& how);
@@ -114,6 +126,7 @@ private:
 
     client::Client& client_;
     Journal& journal_;
+    SystemState& system_;
     Authorizer authorizer_;
     std::list<Rule> rules_;
     // The messages that are not finished, by id: one may come twice, on two connections.
@@ -127,6 +140,7 @@ private:
     Orders orders_;
     Clock::time_point told_drops_{};
     bool has_news_ = true;
+    bool is_ending_ = false;
 };
 
 }  // namespace hearsay::handlers

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "addons/handlers/health.h"
 #include "addons/handlers/status.h"
 #include "client/json_scan.h"
 #include "os/service_log.h"
@@ -22,6 +23,7 @@ constexpr auto kNewsInterval = 250ms;  // between two writes of the status
 constexpr const char* kReaderName = "handlers";
 
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
+constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
 constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
 // The daemon does not say when all that is old has been sent. It has when it is quiet; a busy topic
 // never is for long, so after kMissedPatience an empty connection is enough.
@@ -42,7 +44,6 @@ bool is_program_replaced() {
 // kept for this host may have come before we are up.
 std::uint32_t unserved_ms(const Folder& folder) {
     constexpr std::uint64_t kBootMs = 60'000;  // a guess, for a clock that is behind
-    constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
     const std::uint64_t until_ms = folder.served_until_ms();
     if (until_ms == 0) return 0;
     return static_cast<std::uint32_t>(
@@ -67,13 +68,19 @@ client::Client subscribe_since(const std::string& socket, const std::vector<std:
 
 }  // namespace
 
-Service::Service(const Places& places)
+Service::Service(const Places& places, platform::HealthReport& health)
     : places_(places),
+      health_(health),
       folder_(places.handlers, places.state),
       journal_(places.state + "/runs", unix_ms()),
-      runner_(client_, journal_, places.state, places.socket) {}
+      system_(places.system_root, places.state),
+      runner_(client_, journal_, system_, places.state, places.socket) {}
 
-void Service::run() {
+void Service::run() try { serve(); } catch (const os::JobPool::Terminated&) {
+    runner_.shut_down();
+}
+
+void Service::serve() {
     for (const std::string& run : journal_.take_lost(unix_ms()))
         os::log_warning("this run was cut off, and its message has expired: " + run);
     connect();
@@ -82,6 +89,7 @@ void Service::run() {
         runner_.advance(!is_replaced_);
         if (is_replaced_ && !runner_.is_running()) break;
         write_news();
+        health_.advance();
         const auto item = topics_.empty() ? std::nullopt : client_.next(0);
         if (!item)
             wait();
@@ -120,6 +128,7 @@ void Service::look_around() {
     if (answered != answered_) answer_topics(answered);
     catch_up();
     if (!runner_.owes_missed()) folder_.settle();
+    health_.set_problems(health_problems(runner_, folder_, journal_));
     if (!journal_.problem().empty())
         os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");
 }
@@ -153,7 +162,11 @@ void Service::catch_up() {
         if (rule.has_missed && topics_.contains(rule.handler.topic))
             topics_since[rule.since_ms].push_back(rule.handler.topic);
     try {
-        for (const auto& [since_ms, topics] : topics_since) read_missed(topics, since_ms);
+        for (const auto& [since_ms, topics] : topics_since) {
+            if (std::ranges::count(topics, client::kRunTopic) > 0 && !folder_.is_upgraded())
+                read_queued_orders();
+            read_missed(topics, since_ms);
+        }
     } catch (const client::Error& error) {  // at the next look, then
         os::log_new_warning(told_, error.what());
     }
@@ -161,6 +174,24 @@ void Service::catch_up() {
 
 void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
     client::Client past = subscribe_since(places_.socket, topics, since_ms);
+    read_past(past, [&](const hearsay_item& item) { runner_.take(item, since_ms); });
+    runner_.end_missed(since_ms);
+}
+
+// All that still stand, however long before its [[run]] table they came: a host may get its
+// configuration after it has joined. The journal knows those that were dealt with.
+void Service::read_queued_orders() {
+    if (client_.kept({client::kRunTopic}) == "[]") return;
+    client::Client past;
+    past.connect(places_.socket);
+    past.subscribe({client::kRunTopic}, {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), 0});
+    read_past(past, [&](const hearsay_item& item) {
+        if (Event(item).is_kept()) runner_.take_queued_order(item);
+    });
+}
+
+void Service::read_past(client::Client& past,
+                        const std::function<void(const hearsay_item&)>& take) {
     const auto patient_until = Clock::now() + kMissedPatience;
     for (std::size_t count = 0;; ++count) {
         const bool is_patient = Clock::now() < patient_until;
@@ -175,13 +206,12 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
             item = past.next(0);
         }
         if (!item) break;
-        if (item->kind == HEARSAY_MESSAGE) runner_.take(*item, since_ms);
+        if (item->kind == HEARSAY_MESSAGE) take(*item);
         // That the daemon was started after the file was written is no news.
         if (item->kind == HEARSAY_GAP &&
             client::json_member(item->line, "reason") != R"("restarted")")
             os::log_warning(platform::missing_text(*item));
     }
-    runner_.end_missed(since_ms);
 }
 
 void Service::answer_topics(const std::set<std::string>& topics) {

@@ -1,11 +1,13 @@
 #pragma once
 
+#include <functional>
 #include <set>
 #include <string>
 
 #include "addons/handlers/folder.h"
 #include "addons/handlers/runner.h"
 #include "base/installation.h"
+#include "platform/health_report.h"
 
 namespace hearsay::handlers {
 
@@ -14,6 +16,7 @@ struct Places {
     std::string state;
     std::string run;
     std::string socket;  // of the daemon; "": the usual one
+    std::string system_root;  // see SystemState
 };
 
 // Follows the topics of all handlers under one name, so that nothing is missed while this program
@@ -23,26 +26,30 @@ struct Places {
 // replaced it leaves messages to the next one, and ends once none runs, to be started anew.
 class Service {
 public:
-    explicit Service(const Places& places);
+    Service(const Places& places, platform::HealthReport& health);
 
-    // Until the program is to be started anew. Throws os::JobPool::Terminated when it is told to
-    // end.
+    // Until the program is to be started anew, or is told to end.
     void run();
 
 private:
+    void serve();
     void connect();
     void look_around();
     void listen_to_topics();
     void catch_up();
     void read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms);
+    void read_queued_orders();
+    void read_past(client::Client& past, const std::function<void(const hearsay_item&)>& take);
     void answer_topics(const std::set<std::string>& topics);
     void write_news();
     void wait();
 
     Places places_;
+    platform::HealthReport& health_;
     client::Client client_;
     Folder folder_;  // before the journal is written anew: it asks when that was last used
     Journal journal_;
+    SystemState system_;
     Runner runner_;
     std::set<std::string> topics_;    // that the daemon sends
     std::set<std::string> answered_;  // whose questions it sends

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +22,10 @@ enum class Scope {
     job,
 };
 
+// Above the descriptors that scripts use for themselves, and where bash puts its own `<(...)`.
+inline constexpr int kScriptDescriptor = 63;
+inline constexpr const char* kScriptPath = "/dev/fd/63";
+
 struct ChildOptions {
     Scope scope;
     std::vector<std::string> words = {};
@@ -34,6 +39,8 @@ struct ChildOptions {
     bool inherits_descriptors = false;        // those without close-on-exec; only with `words`
     bool has_shell_fallback = false;          // see exec_program()
     bool explains_exec_error = true;          // on `errors`; else the caller does
+    std::string directory = {};               // entered last, with the rights of `user`
+    std::optional<std::string> script = {};   // a text that the program can open as kScriptPath
 };
 
 }  // namespace hearsay::os

@@ -31,7 +31,7 @@ FileDescriptor open_pipe(FileDescriptor& read_end) {
 }
 
 JobEnd end_of(const ChildExit& exit, bool is_stopped) {
-    if (is_stopped) return {"took too long and was killed"};
+    if (is_stopped) return {"took too long and was killed", std::nullopt, true};
     return {exit.code == 0 ? "" : "ended with " + std::to_string(exit.code), exit};
 }
 
@@ -44,6 +44,7 @@ JobPool::JobPool(std::size_t capacity, bool catches_signals) : capacity_(capacit
 JobPool::~JobPool() {
     for (Running& running : running_) {
         running.on_end = nullptr;  // what the callbacks refer to may be destroyed already
+        running.has_room = nullptr;
         for (Pipe& pipe : running.pipes) pipe.reader = nullptr;
         if (!running.is_stopped) escalate(running);
     }
@@ -75,12 +76,17 @@ void JobPool::start(Job job, ChildOptions options, Clock::duration timeout) {
     running.on_end = std::move(job.on_end);
     running.pipes[0].reader = std::move(job.on_output);
     running.pipes[1].reader = std::move(job.on_errors);
+    running.has_room = std::move(job.has_room);
     running.signal_at = std::min(job.until, Clock::now() + timeout);
 }
 
 void JobPool::stop(const std::string& about) {
     for (Running& running : running_)
         if (running.about == about && !running.is_stopped) escalate(running);
+}
+
+void JobPool::stop_all() {
+    for (Running& running : running_) escalate(running);
 }
 
 void JobPool::escalate(Running& running) {
@@ -93,6 +99,7 @@ void JobPool::escalate(Running& running) {
 void JobPool::read_pipes(Running& running, bool is_last) {
     if (!is_last && running.next_read > Clock::now()) return;
     running.next_read.reset();
+    if (!is_last && !running.is_read()) return;
     constexpr std::size_t kPipeSizeMax = std::size_t{1} << 20;  // a program may widen it so far
     static std::array<char, kPipeSizeMax> buffer;               // one thread
     for (Pipe& pipe : running.pipes) {
@@ -112,6 +119,7 @@ void JobPool::collect() {
         const bool is_over = running.child->is_over();
         const std::optional<ChildExit> exit = running.child->exit();
         read_pipes(running, exit.has_value());
+        if (exit) running.has_room = nullptr;  // what it refers to may end with on_end
         if (exit && running.on_end)
             std::exchange(running.on_end, nullptr)(end_of(*exit, running.is_stopped));
         // Only now: a job that ended in time is not late because we were.
@@ -138,7 +146,7 @@ void JobPool::add_descriptors(std::vector<pollfd>& descriptors) const {
     for (const Running& running : running_) {
         descriptors.push_back({running.child->fd(), POLLIN, 0});
         for (const Pipe& pipe : running.pipes)
-            if (pipe.fd.is_open() && !running.next_read)
+            if (pipe.fd.is_open() && !running.next_read && running.is_read())
                 descriptors.push_back({pipe.fd.get(), POLLIN, 0});
     }
 }

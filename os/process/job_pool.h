@@ -14,6 +14,7 @@ namespace hearsay::os {
 struct JobEnd {
     std::string failure;                 // for people; empty: it succeeded
     std::optional<ChildExit> exit = {};  // none: it was stopped, or never started
+    bool is_stopped = false;             // by its time limit or by stop()
 };
 
 struct Job {
@@ -29,6 +30,8 @@ struct Job {
     std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::max();
     Reader on_output = nullptr;  // null: it prints where we do
     Reader on_errors = nullptr;  // null: they go with its output
+    // While it is false nothing is read, so that a program that prints has to wait. Null: always.
+    std::function<bool()> has_room = nullptr;
 };
 
 // Children with input, output and a time limit. Only the destructor waits for them.
@@ -57,6 +60,8 @@ public:
     // The caller checks has_room().
     void start(Job job, ChildOptions options, Clock::duration timeout);
     void stop(const std::string& about);
+    // A second call kills them.
+    void stop_all();
     void advance();
     // Until advance() has to be called.
     void wait() const;
@@ -82,6 +87,9 @@ private:
         Clock::time_point signal_at;
         bool is_stopped = false;
         std::optional<Clock::time_point> next_read;  // during a pause
+        std::function<bool()> has_room;
+
+        bool is_read() const { return is_stopped || !has_room || has_room(); }
     };
 
     static void escalate(Running& running);

@@ -3,8 +3,10 @@ import getpass
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
+import uuid
 
 from support.harness import Case
 from support.host import BUILD
@@ -24,6 +26,24 @@ class Handlers:
         self.process = None
         for name in ("handlers.d", "runs", "run"):
             (daemon.folder / name).mkdir()
+        self.system = daemon.folder / "system"  # what the service takes for the root of its host
+        self.new_boot()
+
+    def new_boot(self):
+        """From the service's next start on, its host has rebooted."""
+        shutil.rmtree(self.system, ignore_errors=True)
+        self.write_system_file("proc/sys/kernel/random/boot_id", f"{uuid.uuid4()}\n")
+
+    def begin_shutdown(self):
+        """systemd says that it is stopping, which the service sees within a second. Nothing is stopped."""
+        self.write_system_file("usr/bin/systemctl", "#!/bin/sh\necho SystemState=stopping\n").chmod(0o755)
+        (self.system / "run/systemd/system").mkdir(parents=True, exist_ok=True)
+
+    def write_system_file(self, name, text):
+        file = self.system / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+        return file
 
     def write(self, name, script, more="", topic="t", publisher="*"):
         """A handler whose script has $OUT."""
@@ -44,7 +64,8 @@ class Handlers:
             self.process = subprocess.Popen(
                 [PROGRAM, "--handlers", str(self.files), "--state", str(self.daemon.folder / "runs"),
                  "--run", str(self.daemon.folder / "run"), "--socket", self.socket],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={**os.environ, "HEARSAY_SYSTEM_ROOT": str(self.system)})
 
     def start(self):
         self.begin()
