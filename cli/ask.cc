@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
@@ -20,6 +21,7 @@ struct AskOptions {
     std::string timeout = "10s";
     bool is_sealed = false;
     bool is_json = false;
+    bool is_dry_run = false;
 };
 
 std::uint32_t patience_ms(const AskOptions& options) {
@@ -138,6 +140,12 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
 void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
     check_recipients(options.is_sealed, options.to);
+    if (options.is_dry_run) {
+        Visit visit(globals);
+        return print_selection(
+            visit, options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
+            options.is_json);
+    }
     const std::string question = typed_payload(options.question);
     const std::string topic = typed_text(options.topic);
     Visit visit(globals);
@@ -179,6 +187,7 @@ void add_ask(CLI::App& app, Globals& globals) {
     verb.add_option("TEXT", options->question,
                     "The payload, at most 1 MiB; -: read it from standard input");
     add_to_option(verb, options->to);
+    add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");

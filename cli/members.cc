@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <cstdio>
+#include <map>
 
 #include "cli/shared/arguments.h"
 #include "cli/shared/screen.h"
+#include "cli/shared/selection.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
@@ -14,6 +16,7 @@ struct MembersOptions {
     bool is_json = false;
     bool is_watch = false;
     bool reconnects = false;
+    std::vector<std::string> to;
 };
 
 Color color_of(const std::string& state) {
@@ -57,7 +60,34 @@ std::string members_text(const Json& reply, const Painter& paint) {
                        tags_text(member["tags"])}),
             color_of(state), 2);
     }
+    for (const Json& host : reply.value("remembered", Json::array())) {
+        const std::string state = host["state"].get<std::string>();
+        table.row(with_mode("-", {label_of(host), "-", state, "-", "-", "-", "-",
+                                  tags_text(host["tags"])}),
+                  color_of(state), 2);
+    }
     return table.text(paint);
+}
+
+// Selected hosts that have been offline for too long to be members come as "remembered".
+Json selected_members(Visit& visit, const std::vector<std::string>& words) {
+    Json reply = visit.ask("members");
+    if (words.empty()) return reply;
+    const Json selection = select_hosts(visit, words);
+    std::map<std::string, Json> members;
+    for (const Json& member : reply["members"]) members[member["id"].get<std::string>()] = member;
+    reply["members"] = reply["remembered"] = Json::array();
+    for (const Json& host : selection["hosts"]) {
+        const auto member = members.find(host["id"].get<std::string>());
+        if (member != members.end())
+            reply["members"].push_back(member->second);
+        else
+            reply["remembered"].push_back(host);
+    }
+    if (selection["hosts"].empty())
+        for (const Json& word : selection["unmatched"])
+            if (words.size() == 1) warn_once("no host matches " + word.get<std::string>());
+    return reply;
 }
 
 std::string candidates_text(const Json& candidates) {
@@ -91,12 +121,12 @@ std::string neighbours_text(const Json& reply, const Painter& paint) {
 }
 
 // Prints on every event, and each second, as ages change.
-void watch_members(const Globals& globals) {
+void watch_members(const Globals& globals, const std::vector<std::string>& words) {
     Visit visit(globals);
     Screen screen;
     visit.use([](Client& client) { client.events(); });
     while (true) {
-        screen.show(members_text(visit.ask("members"), globals.paint));
+        screen.show(members_text(selected_members(visit, words), globals.paint));
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
         visit.use([](Client& client) {
             client.next(1000);
@@ -112,10 +142,13 @@ void add_members(CLI::App& app, Globals& globals) {
     CLI::App& members = *app.add_subcommand("members", "List the hosts in the network");
     CLI::Option* const json = add_json_flag(members, options->is_json);
     members.add_flag("--watch", options->is_watch, "Keep showing them")->excludes(json);
+    add_to_option(members, options->to);
     add_reconnect_flag(members, options->reconnects)->needs("--watch");
     on_run(members, options, [&globals](const MembersOptions& chosen) {
-        if (chosen.is_watch) keep_showing([&] { watch_members(globals); }, chosen.reconnects);
-        const Json reply = Visit(globals).ask("members");
+        if (chosen.is_watch)
+            keep_showing([&] { watch_members(globals, chosen.to); }, chosen.reconnects);
+        Visit visit(globals);
+        const Json reply = selected_members(visit, chosen.to);
         if (chosen.is_json) return print_json(reply);
         std::fputs(members_text(reply, globals.paint).c_str(), stdout);
     });

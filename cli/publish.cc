@@ -40,6 +40,7 @@ struct PublishOptions {
     bool is_lines = false;
     bool is_no_wait = false;
     bool is_json = false;
+    bool is_dry_run = false;
 };
 
 // Not a terminal, and not the nothing that cron gives.
@@ -272,6 +273,13 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     check_recipients_reached(visit.client(), options, recipients);
 }
 
+void print_audience(const Globals& globals, const PublishOptions& options) {
+    Visit visit(globals);
+    print_selection(visit,
+                    options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
+                    options.is_json, is_to_be_kept(options));
+}
+
 }  // namespace
 
 void add_publish(CLI::App& app, Globals& globals) {
@@ -285,6 +293,7 @@ void add_publish(CLI::App& app, Globals& globals) {
             "One message for each line of standard input; a daemon that is restarted is waited for")
         ->excludes(payload);
     add_to_option(verb, options->to);
+    add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--lifetime", options->lifetime,
                  "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
@@ -293,6 +302,7 @@ void add_publish(CLI::App& app, Globals& globals) {
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         publish_options(chosen);  // says what is wrong with them before the daemon is needed
         check_recipients(chosen.is_sealed, chosen.to);
+        if (chosen.is_dry_run) return print_audience(globals, chosen);
         chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
     });
 }

@@ -1,4 +1,5 @@
 #include <cstdio>
+#include <map>
 #include <sstream>
 
 #include "cli/shared/arguments.h"
@@ -11,16 +12,22 @@ namespace {
 struct TagsOptions {
     std::vector<std::string> words;
     bool is_json = false;
+    bool persists = false;
 };
 
 void print_tags(const Json& reply, const TagsOptions& options) {
     if (options.is_json) return print_json(reply);
     for (const auto& [key, value] : reply["tags"].items())
         std::printf("%s=%s\n", printable(key).c_str(), printable(value.get<std::string>()).c_str());
-    if (reply["tags"] == reply["configured"]) return;
+    // By key, whatever the order.
+    auto lasting = reply["configured"].get<std::map<std::string, std::string>>();
+    const Json persistent = reply.value("persistent", Json::object());
+    for (const auto& [key, value] : persistent.items()) lasting[key] = value.get<std::string>();
+    if (reply["tags"].get<decltype(lasting)>() == lasting) return;
     std::fprintf(stderr,
                  "Changed at run time: until the daemon ends, or reloads a configuration with "
-                 "other tags.\nTo keep them, write them in its configuration: node.tags\n");
+                 "other tags.\nTo keep them, use `hearsay tags set --persist`, or write them in "
+                 "its configuration: node.tags\n");
 }
 
 // "role=db,zone=b" is two tags to whoever types it, and one to the daemon.
@@ -48,10 +55,12 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
     auto options = std::make_shared<TagsOptions>();
     CLI::App& verb = *tags.add_subcommand(name, what);
     verb.add_option(word, options->words, "Any number of them")->required();
+    verb.add_flag("--persist", options->persists, "Make the change last across restarts");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
-        const std::vector<std::string> words = checked(chosen.words);
-        print_tags(Visit(globals).ask(op, {{"tags", words}}), chosen);
+        Json request{{"tags", checked(chosen.words)}};
+        if (chosen.persists) request["persist"] = true;
+        print_tags(Visit(globals).ask(op, request), chosen);
     });
 }
 
@@ -68,9 +77,9 @@ void add_tags(CLI::App& app, Globals& globals) {
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
     change(tags, globals, "set", "tags.set", "TAG",
-           "Set tags until a restart, or a reload that changes them");
+           "Set tags until a restart, or with --persist for good");
     change(tags, globals, "remove", "tags.remove", "KEY",
-           "Remove tags until a restart, or a reload that changes them");
+           "Remove tags; those of the configuration return with a restart");
 }
 
 }  // namespace hearsay::client

@@ -25,13 +25,8 @@ namespace {
 // The daemon reads no longer line. It judges words, keys and values itself.
 constexpr std::size_t kTextSizeMax = 1024;
 constexpr std::size_t kTextsMax = 256;
-// More than it takes. A line that is too long for it would have it read the payload as requests:
-// these have at most 48 KiB, however they are escaped.
-constexpr std::size_t kWordSizeMax = 255;
-constexpr std::size_t kWordsMax = 32;
-// The daemon's limit for a sealed message. Their list leaves 4 KiB of its 64 KiB line to the rest.
+// The daemon's limit for a sealed message.
 constexpr std::size_t kRecipientsMax = 700;
-constexpr std::size_t kRecipientsSizeMax = std::size_t{60} << 10;
 
 bool is_text(const char* text) {
     return text != nullptr && strnlen(text, kTextSizeMax + 1) <= kTextSizeMax && is_utf8(text);
@@ -40,12 +35,6 @@ bool is_text(const char* text) {
 bool are_texts(const char* const* texts, std::size_t count) {
     return count == 0 ||
            (texts != nullptr && count <= kTextsMax && std::all_of(texts, texts + count, is_text));
-}
-
-bool are_words(const char* const* words, std::size_t count) {
-    return count <= kWordsMax && are_texts(words, count) &&
-           std::all_of(words, words + count,
-                       [](const char* word) { return std::strlen(word) <= kWordSizeMax; });
 }
 
 std::string text_member(const char* name, const char* text) {
@@ -61,11 +50,11 @@ hearsay_code send_to(hearsay_client* handle, std::string request, const char* co
         const auto recipients = hearsay::client::recipients_member(handle, to, count);
         if (!recipients) return HEARSAY_BAD_ARGUMENT;
         request += "," + *recipients;
-    } else if (!are_words(to, count)) {
-        return handle->fail(HEARSAY_BAD_ARGUMENT,
-                            "`to` has at most 16 words, each of at most 255 bytes");
     } else if (count > 0) {
-        request += "," + list_member("to", to, count);
+        const auto selection = hearsay::client::selection_members(to, count);
+        if (!selection)
+            return handle->fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kSelectionLimits);
+        request += "," + *selection;
     }
     if (payload == nullptr && size > 0)
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");
@@ -132,11 +121,8 @@ void hearsay::client::note_reach(hearsay_client* handle) {
 std::optional<std::string> hearsay::client::recipients_member(hearsay_client* handle,
                                                               const char* const* to,
                                                               std::size_t count) {
-    if (to != nullptr && count > 0 && count <= kRecipientsMax &&
-        std::all_of(to, to + count, is_text)) {
-        std::string member = list_member("to", to, count);
-        if (member.size() <= kRecipientsSizeMax) return member;
-    }
+    if (count > 0 && count <= kRecipientsMax)
+        if (auto members = selection_members(to, count)) return members;
     handle->fail(HEARSAY_BAD_ARGUMENT,
                  "sealing needs 1 to 700 recipients in `to`, of at most 60 KiB of UTF-8 together");
     return std::nullopt;

@@ -56,7 +56,7 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
 hearsay_code refuse_topic(hearsay_client* handle);
-// The member "to" of a sealed request; nullopt, and the handle has the reason: it cannot be sent.
+// selection_members() of a sealed request; nullopt: it cannot be sent, and the handle has why.
 std::optional<std::string> recipients_member(hearsay_client* handle, const char* const* to,
                                              std::size_t count);
 // ask() for an operation of sealing, which a daemon may be too old for.

@@ -170,7 +170,8 @@ hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_vie
 void hearsay_client::explain_age(hearsay_code code) {
     const auto says = [&](const char* text) { return error_text.find(text) != std::string::npos; };
     if (code == HEARSAY_REFUSED && (error_code == "unknown_op" || says("\"keep\" is not a key") ||
-                                    says("\"to\" is not a key")))
+                                    says("\"to\" is not a key") || says("\"where\" is not a key") ||
+                                    says("\"except\" is not a key")))
         error_text = "hearsayd is older than this program and cannot do that: restart it";
 }
 

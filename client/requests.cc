@@ -1,6 +1,8 @@
 #include "client/requests.h"
 
+#include <array>
 #include <cstring>
+#include <vector>
 
 #include "base/utf8.h"
 #include "client/json_scan.h"
@@ -36,6 +38,31 @@ std::string list_member(const char* name, const char* const* texts, std::size_t 
         append_json_text(member, texts[i]);
     }
     return member + "]";
+}
+
+// The daemon would read the payload of a line over 64 KiB as requests. 4 KiB are left for the rest.
+std::optional<std::string> selection_members(const char* const* words, std::size_t count) {
+    constexpr std::size_t kCountMax = 4096;
+    constexpr std::size_t kWordBytesMax = 255;
+    constexpr std::size_t kBytesMax = std::size_t{60} << 10;
+    constexpr std::array<const char*, 3> kNames{"to", "where", "except"};
+    if (count > kCountMax || (count > 0 && words == nullptr)) return std::nullopt;
+    std::array<std::vector<const char*>, kNames.size()> lists;
+    for (std::size_t i = 0; i < count; ++i) {
+        const char* word = words[i];
+        if (word == nullptr) return std::nullopt;
+        const std::size_t list = *word == '&' ? 1 : *word == '!' ? 2 : 0;
+        if (list != 0) ++word;
+        if (strnlen(word, kWordBytesMax + 1) > kWordBytesMax || !is_utf8(word)) return std::nullopt;
+        lists[list].push_back(word);
+    }
+    std::string members;
+    for (std::size_t i = 0; i < lists.size(); ++i)
+        if (!lists[i].empty())
+            members += (members.empty() ? "" : ",") +
+                       list_member(kNames[i], lists[i].data(), lists[i].size());
+    if (members.size() > kBytesMax) return std::nullopt;
+    return members;
 }
 
 std::string confirm_request(const std::string& message_id, bool is_alone) {

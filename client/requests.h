@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,12 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
 std::string topics_request(const char* op, const char* const* topics, std::size_t count);
 // `name` is "topics", "keys" or "to".
 std::string list_member(const char* name, const char* const* texts, std::size_t count);
+// "to", "where" and "except", as far as they have words: &WORD is of "where" and !WORD of "except",
+// which an older daemon refuses instead of selecting more. nullopt: the words are not UTF-8, or
+// beyond what kSelectionLimits says.
+std::optional<std::string> selection_members(const char* const* words, std::size_t count);
+inline constexpr const char* kSelectionLimits =
+    "hosts are selected by at most 4096 words of at most 255 bytes of UTF-8, and 60 KiB together";
 std::string seconds_text(std::uint32_t milliseconds);
 // Of one message, or of all up to it.
 std::string confirm_request(const std::string& message_id, bool is_alone);

@@ -1,5 +1,7 @@
 #include "cli/shared/recipients.h"
 
+#include "cli/shared/sending.h"
+
 namespace hearsay::client {
 namespace {
 
@@ -25,7 +27,7 @@ bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipien
 
 Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to) {
     Recipients recipients;
-    add_recipients(visit.ask("recipients", {{"to", to}}), recipients);
+    add_recipients(visit.ask("recipients", selection_json(to)), recipients);
     return recipients;
 }
 

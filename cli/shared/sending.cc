@@ -33,23 +33,6 @@ std::string joined(const std::vector<std::string>& names, std::size_t count) {
     return text;
 }
 
-// "role=web,db3" is one word to the daemon and several to whoever types it. The value of a tag may
-// have a comma, though. Returns what to type instead.
-std::string mistake_in(const std::string& word) {
-    if (word.empty()) return "is empty; without --to all hosts are meant";
-    std::vector<std::string> parts;
-    std::istringstream text(word);
-    for (std::string part; std::getline(text, part, ',');) parts.push_back(part);
-    const auto tags = std::count_if(parts.begin(), parts.end(), [](const std::string& part) {
-        return part.find('=') != std::string::npos;
-    });
-    if (parts.size() < 2 || (tags > 0 && tags < static_cast<std::ptrdiff_t>(parts.size())))
-        return "";
-    std::string apart;
-    for (const std::string& part : parts) apart += " --to " + shell_word(part);
-    return "is given once for each:" + apart;
-}
-
 }  // namespace
 
 bool read_input(std::string& to) {
@@ -76,15 +59,6 @@ void add_payload(Json& object, std::string_view payload) {
         object["payload_base64"] = base64(payload);
 }
 
-void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
-    verb.add_option("--to", to,
-                    "Only to these hosts: a tag (app=web), a host or a @role; may be repeated")
-        ->type_name("WHOM")
-        ->allow_extra_args(false)
-        ->transform(typed_text)
-        ->check(mistake_in);
-}
-
 void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
     // Without a value, so that "--sealed=" or "--sealed=0" cannot send a secret in plain text.
     verb.add_flag("--sealed", is_sealed, "Encrypt end to end: only the hosts of --to can read it")
@@ -92,7 +66,7 @@ void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
 }
 
 void check_recipients(bool is_sealed, const std::vector<std::string>& to) {
-    if (is_sealed && to.empty())
+    if (is_sealed && !selection_json(to).contains("to"))
         throw Stop{kExitUsage,
                    "--sealed needs recipients: --to KEY, --to @ROLE, or --to NAME for a name that "
                    "the keeper has signed"};

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/shared/selection.h"
 #include "cli/shared/visit.h"
 
 namespace CLI {
@@ -23,8 +24,6 @@ std::string typed_payload(const std::string& typed);
 // As "payload"; what is no text as "payload_base64", so that neither can be taken for the other.
 void add_payload(Json& object, std::string_view payload);
 
-// --to, once for each.
-void add_to_option(CLI::App& verb, std::vector<std::string>& to);
 void add_sealed_flag(CLI::App& verb, bool& is_sealed);
 // Stops with what to type if --sealed is given without --to.
 void check_recipients(bool is_sealed, const std::vector<std::string>& to);

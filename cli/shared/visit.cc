@@ -39,8 +39,9 @@ bool is_listened_on(const std::string& path) {
 }
 
 std::string removed(const std::string& path) {
-    return "hearsayd is running, but somebody has removed its socket " + path +
-           ".\nIt makes it again within a second: try again, or see " + config::hint::log_of();
+    return "hearsayd is stopping, or somebody has removed its socket " + path +
+           ".\nIf it runs, it makes it again within a second: try again, or see " +
+           config::hint::log_of();
 }
 
 // JSON is UTF-8, and what is typed need not be.
@@ -138,7 +139,9 @@ Stop stop_for(const Error& error, const std::string& path) {
         case HEARSAY_CLOSED:
             return {kExitNotRunning, error.what()};
         case HEARSAY_REFUSED:
-            if (error.name() == "unknown_op")
+            if (error.name() == "unknown_op" ||
+                std::string_view(error.what()).find("is not a key of a request") !=
+                    std::string_view::npos)
                 return {kExitRefused,
                         "hearsayd is older than this command and cannot do that; when it is "
                         "upgraded: " +

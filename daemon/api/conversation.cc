@@ -79,6 +79,7 @@ ApiOperations Conversation::operations() {
         {"ask", publish, {"topic"}, &Conversation::ask, one},
         {"ask.sealed", publish, {"topic", "to"}, &Conversation::ask, one, true},
         {"recipients", inspect, {"to"}, answer_recipients},
+        {"select", inspect, {}, answer_select},
         // Only who was handed the question can reply.
         {"reply", inspect, {"question"}, &Conversation::reply_to_question, one},
         {"answer", answer, {"topics"}, &Conversation::answer_questions},
@@ -566,6 +567,9 @@ void Conversation::record_order(const ApiPublish& publish) {
     if (!entry) return;
     std::vector<std::string> to = publish.letter ? publish.letter->to : std::vector<std::string>();
     for (const crypto::NodeId& id : publish.recipients) to.push_back(crypto::to_text(id));
+    if (publish.letter)
+        for (const std::uint64_t host : publish.letter->more_hosts)
+            to.push_back(gossip::key_prefix_text(host));
     caller_.record_order(std::move(*entry), reader_.payload(), std::move(to), is_question);
 }
 
@@ -781,7 +785,8 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
             publish_->recipients = {answer->letter.asker};
         return std::nullopt;
     }
-    if (publish_->kind == Kind::message && !request.to && !gossip::is_kept(request.lifetime))
+    const bool selects = request.to || request.where || request.except;
+    if (publish_->kind == Kind::message && !selects && !gossip::is_kept(request.lifetime))
         return std::nullopt;
     gossip::Letter& letter = publish_->letter.emplace();
     if (internal::is_service_topic(publish_->topic)) letter.user = caller_.user();
@@ -804,9 +809,11 @@ std::optional<ApiError> Conversation::address(const ApiRequest& request) {
     ApiPublish& publish = *publish_;
     const NodeCommands& target = hub_.target();
     if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
+    const SelectionWords words = SelectionWords::of(request);
     if (request.op->is_sealed || (request.to && hub_.must_seal(publish.topic))) {
         if (!target.status().network) return error_of(refusals::kNoNetwork);
-        if (auto error = find_recipients(KnownHosts(target), *request.to, publish.meant))
+        if (auto error =
+                find_recipients(KnownHosts(target), words, publish.meant, publish.warnings))
             return error;
         for (const MeantHost& host : publish.meant) {
             publish.recipients.push_back(host.id);
@@ -814,14 +821,9 @@ std::optional<ApiError> Conversation::address(const ApiRequest& request) {
         }
         return std::nullopt;
     }
-    std::vector<std::string>& to = publish.letter->to;
-    to = request.to.value_or(std::vector<std::string>());
-    if (publish.kept) return address_kept(target, to, *publish.kept, publish.warnings);
-    const KnownHosts known(target);
-    if (auto error = resolve_words(known, KnownHosts::Use::live, to, publish.warnings))
-        return error;
-    publish.meant = find_meant(known, to);
-    return std::nullopt;
+    if (publish.kept)
+        return address_kept(target, words, *publish.letter, *publish.kept, publish.warnings);
+    return address_live(target, words, *publish.letter, publish.meant, publish.warnings);
 }
 
 bool Conversation::answer_here(ApiPublish& publish) {

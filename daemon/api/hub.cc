@@ -55,6 +55,12 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
       components_(now().monotonic) {}
 
 void ApiHub::remove(Conversation& conversation) {
+    answering_.why_nobody = [this](std::string_view topic) -> std::string_view {
+        if (topic != internal::kRunTopic) return "";
+        return look_at_component("handlers", environment_.places, target_.config()).is_configured
+                   ? "stopped"
+                   : "no_run_table";
+    };
     asked_.remove(conversation);
     answering_.remove(conversation, now().monotonic);
     for (const auto& [key, holder] : holders_)

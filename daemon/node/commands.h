@@ -96,7 +96,7 @@ public:
     virtual std::optional<Refusal> import_keeper(std::string_view key) = 0;
     // The same with a key that was put away: only if it is known to keep this network.
     virtual std::optional<Refusal> recover_keeper(std::string_view key, std::string_view user) = 0;
-    // Takes a member that has left or failed out of the lists, on every host.
+    // Takes a host that has left or failed out of the lists, on every host.
     virtual std::optional<Refusal> forget(const crypto::NodeId& member) = 0;
 
     virtual const NetworkTrust& trust() const = 0;
@@ -112,17 +112,20 @@ public:
     virtual std::vector<gossip::ListedKept> kept() const = 0;
     virtual gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const = 0;
     virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
-    // By name: the living members, and as failed those that were seen lately enough to come back.
+    // By name: the living members, and as failed or left those that are expected back.
     virtual gossip::Snapshot expected_hosts() const = 0;
-    // All that were seen lately, members or not.
+    // All that are on the roll, members or not.
     virtual std::vector<RememberedHost> remembered_hosts() const = 0;
     // The text of a sealed one; nullopt: it is not for this host.
     virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
 
-    // Of this host. What set_tags() gives lasts until the daemon ends, or reloads a configuration
-    // whose own tags have changed. Precondition: they keep the rules of [node] tags.
+    // Of this host. `tags` last until the daemon ends, or reloads a configuration whose own tags
+    // have changed; then `persistent`, which are stored, override those of the configuration.
+    // Precondition: they keep the rules of [node] tags.
     virtual const std::vector<config::Tag>& tags() const = 0;
-    virtual std::optional<Refusal> set_tags(std::vector<config::Tag> tags) = 0;
+    virtual const std::vector<config::Tag>& persistent_tags() const = 0;
+    virtual std::optional<Refusal> set_tags(std::vector<config::Tag> tags,
+                                            std::vector<config::Tag> persistent) = 0;
     // A pinged event with the ticket follows. nullopt: no link with it, or too many at once.
     virtual std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) = 0;
 

@@ -38,6 +38,7 @@ gossip::MemberSnapshot self_snapshot(const config::Config& config,
     self.tags = tags;
     self.software = software_name();
     self.opens_sealed = true;
+    self.reads_more_hosts = true;
     return self;
 }
 
@@ -141,6 +142,7 @@ gossip::Snapshot Node::expected_hosts() const {
 
 std::vector<RememberedHost> Node::remembered_hosts() const {
     if (!parts_->engine) return {};
+    if (parts_->names_timer.due()) parts_->call_roll();  // members have changed since
     std::vector<RememberedHost> hosts = parts_->roll.all();
     std::erase_if(hosts, [&](const auto& host) {
         return parts_->engine->is_unlisted(host.member.id);
@@ -381,6 +383,7 @@ std::optional<Refusal> Node::forget(const crypto::NodeId& member) {
     Parts& p = *parts_;
     if (!p.network || !p.engine) return refusals::kNoNetwork;
     if (!p.engine->forget(member, Loop::both())) return refusals::kStillThere;
+    p.save_roll();
     p.touch();
     return std::nullopt;
 }
@@ -427,10 +430,16 @@ std::optional<Refusal> Node::disconnect(const crypto::NodeId& member) {
 
 const std::vector<config::Tag>& Node::tags() const { return parts_->tags; }
 
-std::optional<Refusal> Node::set_tags(std::vector<config::Tag> tags) {
+const std::vector<config::Tag>& Node::persistent_tags() const { return parts_->persistent_tags; }
+
+std::optional<Refusal> Node::set_tags(std::vector<config::Tag> tags,
+                                      std::vector<config::Tag> persistent) {
     Parts& p = *parts_;
     if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
     if (config::size_of(tags) > config::kTagsSizeMax) return refusals::kTagsTooLarge;
+    if (persistent != p.persistent_tags && !p.state.save_tags(persistent))
+        return refusals::kCannotWriteState;
+    p.persistent_tags = std::move(persistent);
     p.tags = std::move(tags);
     if (!p.engine) return std::nullopt;
     p.engine->set_tags(p.tags);
@@ -575,7 +584,7 @@ ReloadResult Node::reload() {
     p.log.set_level(p.config.log.level);
     // Those set at run time stay as long as the file says what it said before.
     const auto tags = std::find(result.changed.begin(), result.changed.end(), "node.tags");
-    if (tags != result.changed.end()) p.tags = p.config.node.tags;
+    if (tags != result.changed.end()) p.tags = p.starting_tags();
     if (p.engine) {
         p.engine->configure(p.config.gossip());
         p.engine->set_tags(p.tags);

@@ -64,7 +64,9 @@ public:
     std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const override;
 
     const std::vector<config::Tag>& tags() const override;
-    std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override;
+    const std::vector<config::Tag>& persistent_tags() const override;
+    std::optional<Refusal> set_tags(std::vector<config::Tag> tags,
+                                    std::vector<config::Tag> persistent) override;
     std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) override;
 
     gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const override;

@@ -55,10 +55,13 @@ bool is_same(const gossip::Interface& a, const gossip::Interface& b) {
 // Looking for shared names costs a snapshot, and members may come in hundreds at once.
 constexpr Duration kNamesPause = 500ms;
 
+constexpr std::size_t kTagCountMax = 16;  // as the bound of node.tags in config/keys.cc
+
 bool changes_names(gossip::EventKind kind) {
     using gossip::EventKind;
     return kind == EventKind::member_joined || kind == EventKind::member_updated ||
-           kind == EventKind::member_failed || kind == EventKind::member_left;
+           kind == EventKind::member_failed || kind == EventKind::member_left ||
+           kind == EventKind::admitted || kind == EventKind::banned;
 }
 
 }  // namespace
@@ -86,13 +89,17 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
       joined_seeds(state.seeds()),
       connects(loop),
       name(node_name(config)),
-      tags(config.node.tags),
+      persistent_tags(state.tags()),
+      tags(starting_tags()),
       network(state.network()),
       turn_end(loop, [this] { end_turn(); }),
       engine_timer(loop, [this] { handle_due(); }),
       house_timer(loop, [this] { keep_house(); }),
       leave_timer(loop, [this] { finish_leaving(); }),
-      names_timer(loop, [this] { tell_shared_names(); }) {}
+      names_timer(loop, [this] {
+          tell_shared_names();
+          if (engine && network) save_roll();
+      }) {}
 
 // ---- one turn: inputs into the engine, its outputs into the world -------------------------------
 
@@ -155,6 +162,7 @@ void Node::Parts::run_engine() {
         state.save_decisions(engine->save_decisions(),
                              keeper ? os::Durability::synced : os::Durability::lazy);
     write_kept();
+    if (engine->take_forgotten_changed()) note_names();
     if (engine->take_values_changed() && network) state.save_values(engine->save_values());
     if (leaving != Leaving::no && engine->has_left()) leave_timer.start_at(Instant{});
 }
@@ -462,6 +470,22 @@ bool Node::Parts::is_own(const Endpoint& at) const {
 }
 
 // ---- tags, pings, names -------------------------------------------------------------------------
+
+// The configuration may have gained tags since the persistent ones were set.
+std::vector<config::Tag> Node::Parts::starting_tags() {
+    std::vector<config::Tag> merged = config.node.tags;
+    for (const config::Tag& tag : persistent_tags) {
+        std::vector<config::Tag> more = merged;
+        const auto known = std::ranges::find(more, tag.key, &config::Tag::key);
+        (known == more.end() ? more.emplace_back() : *known) = tag;
+        if (more.size() <= kTagCountMax && config::size_of(more) <= config::kTagsSizeMax)
+            merged = std::move(more);
+        else
+            log.warning("", "the persistent tag " + tag.key +
+                                " is not set: there is no room for it beside node.tags");
+    }
+    return merged;
+}
 
 bool Node::Parts::follow_name() {
     std::string found = node_name(config);

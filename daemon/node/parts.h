@@ -72,6 +72,9 @@ struct Node::Parts {
     bool is_own(const Endpoint& at) const;
     bool is_linked_at(const std::vector<Endpoint>& addresses) const;
 
+    // Those of the configuration, overridden by the persistent ones.
+    std::vector<config::Tag> starting_tags();
+
     // Names.
     void note_names();
     void tell_shared_names();
@@ -104,6 +107,7 @@ struct Node::Parts {
     Resolver connects;
 
     std::string name;                  // as told to others
+    std::vector<config::Tag> persistent_tags;
     std::vector<config::Tag> tags;     // as they are; config has those of the file
     std::set<std::string> names_told;  // to be shared by several members
 

@@ -14,6 +14,13 @@ namespace {
 constexpr unsigned kRollKeepsMessages = 1;
 constexpr unsigned kRollOpensSealed = 2;
 constexpr unsigned kRollIsReplaced = 4;
+constexpr unsigned kRollHasLeft = 8;
+constexpr unsigned kRollReadsMoreHosts = 16;
+constexpr unsigned kRollHasRunBesideNamesake = 32;
+
+// After a start, the last records of both keys of a reinstalled host arrive about together. A
+// guess.
+constexpr Duration kOverlapMin = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -28,6 +35,9 @@ Roll::Roll(ByteView saved) {
         host.keeps_messages = (flags & kRollKeepsMessages) != 0;
         host.opens_sealed = (flags & kRollOpensSealed) != 0;
         host.is_replaced = (flags & kRollIsReplaced) != 0;
+        host.has_left = (flags & kRollHasLeft) != 0;
+        host.reads_more_hosts = (flags & kRollReadsMoreHosts) != 0;
+        host.has_run_beside_namesake = (flags & kRollHasRunBesideNamesake) != 0;
         host.name = text();
         for (int left = reader.u8(); left > 0; --left) host.tags.push_back({text(), text()});
         if (reader.ok()) hosts_[id] = std::move(host);
@@ -44,9 +54,11 @@ Bytes Roll::encode() const {
     for (const auto& [id, host] : hosts_) {
         writer.bytes(id.view());
         writer.u64(host.day);
-        writer.u8(static_cast<std::uint8_t>((host.keeps_messages ? kRollKeepsMessages : 0) |
-                                            (host.opens_sealed ? kRollOpensSealed : 0) |
-                                            (host.is_replaced ? kRollIsReplaced : 0)));
+        writer.u8(static_cast<std::uint8_t>(
+            (host.keeps_messages ? kRollKeepsMessages : 0) |
+            (host.opens_sealed ? kRollOpensSealed : 0) | (host.is_replaced ? kRollIsReplaced : 0) |
+            (host.has_left ? kRollHasLeft : 0) | (host.reads_more_hosts ? kRollReadsMoreHosts : 0) |
+            (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0)));
         write(host.name);
         writer.u8(static_cast<std::uint8_t>(host.tags.size()));
         for (const config::Tag& tag : host.tags) {
@@ -62,24 +74,65 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
     constexpr std::uint64_t kDayMs = 86'400'000;
     const std::uint64_t today = now.ms / kDayMs;
     std::set<crypto::NodeId> living;
-    std::set<std::string> taken_names;
+    std::multimap<std::string, const gossip::MemberSnapshot*> taken_names;
     for (const gossip::MemberSnapshot& member : snapshot.members) {
         if (!member.is_gone()) {
             living.insert(member.id);
-            if (!doubted.contains(member.id)) taken_names.insert(member.name);
+            if (!doubted.contains(member.id)) taken_names.emplace(member.name, &member);
         }
-        if (member.is_self || member.name.empty()) continue;
-        if (hosts_.contains(member.id) ? !member.is_gone() : hosts_.size() < kCountMax)
-            hosts_[member.id] = {member.name, member.tags, member.keeps_messages, today,
-                                 member.opens_sealed};
+        if (!member.is_self) note_member(member, today);
+    }
+    for (const gossip::MemberSnapshot& member : snapshot.members) {
+        const auto host = hosts_.find(member.id);
+        if (host == hosts_.end()) continue;
+        bool has_namesake = false;
+        const auto [first, last] = taken_names.equal_range(host->second.name);
+        for (auto other = first; other != last; ++other) {
+            if (other->second == &member) continue;
+            has_namesake = true;
+            host->second.has_run_beside_namesake |=
+                !host->second.is_replaced && member.last_heard + kOverlapMin < other->second->age;
+        }
+        if (!member.is_gone() && !has_namesake) host->second.has_run_beside_namesake = false;
     }
     for (auto& [id, host] : hosts_) {
         if (is_of_unset_clock({host.day * kDayMs}, now)) host.day = today;
-        host.is_replaced |= !living.contains(id) && taken_names.contains(host.name);
+        if (host.is_replaced || host.has_run_beside_namesake || living.contains(id) ||
+            !taken_names.contains(host.name))
+            continue;
+        host.is_replaced = true;
+        host.day = today;
     }
     std::erase_if(hosts_, [&](const auto& entry) {
-        return entry.second.day + kDays < today || is_unlisted(entry.first);
+        return (entry.second.is_replaced && entry.second.day + kReplacedDays < today) ||
+               is_unlisted(entry.first);
     });
+}
+
+void Roll::note_member(const gossip::MemberSnapshot& member, std::uint64_t today) {
+    const bool is_new = !hosts_.contains(member.id);
+    if (is_new && (member.name.empty() || !make_room(today))) return;
+    Host& host = hosts_[member.id];
+    host.has_left = member.state == gossip::MemberState::left;
+    if (is_new || !member.is_gone()) {
+        host.day = today;
+        host.is_replaced = false;
+    }
+    if (member.name.empty()) return;  // only its goodbye is known
+    host.name = member.name;
+    host.tags = member.tags;
+    host.keeps_messages = member.keeps_messages;
+    host.opens_sealed = member.opens_sealed;
+    host.reads_more_hosts = member.reads_more_hosts;
+}
+
+bool Roll::make_room(std::uint64_t today) {
+    if (hosts_.size() < kCountMax) return true;
+    const auto oldest =
+        std::ranges::min_element(hosts_, {}, [](const auto& entry) { return entry.second.day; });
+    if (oldest->second.day >= today) return false;
+    hosts_.erase(oldest);
+    return true;
 }
 
 std::vector<RememberedHost> Roll::all() const {
@@ -88,11 +141,13 @@ std::vector<RememberedHost> Roll::all() const {
         RememberedHost& remembered = all.emplace_back();
         gossip::MemberSnapshot& member = remembered.member;
         member.id = id;
-        member.state = gossip::MemberState::failed;
+        member.state = host.has_left ? gossip::MemberState::left : gossip::MemberState::failed;
         member.name = host.name;
         member.tags = host.tags;
         member.keeps_messages = host.keeps_messages;
+        member.reads_letters = host.keeps_messages;  // which came later
         member.opens_sealed = host.opens_sealed;
+        member.reads_more_hosts = host.reads_more_hosts;
         remembered.is_replaced = host.is_replaced;
     }
     return all;

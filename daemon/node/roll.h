@@ -10,17 +10,19 @@
 namespace hearsay::host {
 
 struct RememberedHost {
-    gossip::MemberSnapshot member;  // as failed
+    gossip::MemberSnapshot member;  // as failed or left
     bool is_replaced = false;       // another host has taken its name while it was offline
 };
 
-// The hosts that were alive in the last 30 days, with name and tags: those that a kept message may
-// wait for. The list of members forgets who is off after a day, and with every restart.
+// Every host that this one has seen, with name and tags, until a person forgets or bans it: those
+// that a selection names as offline and that a kept message waits for. The list of members drops an
+// offline host after a day, and with every restart.
 //
-// Bound: kCountMax hosts; those that come then are not noted.
+// Bound: kCountMax hosts; the one that has been offline longest makes room.
 class Roll {
 public:
-    static constexpr std::uint64_t kDays = 30;
+    // A replaced key is worth a warning for as long as a message for it can live.
+    static constexpr std::uint64_t kReplacedDays = 30;
     static constexpr std::size_t kCountMax = 8192;
     // Whom a person has put out or forgotten.
     using IsUnlisted = std::function<bool(const crypto::NodeId&)>;
@@ -31,11 +33,12 @@ public:
     // Changes once a day while the hosts stay the same.
     Bytes encode() const;
 
-    // A living member replaces an offline namesake, unless it is among `doubted`.
+    // A living member replaces an offline namesake, unless it is among `doubted`, or both have run
+    // at the same time: then they are two hosts, and one is missing.
     void note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
               const std::set<crypto::NodeId>& doubted = {});
     std::vector<RememberedHost> all() const;
-    // The living members of `snapshot`, and as failed ones those that may come back.
+    // The living members of `snapshot`, and as failed or left ones those that may come back.
     gossip::Snapshot with_absent(gossip::Snapshot snapshot) const;
 
 private:
@@ -46,7 +49,14 @@ private:
         std::uint64_t day = 0;  // since 1970, when it was last alive
         bool opens_sealed = false;
         bool is_replaced = false;
+        bool has_left = false;
+        bool reads_more_hosts = false;
+        bool has_run_beside_namesake = false;
     };
+
+    void note_member(const gossip::MemberSnapshot& member, std::uint64_t today);
+    bool make_room(std::uint64_t today);
+
     std::map<crypto::NodeId, Host> hosts_;
 };
 

@@ -76,7 +76,8 @@ constexpr Loss kLosses[] = {
     {"progress", "messages that expired while this host was not running are not reported"},
     {"decisions", "neighbours tell them again"},
     {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
-    {"hosts", "`hearsay kept` does not name the hosts that are off now"},
+    {"hosts", "`hearsay kept` and `hearsay run` do not name the hosts that are off now"},
+    {"tags", "the tags of `hearsay tags set --persist` are lost; set them again"},
     {"pass", "if this host is not let in, ask for a new token"},
     {"trust", "roles and names grant nothing here until `hearsay network trust`"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
@@ -315,6 +316,26 @@ NetworkTrust StateFolder::trust() {
 bool StateFolder::save_trust(const NetworkTrust& trust) {
     return note(path("trust"), write_state(path("trust"), "trust", bytes_of(trust.changed_by),
                                            os::Durability::synced));
+}
+
+std::vector<config::Tag> StateFolder::tags() {
+    std::vector<config::Tag> tags;
+    const auto content = read("tags", kSmallFileMax);
+    std::string_view rest = content ? text_of(*content) : std::string_view();
+    while (!rest.empty()) {
+        const std::string_view line = rest.substr(0, rest.find('\n'));
+        if (const std::size_t sign = line.find('='); sign != std::string_view::npos)
+            tags.push_back({std::string(line.substr(0, sign)), std::string(line.substr(sign + 1))});
+        rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    }
+    return tags;
+}
+
+bool StateFolder::save_tags(const std::vector<config::Tag>& tags) {
+    std::string text;
+    for (const config::Tag& tag : tags) text += tag.key + "=" + tag.value + "\n";
+    return note(path("tags"),
+                write_state(path("tags"), "tags", bytes_of(text), os::Durability::synced));
 }
 
 std::vector<config::HostPort> StateFolder::seeds() {

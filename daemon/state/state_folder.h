@@ -27,7 +27,9 @@ namespace hearsay::host {
 //     decisions  who belongs to the network, as its keeper has signed it
 //     values     what this host says about keys
 //     kept       messages that live for more than an hour: KeptFile has it
-//     hosts      those that they may wait for
+//     hosts      the roll: every host that was seen and not forgotten
+//     tags       those of `tags set --persist`, KEY=VALUE on each line; they outlast every network
+//     runs       the record of runs: daemon/api/runs has it
 //     pass       what lets this host in by its invitation
 //     trust      NetworkTrust::changed_by, once it is pinned; it outlasts every network
 //     keeper-ID  the key of a network that this host keeps, by the start of the network's id; who
@@ -88,6 +90,9 @@ public:
     NetworkTrust trust();
     // Precondition: it is pinned.
     bool save_trust(const NetworkTrust& trust);
+
+    std::vector<config::Tag> tags();
+    bool save_tags(const std::vector<config::Tag>& tags);
 
     std::vector<config::HostPort> seeds();
     bool save_seeds(const std::vector<config::HostPort>& seeds);

@@ -25,7 +25,7 @@ TABLE = {
     "{key:.8}":  ("", REFUSED, "", "web", "web"),
     "{key:.4}":  ("", REFUSED, "", "web", ""),
     "kind=web":  (REFUSED, REFUSED, REFUSED, "web", ""),
-    "*":         ("ops twin web", REFUSED, "ops twin web", REFUSED, ""),
+    "*":         ("ops twin web", REFUSED, "ops twin web", "ops twin twin web", ""),
     "deploy":    ("web", REFUSED, "web", "web", ""),
     "@deploy":   ("web", "web", "web", "web", "web"),
     "@web":      ("", "", "", REFUSED, ""),

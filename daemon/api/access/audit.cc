@@ -66,6 +66,7 @@ AuditEntry AuditEntry::of(const ApiRequest& request) {
     add("tags", request.tags);
     add("address", request.address);
     add("message", request.message);
+    if (request.persist) entry.add("persist", "true");
     if (!request.on) entry.add("on", "false");
     return entry;
 }

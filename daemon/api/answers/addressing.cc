@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "config/text/host_selector.h"
-#include "daemon/api/answers/members.h"
+#include "config/validate.h"
+#include "daemon/api/answers/tags.h"
 #include "daemon/node/sealing.h"
 
 namespace hearsay::host {
@@ -14,89 +14,154 @@ MeantHost meant_host(const KnownHosts::Host& host, bool can_read) {
     return {host.member.id, host.member.name, host.label, can_read, host.member.state};
 }
 
-// The hosts of one word, into `chosen`.
-std::optional<ApiError> choose_recipients(const KnownHosts& known, const std::string& word,
-                                          std::set<const KnownHosts::Host*>& chosen) {
-    if (word.find('=') != word.npos)
-        return ApiError{"bad_recipient", "any host can give itself the tag " + word +
-                                             "; seal for a @ROLE, a key or a host's name"};
-    if (word.starts_with('@')) {
-        bool has_one = false;
-        for (const KnownHosts::Host& host : known.all()) {
-            if (!host.is_in() || std::ranges::count(host.roles, word.substr(1)) == 0) continue;
-            chosen.insert(&host);
-            has_one = true;
-        }
-        if (has_one) return std::nullopt;
-        return ApiError{"bad_recipient", "no admitted host has the role " + word.substr(1)};
+// A word that no host matches, on any release: a letter without words would be for everybody.
+constexpr const char* kWordForNobody = "!listed";
+
+// Who needs one of the words most: the lowest.
+int word_priority(const KnownHosts::Host* host) {
+    if (host == nullptr || host->source == KnownHosts::Host::Source::listed) return 2;
+    if (!host->member.reads_more_hosts) return host->member.is_gone() ? 1 : 0;
+    return host->member.is_leaf ? 3 : 4;  // its hub may be too old to see that it is meant
+}
+
+// For more words than a letter has: tags and roles stay words, and keys overflow into the tail.
+void spread_words(const KnownHosts& known, const Selection& selection, gossip::Letter& letter) {
+    std::vector<std::string> groups;
+    std::set<crypto::NodeId> keys;
+    for (const std::string& word : selection.words) {
+        const auto id = crypto::node_id_from_text(word);
+        id ? void(keys.insert(*id)) : groups.push_back(word);
     }
-    if (known.is_role(word))
-        return ApiError{"bad_recipient", word + " is a role: write @" + word +
-                                             ", or the key of a host that has this name"};
-    const auto [host, error] = known.find_proved(word);
-    if (host == nullptr) return error.value_or(no_such_member());
-    chosen.insert(host);
-    return std::nullopt;
+    if (groups.size() > gossip::Letter::kWordsMax) {
+        groups.clear();
+        for (const KnownHosts::Host* host : selection.hosts) keys.insert(host->member.id);
+    }
+    std::vector<std::pair<std::pair<bool, int>, crypto::NodeId>> ranked;
+    for (const crypto::NodeId& id : keys) {
+        const KnownHosts::Host* const host = known.with_key(id);
+        const bool is_in_group = host != nullptr && !groups.empty() &&
+                                 gossip::is_meant({id, host->member.tags, host->roles}, groups);
+        ranked.push_back({{is_in_group, word_priority(host)}, id});
+    }
+    std::ranges::sort(ranked);
+    letter.to = std::move(groups);
+    for (const auto& [rank, id] : ranked) {
+        if (letter.to.size() < gossip::Letter::kWordsMax)
+            letter.to.push_back(crypto::to_text(id));
+        else if (rank.second >= word_priority(nullptr))
+            letter.more_hosts.push_back(gossip::first_bytes_of(id));
+    }
+    std::ranges::sort(letter.more_hosts);
+    if (letter.to.empty()) letter.to = {kWordForNobody};
+}
+
+// A name that two hosts have is left out, or the other one would take the message for its own.
+// Offline hosts come first: they are the ones that get reinstalled before a message reaches them.
+void add_names(const KnownHosts& known, const Selection& selection, gossip::Letter& letter) {
+    for (const bool is_offline : {true, false})
+        for (const KnownHosts::Host* host : selection.named)
+            if (host->member.is_gone() == is_offline && !host->member.name.empty() &&
+                letter.named.size() < gossip::Letter::kNamedMax &&
+                known.namesakes_of(*host).empty())
+                letter.named.push_back({host->member.id, host->member.name});
+}
+
+std::string label_or_key(const KnownHosts::Host& host) {
+    return host.label.empty() ? crypto::short_text(host.member.id) : host.label;
+}
+
+void write_selected(JsonWriter& json, const KnownHosts::Host& host, bool is_too_old) {
+    const gossip::MemberSnapshot& member = host.member;
+    json.begin_object().key("id").text(crypto::to_text(member.id));
+    json.key("label").text(label_or_key(host)).key("name").text(member.name);
+    json.key("state").text(name_of(member.state)).key("too_old").flag(is_too_old);
+    write_tags(json.key("tags"), member.tags);
+    const bool can_be_named = config::is_valid_node_name(member.name);
+    json.key("word").text((can_be_named ? member.name + "#" : "") + crypto::short_text(member.id));
+    json.key("takes_lists").flag(member.reads_more_hosts).end_object();
+}
+
+void write_replaced(JsonWriter& json, const KnownHosts::Host& host, const KnownHosts& known) {
+    json.begin_object().key("id").text(crypto::to_text(host.member.id));
+    json.key("label").text(label_or_key(host)).key("by");
+    const auto successors = known.namesakes_of(host);
+    successors.empty() ? json.null() : json.text(crypto::to_text(successors.front()->member.id));
+    json.end_object();
 }
 
 }  // namespace
 
-std::optional<ApiError> resolve_words(const KnownHosts& known, KnownHosts::Use use,
-                                      std::vector<std::string>& words,
-                                      std::vector<std::string>& warnings) {
-    if (words.size() > gossip::Letter::kWordsMax)
-        return ApiError{"bad_request", "\"to\" has more than 16 words: give those hosts a tag"};
-    for (std::string& word : words) {
-        if (word.empty() || word.size() > gossip::Letter::kWordSizeMax)
-            return ApiError{"no_such_member", "a word of \"to\" has 1 to 255 bytes"};
-        if (word.find('=') != std::string::npos) continue;
-        if (word.front() == '@' && known.is_role(word.substr(1))) continue;
-        // A kept message may be for a host that has yet to join.
-        if (use == KnownHosts::Use::kept && crypto::node_id_from_text(word)) {
-            word = crypto::to_text(*crypto::node_id_from_text(word));
-            continue;
-        }
-        const auto [host, error] = known.find(word, use, warnings);
-        const bool is_role = known.is_role(word);
-        if (host != nullptr && (!is_role || host->source == KnownHosts::Host::Source::member)) {
-            if (is_role)
-                warnings.push_back(config::ambiguity_warning(config::selectors::kMember, word));
-            word = crypto::to_text(host->member.id);
-        } else if (is_role) {
-            word.insert(0, 1, '@');
-        } else {
-            return error.value_or(
-                ApiError{"no_such_member", "no host and no role is called " + word +
-                                               "; a tag is written KEY=VALUE, and `hearsay "
-                                               "members` shows names and tags"});
-        }
+std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use use,
+                                       const Selection& selection, gossip::Letter& letter,
+                                       std::vector<MeantHost>& meant) {
+    if (selection.error) return selection.error;
+    if (selection.words.empty() && !selection.is_everybody) return nobody_selected(selection);
+    const bool fits = selection.words.size() <= gossip::Letter::kWordsMax;
+    fits ? void(letter.to = selection.words) : spread_words(known, selection, letter);
+    if (letter.more_hosts.size() > gossip::Letter::kMoreHostsMax)
+        return ApiError{"bad_request", "more than 4096 hosts are selected: give them a tag"};
+    const bool is_kept = use == KnownHosts::Use::kept;
+    if (is_kept) add_names(known, selection, letter);
+    for (const KnownHosts::Host* host : selection.hosts) {
+        const gossip::MemberSnapshot& member = host->member;
+        const bool can_read = is_kept ? member.keeps_messages : member.reads_letters;
+        const bool has_place =
+            fits || gossip::is_for({member.id, member.tags, host->roles}, letter);
+        meant.push_back(meant_host(*host, can_read && has_place));
+        meant.back().has_place = has_place;
     }
     return std::nullopt;
 }
 
-std::vector<MeantHost> find_meant(const KnownHosts& known, const std::vector<std::string>& to) {
-    std::vector<MeantHost> result;
-    for (const KnownHosts::Host& host : known.all())
-        if (host.source == KnownHosts::Host::Source::member && host.is_in() &&
-            gossip::is_meant({host.member.id, host.member.tags, host.roles}, to))
-            result.push_back(meant_host(host, host.member.reads_letters));
-    return result;
+std::optional<ApiError> address_live(const NodeCommands& target, const SelectionWords& words,
+                                     gossip::Letter& letter, std::vector<MeantHost>& meant,
+                                     std::vector<std::string>& warnings) {
+    const KnownHosts known(target);
+    const Selection selection = select_hosts(known, KnownHosts::Use::live, words);
+    auto error = address_letter(known, KnownHosts::Use::live, selection, letter, meant);
+    if (!error) warnings = selection.warnings;
+    return error;
 }
 
-std::optional<ApiError> find_recipients(const KnownHosts& known,
-                                        const std::vector<std::string>& words,
-                                        std::vector<MeantHost>& recipients) {
+void answer_select(const ApiCall& to) {
+    const KnownHosts known(to.context.target);
+    const auto use =
+        gossip::is_kept(to.request.lifetime) ? KnownHosts::Use::kept : KnownHosts::Use::live;
+    const auto selection = select_hosts(known, use, SelectionWords::of(to.request));
+    gossip::Letter letter;
+    std::vector<MeantHost> meant;
+    const auto error = address_letter(known, use, selection, letter, meant);
+    if (error && (selection.error || !selection.hosts.empty())) return to.refuse(*error);
+    to.ok([&](JsonWriter& json) {
+        json.key("hosts").begin_array();
+        for (std::size_t i = 0; i < selection.hosts.size(); ++i)
+            write_selected(json, *selection.hosts[i], !meant[i].reads_letters);
+        json.end_array();
+        write_texts(json, "unmatched", selection.unmatched);
+        json.key("replaced").begin_array();
+        for (const KnownHosts::Host* host : selection.replaced) write_replaced(json, *host, known);
+        json.end_array();
+        write_warnings(json, selection.warnings);
+    });
+}
+
+std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
+                                        std::vector<MeantHost>& recipients,
+                                        std::vector<std::string>& warnings) {
     const ApiError too_many{
         "bad_recipient",
         "a sealed message has at most " + std::to_string(kSealedRecipientsMax) + " recipients"};
-    if (words.empty())
+    if (words.to.empty())
         return ApiError{"bad_recipient", "a sealed message needs recipients: give \"to\""};
-    if (words.size() > kSealedRecipientsMax) return too_many;
-    std::set<const KnownHosts::Host*> chosen;  // in the order of all()
-    for (const std::string& word : words)
-        if (auto error = choose_recipients(known, word, chosen)) return error;
-    if (chosen.size() > kSealedRecipientsMax) return too_many;
-    for (const KnownHosts::Host* host : chosen) {
+    if (words.to.size() > kSealedRecipientsMax) return too_many;
+    auto selection = select_proved_hosts(known, words);
+    if (selection.error) return selection.error;
+    if (selection.hosts.empty())
+        return ApiError{"bad_recipient", nobody_selected(selection).message +
+                                             "; only names that the keeper has signed count"};
+    if (selection.hosts.size() > kSealedRecipientsMax) return too_many;
+    warnings = std::move(selection.warnings);
+    for (const KnownHosts::Host* host : selection.hosts) {
         // Nothing says that a host is too old if only the keeper knows it.
         const bool is_unseen = host->source == KnownHosts::Host::Source::listed;
         MeantHost& meant =
@@ -109,10 +174,12 @@ std::optional<ApiError> find_recipients(const KnownHosts& known,
 void answer_recipients(const ApiCall& to) {
     if (!to.context.target.status().network) return to.done(refusals::kNoNetwork);
     std::vector<MeantHost> recipients;
-    if (const auto error =
-            find_recipients(KnownHosts(to.context.target), *to.request.to, recipients))
+    std::vector<std::string> warnings;
+    if (const auto error = find_recipients(KnownHosts(to.context.target),
+                                           SelectionWords::of(to.request), recipients, warnings))
         return to.refuse(*error);
     to.ok([&](JsonWriter& json) {
+        write_warnings(json, warnings);
         json.key("recipients").begin_array();
         for (const MeantHost& host : recipients) {
             json.begin_object().key("id").text(crypto::to_text(host.id));

@@ -149,9 +149,17 @@ public:
     void keeper();
     void secret();
     void forget() {
-        const gossip::Snapshot known = target_.snapshot();
-        crypto::NodeId id;
-        if (const auto error = find_member(known, *request_.member, id)) return refuse(*error);
+        const KnownHosts known(target_);
+        auto hosts = known.matching(*request_.member);
+        std::erase_if(hosts, [](const KnownHosts::Host* host) {
+            return host->source == KnownHosts::Host::Source::listed;
+        });
+        // Of a reinstalled host, the former key is meant.
+        const auto is_online = [](const KnownHosts::Host* host) { return !host->member.is_gone(); };
+        if (!std::ranges::all_of(hosts, is_online)) std::erase_if(hosts, is_online);
+        if (hosts.size() != 1)
+            return refuse(hosts.empty() ? no_such_member() : ambiguous_member(hosts.size()));
+        const crypto::NodeId id = hosts.front()->member.id;
         audit.add("key", crypto::to_text(id));
         done(target_.forget(id));
     }

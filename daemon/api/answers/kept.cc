@@ -27,20 +27,23 @@ public:
         std::vector<std::string> roles;
         gossip::KeptReceipt has_got;
         bool is_admitted = true;
+        std::string signed_name;
     };
 
     explicit Expected(const NodeCommands& target)
-        : snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
+        : target_(target), snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
+        std::map<crypto::NodeId, std::string> signed_names;
         std::map<crypto::NodeId, std::vector<std::string>> roles;
         std::set<crypto::NodeId> outsiders;
         for (auto& host : target.keeping().hosts) {
             roles[host.id] = std::move(host.roles);
+            signed_names[host.id] = std::move(host.listed_name);
             if (host.standing != gossip::Standing::in) outsiders.insert(host.id);
         }
         for (const gossip::MemberSnapshot& member : snapshot_.members)
             hosts_.push_back({&member, crypto::to_text(member.id), label_of(member.id, ""),
                               roles[member.id], target.receipt_of(member.id),
-                              !outsiders.contains(member.id)});
+                              !outsiders.contains(member.id), signed_names[member.id]});
     }
 
     const gossip::Snapshot& snapshot() const { return snapshot_; }
@@ -57,13 +60,26 @@ public:
         const auto [found, is_new] = meant_.try_emplace(gossip::encode_letter(letter));
         if (!is_new) return found->second;
         for (const Host& host : hosts_)
-            if (gossip::is_for({host.member->id, host.member->tags, host.roles}, letter) &&
+            if ((is_for(host, letter) || letter.key_named(host.signed_name) != nullptr) &&
                 (host.is_admitted || std::ranges::count(letter.to, host.key) > 0))
                 found->second.push_back(&host);
         return found->second;
     }
 
+    // For a reinstalled host, what its former key has acknowledged counts.
+    bool has_got(const Host& host, const gossip::KeptMessage& message) const {
+        if (host.has_got(message)) return true;
+        const crypto::NodeId* const former = message.letter.key_named(host.signed_name);
+        return former != nullptr && !is_for(host, message.letter) &&
+               target_.receipt_of(*former)(message);
+    }
+
 private:
+    static bool is_for(const Host& host, const gossip::Letter& letter) {
+        return gossip::is_for({host.member->id, host.member->tags, host.roles}, letter);
+    }
+
+    const NodeCommands& target_;
     gossip::Snapshot snapshot_;
     std::map<crypto::NodeId, std::string> labels_;
     std::vector<Host> hosts_;
@@ -86,7 +102,7 @@ void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expecte
     std::vector<std::string> too_old;
     std::size_t count = 0;
     for (const Expected::Host* host : expected.meant_by(message.letter)) {
-        if (host->has_got(message)) continue;
+        if (expected.has_got(*host, message)) continue;
         if (!(message.letter.is_sealed ? host->member->opens_sealed
                                        : host->member->keeps_messages)) {
             if (too_old.size() < listed_max) too_old.push_back(host->label);
@@ -101,13 +117,21 @@ void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expecte
     write_texts(json, "too_old", too_old);
 }
 
-// Of a sealed message, which holds only the beginnings of their keys.
-std::vector<std::string> recipients_of(const gossip::Letter& letter, const KnownHosts& known) {
-    std::vector<std::string> keys;
-    for (const KnownHosts::Host& host : known.all())
-        if (gossip::is_for({host.member.id, {}, {}}, letter))
-            keys.push_back(crypto::to_text(host.member.id));
-    return keys;
+bool has_key_prefixes(const gossip::Letter& letter) {
+    return letter.is_sealed || !letter.more_hosts.empty();
+}
+
+// With the whole keys of the hosts of which the letter holds only the beginning.
+std::vector<std::string> words_of(const gossip::Letter& letter,
+                                  const std::optional<KnownHosts>& known) {
+    if (!known || !has_key_prefixes(letter)) return letter.to;
+    std::vector<std::string> words = letter.is_sealed ? std::vector<std::string>() : letter.to;
+    const auto& prefixes = letter.is_sealed ? letter.recipients : letter.more_hosts;
+    const std::set<std::uint64_t> wanted(prefixes.begin(), prefixes.end());
+    for (const KnownHosts::Host& host : known->all())
+        if (wanted.contains(gossip::first_bytes_of(host.member.id)))
+            words.push_back(crypto::to_text(host.member.id));
+    return words;
 }
 
 void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected,
@@ -117,7 +141,7 @@ void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected
     json.key("publisher").text(crypto::to_text(message.publisher)).key("name").text(message.name);
     json.key("label").text(expected.label_of(message.publisher, message.name));
     const gossip::Letter& letter = message.letter;
-    write_texts(json, "to", letter.is_sealed ? recipients_of(letter, *known) : letter.to);
+    write_texts(json, "to", words_of(letter, known));
     if (letter.is_sealed) json.key("sealed").flag(true);
     if (!letter.user.empty()) json.key("user").text(letter.user);
     json.key("created").time({message.created_ms}).key("until").time({message.ends_ms()});
@@ -166,13 +190,18 @@ void KeptReach::add(const MeantHost& host) {
     }
 }
 
-std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
-                                     KeptReach& reach, std::vector<std::string>& warnings) {
-    if (auto error = resolve_words(KnownHosts(target), KnownHosts::Use::kept, words, warnings))
+std::optional<ApiError> address_kept(const NodeCommands& target, const SelectionWords& words,
+                                     gossip::Letter& letter, KeptReach& reach,
+                                     std::vector<std::string>& warnings) {
+    const KnownHosts known(target);
+    const Selection selection = select_hosts(known, KnownHosts::Use::kept, words);
+    std::vector<MeantHost> meant;
+    if (auto error = address_letter(known, KnownHosts::Use::kept, selection, letter, meant))
         return error;
+    warnings = selection.warnings;
+    for (const MeantHost& host : meant)
+        if (!host.has_place) reach.add(host);
     Expected expected(target);
-    gossip::Letter letter;
-    letter.to = words;
     for (const Expected::Host* host : expected.meant_by(letter)) {
         const gossip::MemberSnapshot& member = *host->member;
         reach.add({member.id, member.name, host->label, member.keeps_messages,
@@ -195,7 +224,8 @@ void answer_kept(const ApiCall& to) {
     const std::size_t listed = request.brief ? std::min(all.size(), kBriefListMax) : all.size();
     Expected expected(to.context.target);
     std::optional<KnownHosts> known;
-    if (std::ranges::any_of(all, [](const auto& kept) { return kept.message->letter.is_sealed; }))
+    if (std::ranges::any_of(all,
+                            [](const auto& one) { return has_key_prefixes(one.message->letter); }))
         known.emplace(to.context.target);
     const crypto::NodeId& self = expected.snapshot().self;
     std::size_t room = kKeptPayloadsMax;

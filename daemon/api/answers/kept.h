@@ -17,9 +17,10 @@ struct KeptReach {
     // Into an object that is open.
     void write(JsonWriter& json) const;
 };
-// As resolve_words(), but hosts that are off may be meant too.
-std::optional<ApiError> address_kept(const NodeCommands& target, std::vector<std::string>& words,
-                                     KeptReach& reach, std::vector<std::string>& warnings);
+// As address_live(), for a kept message.
+std::optional<ApiError> address_kept(const NodeCommands& target, const SelectionWords& words,
+                                     gossip::Letter& letter, KeptReach& reach,
+                                     std::vector<std::string>& warnings);
 
 void answer_kept(const ApiCall& to);
 void answer_withdraw(const ApiCall& to);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/text/endpoint.h"
 #include "config/text/hint.h"
 #include "config/text/host_selector.h"
 #include "config/text/typed.h"
@@ -16,9 +17,11 @@ using KnownHost = KnownHosts::Host;
 using HostUse = KnownHosts::Use;
 
 bool is_called_by_key(const KnownHost& host, std::string_view word) {
-    const std::size_t mark = word.rfind('#');
-    const std::string key = config::small_letters(std::string(word.substr(mark + 1)));
-    return crypto::to_text(host.member.id).starts_with(key);
+    return host.has_key_prefix(word.substr(word.rfind('#') + 1));
+}
+
+std::string name_stem(std::string_view name) {
+    return config::small_letters(name.substr(0, name.find_first_of(".#")));
 }
 
 bool is_proved(const KnownHost& host) {
@@ -27,9 +30,11 @@ bool is_proved(const KnownHost& host) {
 
 bool is_renamed(const KnownHost& host) { return !host.listed_name.empty() && !is_proved(host); }
 
-bool is_within_reach(const KnownHost& host, HostUse use) {
-    if (use == HostUse::live) return host.source == KnownHost::Source::member;
-    return use != HostUse::kept || host.source <= KnownHost::Source::remembered;
+bool is_within_reach(const KnownHost& host, HostUse use, std::string_view word) {
+    if (use != HostUse::live && use != HostUse::kept) return true;
+    if (host.source == KnownHost::Source::member) return true;
+    return host.source == KnownHost::Source::remembered &&
+           (!host.is_replaced || is_called_by_key(host, word));
 }
 
 // Leaves those that pass, unless none does.
@@ -70,12 +75,17 @@ ApiError several_called(const std::string& word, const std::vector<const KnownHo
 
 }  // namespace
 
+bool KnownHosts::Host::has_key_prefix(std::string_view word) const {
+    return crypto::to_text(member.id).starts_with(config::small_letters(word));
+}
+
 KnownHosts::KnownHosts(const NodeCommands& target) : keeping_(target.keeping()) {
     gossip::Snapshot named = target.snapshot();
-    auto labels = labels_of(named);
     for (const gossip::MemberSnapshot& member : named.members) add(member, Host::Source::member);
-    for (const RememberedHost& host : target.remembered_hosts())
-        add(host.member, host.is_replaced ? Host::Source::replaced : Host::Source::remembered);
+    for (const RememberedHost& remembered : target.remembered_hosts()) {
+        Host& host = add(remembered.member, Host::Source::remembered);
+        host.is_replaced = remembered.is_replaced && host.member.is_gone();
+    }
     for (const gossip::KeepingSnapshot::Host& listed : keeping_.hosts) {
         gossip::MemberSnapshot gone;
         gone.id = listed.id;
@@ -87,10 +97,22 @@ KnownHosts::KnownHosts(const NodeCommands& target) : keeping_(target.keeping()) 
         host.roles = listed.roles;
         host.is_decided = listed.by != gossip::DecidedBy::nobody;
     }
+    label_hosts(std::move(named));
+}
+
+// A member has the label that `members` shows. Another host yields its name to a member.
+void KnownHosts::label_hosts(gossip::Snapshot members) {
+    auto labels = labels_of(members);
+    const std::size_t member_count = members.members.size();
     for (Host& host : hosts_) {
-        host.label = labels[host.member.id];
-        if (host.source != Host::Source::member) host.label = host.member.name;
+        host.label = host.source == Host::Source::member ? labels[host.member.id] : "";
+        if (host.label.empty()) host.label = host.member.name;
+        if (host.source == Host::Source::remembered) members.members.push_back(host.member);
     }
+    if (members.members.size() == member_count) return;
+    labels = labels_of(members);
+    for (Host& host : hosts_)
+        if (host.source == Host::Source::remembered) host.label = labels[host.member.id];
 }
 
 KnownHosts::Host& KnownHosts::add(const gossip::MemberSnapshot& member, Host::Source source) {
@@ -99,29 +121,81 @@ KnownHosts::Host& KnownHosts::add(const gossip::MemberSnapshot& member, Host::So
     Host& host = hosts_[found->second];
     if (host.member.name.empty()) {  // only its goodbye is known
         host.member.name = member.name;
-        if (source != Host::Source::listed) host.member.opens_sealed = member.opens_sealed;
+        if (source == Host::Source::listed) return host;
+        host.member.tags = member.tags;
+        host.member.opens_sealed = member.opens_sealed;
+        host.member.reads_more_hosts = member.reads_more_hosts;
     }
     return host;
 }
 
+const KnownHosts::Host* KnownHosts::with_key(const crypto::NodeId& id) const {
+    const auto found = index_.find(id);
+    return found == index_.end() ? nullptr : &hosts_[found->second];
+}
+
 bool KnownHosts::is_role(std::string_view word) const {
-    const auto has_it = [&](const auto& entry) {
-        return std::ranges::find(entry.roles, word) != entry.roles.end();
-    };
-    return std::ranges::any_of(keeping_.hosts, has_it) ||
-           std::ranges::any_of(keeping_.rules, has_it) ||
-           std::ranges::any_of(keeping_.invitations, has_it);
+    if (!roles_) {
+        auto& roles = roles_.emplace();
+        const auto add_roles_of = [&](const auto& entries) {
+            for (const auto& entry : entries) roles.insert(entry.roles.begin(), entry.roles.end());
+        };
+        add_roles_of(keeping_.hosts);
+        add_roles_of(keeping_.rules);
+        add_roles_of(keeping_.invitations);
+    }
+    return roles_->contains(word);
+}
+
+// At least those that members_called() can find for the word, in the order of all().
+KnownHosts::Hosts KnownHosts::candidates(const std::string& word) const {
+    Hosts found;
+    if (config::parse_endpoint(word, std::uint16_t{0})) {
+        for (const Host& host : hosts_) found.push_back(&host);
+        return found;
+    }
+    if (by_text_.empty())
+        for (const Host& host : hosts_) {
+            by_text_.emplace(crypto::to_text(host.member.id), &host);
+            by_text_.emplace(name_stem(host.member.name), &host);
+        }
+    const std::string stem = name_stem(word);
+    const bool may_begin_key = stem.size() >= config::selectors::kMember.key_prefix_min;
+    for (auto entry = by_text_.lower_bound(stem);
+         entry != by_text_.end() &&
+         (may_begin_key ? entry->first.starts_with(stem) : entry->first == stem);
+         ++entry)
+        found.push_back(entry->second);
+    std::ranges::sort(found);
+    found.erase(std::unique(found.begin(), found.end()), found.end());
+    return found;
 }
 
 KnownHosts::Hosts KnownHosts::matching(const std::string& word) const {
     if (const auto id = crypto::node_id_from_text(word); id && index_.contains(*id))
-        return {&hosts_[index_.at(*id)]};
+        return {with_key(*id)};
+    // So much of a key means its host, also if that has been renamed since.
+    const std::string key = word.substr(word.rfind('#') + 1);
+    if (key != word && key.size() >= config::kGrantKeyPrefixMin) {
+        Hosts found = candidates(key);
+        std::erase_if(found, [&](const Host* host) { return !host->has_key_prefix(key); });
+        return found;
+    }
     std::vector<const gossip::MemberSnapshot*> members;
-    members.reserve(hosts_.size());
-    for (const Host& host : hosts_) members.push_back(&host.member);
+    for (const Host* host : candidates(word)) members.push_back(&host->member);
     Hosts found;
     for (const gossip::MemberSnapshot* member : members_called(members, word))
-        found.push_back(&hosts_[index_.at(member->id)]);
+        found.push_back(with_key(member->id));
+    return found;
+}
+
+KnownHosts::Hosts KnownHosts::namesakes_of(const Host& host) const {
+    Hosts found = candidates(host.member.name);
+    std::erase_if(found, [&](const Host* other) {
+        return other == &host || other->member.name != host.member.name || other->is_replaced ||
+               other->standing == gossip::Standing::out ||
+               (other->source == Host::Source::listed && other->listed_name.empty());
+    });
     return found;
 }
 
@@ -140,18 +214,18 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
         if (std::ranges::any_of(found, [](const Host* host) { return is_proved(*host); }))
             std::erase_if(found, [](const Host* host) { return is_renamed(*host); });
     }
-    prefer(found, [&](const Host* host) { return is_within_reach(*host, use); });
+    prefer(found, [&](const Host* host) { return is_within_reach(*host, use, word); });
     prefer(found, [](const Host* host) { return !host->member.is_gone(); });
+    prefer(found, [](const Host* host) { return !host->is_replaced; });
     if (use == Use::live || use == Use::kept)
         prefer(found, [](const Host* host) { return host->source == Host::Source::member; });
-    prefer(found, [](const Host* host) { return host->source != Host::Source::replaced; });
 
     const Host& host = *found.front();
     // A role or a kept message may await the admission of a host, if its key says which.
     const bool needs_admission = use == Use::live || ((use == Use::kept || use == Use::grant) &&
                                                       !is_called_by_key(host, word));
     if (!host.is_in() && needs_admission) return {nullptr, not_admitted(word, host)};
-    if (!is_within_reach(host, use))
+    if (!is_within_reach(host, use, word))
         return {nullptr, ApiError{"no_such_member",
                                   word + " is the host " + described(host) +
                                       ", which is not among the members; see `hearsay members`"}};

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,7 @@
 
 namespace hearsay::host {
 
-// Every host that this one has heard of: members, those seen in the last 30 days, and those that
+// Every host that this one has heard of: members, those on the roll, and those that
 // the keeper has decided on. The one place where a typed word becomes the key of a recipient or of
 // the subject of a decision.
 //
@@ -24,8 +25,7 @@ public:
     struct Host {
         enum class Source {
             member,
-            remembered,  // offline, and expected back
-            replaced,    // offline, and another host has taken its name since
+            remembered,  // offline, and on the roll
             listed,      // known from the keeper alone
         };
         gossip::MemberSnapshot member;
@@ -35,12 +35,14 @@ public:
         std::string listed_name = {};
         std::vector<std::string> roles = {};
         bool is_decided = false;  // the keeper key has admitted or banned it
+        bool is_replaced = false;  // offline, and another host has taken its name since
 
         bool is_in() const { return standing == gossip::Standing::in; }
+        bool has_key_prefix(std::string_view word) const;
     };
     enum class Use {
-        live,    // a message or question for members
-        kept,    // a kept message: also hosts that are expected back
+        live,    // a message or question: members, and hosts that are expected back
+        kept,    // a kept message: by key also a host that is not admitted
         grant,   // a role: also hosts that only the keeper knows
         revoke,  // the end of a role: also hosts that are not admitted; first those with it
         accept,  // likewise; of namesakes the one that is not admitted yet
@@ -53,9 +55,16 @@ public:
     };
 
     explicit KnownHosts(const NodeCommands& target);
+    KnownHosts(const KnownHosts&) = delete;
+    KnownHosts& operator=(const KnownHosts&) = delete;
 
     // Members first, in their order.
     const std::vector<Host>& all() const { return hosts_; }
+    const Host* with_key(const crypto::NodeId& id) const;
+    // All that a key, name or address could mean.
+    std::vector<const Host*> matching(const std::string& word) const;
+    // Other hosts of exactly its name, but for banned and replaced ones.
+    std::vector<const Host*> namesakes_of(const Host& host) const;
     bool is_role(std::string_view word) const;
     // `role`: the one that is revoked.
     Found find(const std::string& word, Use use, std::vector<std::string>& warnings,
@@ -67,10 +76,15 @@ private:
     using Hosts = std::vector<const Host*>;
 
     Host& add(const gossip::MemberSnapshot& member, Host::Source source);
-    Hosts matching(const std::string& word) const;
+    Hosts candidates(const std::string& word) const;
+    void label_hosts(gossip::Snapshot members);
 
     std::vector<Host> hosts_;
     std::map<crypto::NodeId, std::size_t> index_;
+    // By key, and by the first label of the name in lower case: a selection has thousands of words.
+    // Made when it is first needed.
+    mutable std::multimap<std::string, const Host*> by_text_;
+    mutable std::optional<std::set<std::string, std::less<>>> roles_;
     gossip::KeepingSnapshot keeping_;
 };
 

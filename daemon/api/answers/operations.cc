@@ -28,11 +28,8 @@ void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
     });
 }
 
-void change_tags(const ApiCall& to, decltype(set_tags) change) {
-    Tags tags = to.context.target.tags();
-    const auto error = change(tags, *to.request.tags);
-    if (error) return to.refuse(*error);
-    if (const auto refusal = to.context.target.set_tags(std::move(tags)))
+void change_tags(const ApiCall& to, Tags tags, Tags persistent) {
+    if (const auto refusal = to.context.target.set_tags(std::move(tags), std::move(persistent)))
         return to.refuse(error_of(*refusal));
     answer_tags(to);
 }
@@ -128,12 +125,40 @@ void answer_tags(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         write_tags(json.key("tags"), target.tags());
         write_tags(json.key("configured"), target.config().node.tags);
+        write_tags(json.key("persistent"), target.persistent_tags());
     });
 }
 
-void answer_set_tags(const ApiCall& to) { change_tags(to, set_tags); }
+void answer_set_tags(const ApiCall& to) {
+    const NodeCommands& target = to.context.target;
+    Tags tags = target.tags();
+    Tags persistent = target.persistent_tags();
+    auto error = set_tags(tags, *to.request.tags);
+    if (!error && to.request.persist)
+        error = persist_tags(persistent, target.config().node.tags, *to.request.tags);
+    error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
+}
 
-void answer_remove_tags(const ApiCall& to) { change_tags(to, remove_tags); }
+// A persistent tag goes for good: one that came back after a reboot would attract commands.
+void answer_remove_tags(const ApiCall& to) {
+    const NodeCommands& target = to.context.target;
+    Tags tags = target.tags();
+    Tags persistent = target.persistent_tags();
+    for (const std::string& key : *to.request.tags) {
+        if (to.request.persist &&
+            std::ranges::count(target.config().node.tags, key, &config::Tag::key) > 0)
+            return to.refuse({"bad_tag", "the tag " + key +
+                                             " would come back with the next start: remove it "
+                                             "from node.tags in the configuration"});
+        // It may be stored and not in force, for want of room.
+        const auto stored = std::ranges::find(persistent, key, &config::Tag::key);
+        if (stored == persistent.end()) continue;
+        if (std::ranges::count(tags, key, &config::Tag::key) == 0) tags.push_back(*stored);
+        persistent.erase(stored);
+    }
+    const auto error = remove_tags(tags, *to.request.tags);
+    error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
+}
 
 void answer_network(const ApiCall& to) {
     const NodeStatus status = to.context.target.status();

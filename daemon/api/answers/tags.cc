@@ -52,6 +52,14 @@ std::optional<ApiError> set_tags(Tags& tags, const std::vector<std::string>& set
     return check(tags);
 }
 
+std::optional<ApiError> persist_tags(Tags& persistent, Tags configured,
+                                     const std::vector<std::string>& set) {
+    if (auto error = set_tags(persistent, set)) return error;
+    std::vector<std::string> all;
+    for (const config::Tag& tag : persistent) all.push_back(tag.key + "=" + tag.value);
+    return set_tags(configured, all);
+}
+
 std::optional<ApiError> remove_tags(Tags& tags, const std::vector<std::string>& keys) {
     for (const std::string& key : keys) {
         const auto known = find(tags, key);

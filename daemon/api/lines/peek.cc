@@ -20,7 +20,7 @@ public:
     bool boolean(bool value) override { return take(value ? "true" : "false"); }
     bool null() override { return take(""); }
     bool number_integer(number_integer_t) override { return take(""); }
-    bool number_unsigned(number_unsigned_t) override { return take(""); }
+    bool number_unsigned(number_unsigned_t value) override { return take(std::to_string(value)); }
     bool number_float(number_float_t, const string_t&) override { return take(""); }
     bool binary(binary_t&) override { return take(""); }
     bool start_object(std::size_t) override { return step(1); }

@@ -78,6 +78,8 @@ struct ApiRequest {
     bool watch = false;
     bool payloads = false;
     bool brief = false;
+    bool persist = false;
+    bool sealed = false;
     std::optional<std::string> topic;
     std::optional<std::vector<std::string>> topics;
     std::optional<std::string> address;
@@ -94,7 +96,17 @@ struct ApiRequest {
     std::optional<std::string> key;
     std::optional<std::string> value;
     std::optional<std::vector<std::string>> to;
+    std::optional<std::vector<std::string>> where;
+    std::optional<std::vector<std::string>> except;
     std::optional<std::vector<std::string>> keys;
+    std::optional<std::string> run;
+    std::optional<std::string> state;
+    std::optional<std::string> why;
+    std::optional<std::string> cause;
+    std::optional<std::vector<std::string>> command;
+    std::optional<std::vector<std::string>> hosts;
+    std::optional<std::vector<std::string>> labels;
+    std::optional<std::uint64_t> exit_code;
     std::optional<std::vector<std::string>> problems;
 
     bool operator==(const ApiRequest&) const = default;
@@ -103,11 +115,13 @@ struct ApiRequest {
 // The keys of a line beside op, id, api, size and sizes; one that takes two types has two rows.
 struct ApiKey {
     using Time = std::optional<Duration>;
+    using Number = std::optional<std::uint64_t>;
     using Text = std::optional<std::string>;
     using List = std::optional<std::vector<std::string>>;
 
     std::string_view name;
-    std::variant<bool ApiRequest::*, Time ApiRequest::*, Text ApiRequest::*, List ApiRequest::*>
+    std::variant<bool ApiRequest::*, Time ApiRequest::*, Text ApiRequest::*, List ApiRequest::*,
+                 Number ApiRequest::*>
         field;
 };
 inline constexpr ApiKey kApiKeys[] = {
@@ -146,6 +160,18 @@ inline constexpr ApiKey kApiKeys[] = {
     {"keys", &ApiRequest::keys},
     {"payloads", &ApiRequest::payloads},
     {"brief", &ApiRequest::brief},
+    {"where", &ApiRequest::where},
+    {"except", &ApiRequest::except},
+    {"persist", &ApiRequest::persist},
+    {"sealed", &ApiRequest::sealed},
+    {"run", &ApiRequest::run},
+    {"state", &ApiRequest::state},
+    {"why", &ApiRequest::why},
+    {"cause", &ApiRequest::cause},
+    {"command", &ApiRequest::command},
+    {"hosts", &ApiRequest::hosts},
+    {"labels", &ApiRequest::labels},
+    {"exit", &ApiRequest::exit_code},
     {"problems", &ApiRequest::problems},
 };
 

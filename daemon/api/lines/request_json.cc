@@ -169,6 +169,10 @@ bool RequestBuilder::whole(std::uint64_t value) {
         *duration = std::chrono::seconds(value);
         return true;
     }
+    if (auto* const number = field<ApiKey::Number>()) {
+        *number = value;
+        return true;
+    }
     if (key_ != "api") return wrong_type();
     if (value == kApiVersion || !message_.empty()) return true;
     code_ = "unsupported_api";

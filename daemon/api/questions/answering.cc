@@ -92,7 +92,9 @@ std::vector<Recipient*> Answering::listeners_for(const Question& question) const
 void Answering::ask(Question question, Instant now) {
     if (question.until <= now) return;
     std::vector<Recipient*> listeners = listeners_for(question);
-    if (listeners.empty()) return say(question, gossip::Letter::Outcome::nobody, "");
+    if (listeners.empty())
+        return say(question, gossip::Letter::Outcome::nobody,
+                   why_nobody ? why_nobody(question.topic) : "");
     std::erase_if(listeners, [&](const Recipient* program) {
         return question.is_sealed && !program->caller().may(ApiRight::read_sealed, question.topic);
     });

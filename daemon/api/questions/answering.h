@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -48,6 +49,9 @@ public:
         Bytes payload;
         Instant until;
     };
+
+    // The payload for a topic that no program answers.
+    std::function<std::string_view(std::string_view topic)> why_nobody;
 
     // Without patterns it answers nothing any more.
     void listen(Recipient& program, TopicPatterns topics);

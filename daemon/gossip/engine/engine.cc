@@ -22,6 +22,9 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.state = member.state;
     result.name = member.presence().name;
     result.addresses = ways.to(member);
+    // A link may well use a link-local address, but people and other programs rarely can.
+    std::stable_partition(result.addresses.begin(), result.addresses.end(),
+                          [](const Endpoint& at) { return !at.is_link_local(); });
     result.tags = member.presence().tags;
     result.software = member.presence().software;
     result.reads_letters =
@@ -29,6 +32,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.keeps_messages =
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
     result.opens_sealed = member.opens_sealed();
+    result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.epoch = member.epoch;
     result.version = member.version;
@@ -329,6 +333,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.reads_letters = true;
     self.keeps_messages = true;
     self.opens_sealed = true;
+    self.reads_more_hosts = true;
     self.is_leaf = parts.core.config.flood.leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
@@ -425,8 +430,14 @@ bool Engine::take_decisions_changed() { return parts_->keeping.take_changed(); }
 bool Engine::forget(const crypto::NodeId& member, Now now) {
     parts_->begin(now);
     parts_->is_due_now = true;
-    return parts_->forget(member, 0);
+    if (member == parts_->core.self_id) return false;
+    if (parts_->membership.find(member) != nullptr) return parts_->forget(member, 0);
+    // An epoch is the time of a start, so any later start of that host outweighs this.
+    parts_->forget_absent(member, now.wall.ms, 0);
+    return true;
 }
+
+bool Engine::take_forgotten_changed() { return std::exchange(parts_->has_forgotten_more, false); }
 
 // ---- values -------------------------------------------------------------------------------------
 
@@ -482,8 +493,16 @@ std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {
 
 bool Engine::is_unlisted(const crypto::NodeId& host) const {
     const Member* member = parts_->membership.find(host);
-    return parts_->keeping.is_out(host) ||
-           (member != nullptr && parts_->keeping.is_hidden(*member));
+    if (parts_->keeping.is_out(host)) return true;
+    if (member != nullptr) return parts_->keeping.is_hidden(*member);
+    if (parts_->forgotten.contains(host)) return true;
+    // Who came with a passing invitation is not expected back.
+    const Decisions& decisions = parts_->keeping.decisions();
+    const SignedDecision* const admission = decisions.admission_of(host);
+    if (admission == nullptr || admission->says.about != About::admission) return false;
+    const SignedDecision* const invitation =
+        decisions.find(About::invitation, subject_of(invitation_of(admission->says)));
+    return invitation != nullptr && invitation->says.is_passing;
 }
 
 // ---- over a restart -----------------------------------------------------------------------------

@@ -127,6 +127,8 @@ public:
     bool is_unlisted(const crypto::NodeId& host) const;
     // Takes a member out of the lists, everywhere. False: it is alive, or not known.
     bool forget(const crypto::NodeId& member, Now now);
+    // True once after a host has been forgotten, here or elsewhere.
+    bool take_forgotten_changed();
     // Says goodbye; publishes nothing afterwards. Finished when has_left().
     void leave();
     bool has_left() const;

@@ -519,8 +519,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     spread.handle_link_up(link);
     inventory.handle_link_up(link, now.monotonic);
     sweep.handle_link_up(now.monotonic);
-    for (const auto& [gone, member] : membership.all())
-        if (member.is_forgotten) tell_forgotten(link, member);
+    tell_all_forgotten(link);
     Event event;
     event.kind = EventKind::link_up;
     event.member = id;
@@ -650,6 +649,7 @@ void Engine::Parts::handle_forget(Link& from, ByteView bytes, Instant now) {
     const auto id = reader.fixed<crypto::NodeId>();
     const std::uint64_t epoch = reader.u64();
     if (!reader.ok()) return core.count(Counter::refused_malformed_frames);
+    if (id != core.self_id && membership.find(id) == nullptr) forget_absent(id, epoch, from.mask());
     if (!follow_forget(id, epoch, from.mask()) && early_forgets.size() < kEarlyForgetsMax)
         early_forgets[id] = {epoch, now + kEarlyForgetTime};
 }
@@ -664,8 +664,12 @@ bool Engine::Parts::follow_forget(const crypto::NodeId& id, std::uint64_t epoch,
 
 // With the heartbeats, which make a turn anyway.
 void Engine::Parts::follow_early_forgets(Instant now) {
-    if (early_forgets.empty() || now < early_forgets_at) return;
+    if ((early_forgets.empty() && forgotten.empty()) || now < early_forgets_at) return;
     early_forgets_at = now + core.config.link.heartbeat_interval;
+    std::erase_if(forgotten, [&](const auto& entry) {  // it has come back
+        const Member* const member = membership.find(entry.first);
+        return member != nullptr && !member->is_gone();
+    });
     std::erase_if(early_forgets, [&](const auto& early) {
         return early.second.until <= now || follow_forget(early.first, early.second.epoch, 0);
     });
@@ -673,17 +677,52 @@ void Engine::Parts::follow_early_forgets(Instant now) {
 
 bool Engine::Parts::forget(const crypto::NodeId& id, LinkMask known_by) {
     if (!membership.forget(id)) return false;
+    const std::uint64_t epoch = membership.find(id)->epoch;
+    note_forgotten(id, epoch);
+    has_forgotten_more = true;
     links.for_each([&](Link& link) {
-        if ((known_by & link.mask()) == 0) tell_forgotten(link, *membership.find(id));
+        if ((known_by & link.mask()) == 0) tell_forgotten(link, id, epoch);
     });
     return true;
 }
 
-void Engine::Parts::tell_forgotten(Link& link, const Member& member) {
+// Of a host that is no member here. Passed on only when it is news, which ends the flood.
+void Engine::Parts::forget_absent(const crypto::NodeId& id, std::uint64_t epoch,
+                                  LinkMask known_by) {
+    if (!note_forgotten(id, epoch)) return;
+    has_forgotten_more = true;
+    links.for_each([&](Link& link) {
+        if ((known_by & link.mask()) == 0) tell_forgotten(link, id, epoch);
+    });
+}
+
+// Whether that is news, and has found room.
+bool Engine::Parts::note_forgotten(const crypto::NodeId& id, std::uint64_t epoch) {
+    if (const auto known = forgotten.find(id); known != forgotten.end())
+        return std::exchange(known->second, std::max(known->second, epoch)) < epoch;
+    forgotten[id] = epoch;
+    if (forgotten.size() <= kForgottenMax) return true;
+    forgotten.erase(
+        std::ranges::min_element(forgotten, {}, [](const auto& entry) { return entry.second; }));
+    return forgotten.contains(id);
+}
+
+void Engine::Parts::tell_all_forgotten(Link& link) const {
+    for (const auto& [id, member] : membership.all())
+        if (member.is_forgotten) tell_forgotten(link, id, member.epoch);
+    std::vector<std::pair<std::uint64_t, crypto::NodeId>> absent;
+    for (const auto& [id, epoch] : forgotten)
+        if (membership.find(id) == nullptr) absent.emplace_back(epoch, id);
+    std::ranges::sort(absent, std::greater<>());
+    absent.resize(std::min(absent.size(), kForgottenToldMax));
+    for (const auto& [epoch, id] : absent) tell_forgotten(link, id, epoch);
+}
+
+void Engine::Parts::tell_forgotten(Link& link, const crypto::NodeId& id, std::uint64_t epoch) {
     if (!link.reads_extras()) return;
     Bytes said;
-    ByteWriter(said).bytes(member.id.view());
-    ByteWriter(said).u64(member.epoch);
+    ByteWriter(said).bytes(id.view());
+    ByteWriter(said).u64(epoch);
     link.queue_extra(wire::Extra::forget, std::move(said));
 }
 

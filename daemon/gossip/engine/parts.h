@@ -46,7 +46,10 @@ struct Engine::Parts {
     bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
     void follow_early_forgets(Instant now);
     bool forget(const crypto::NodeId& id, LinkMask known_by);
-    static void tell_forgotten(Link& link, const Member& member);
+    void forget_absent(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
+    bool note_forgotten(const crypto::NodeId& id, std::uint64_t epoch);
+    void tell_all_forgotten(Link& link) const;
+    static void tell_forgotten(Link& link, const crypto::NodeId& id, std::uint64_t epoch);
     bool may_try(const crypto::NodeId& outcast) const;
     void try_outcast(Link& link, Now now);
     void judge_trials(Now now);
@@ -120,6 +123,12 @@ struct Engine::Parts {
     bool is_due_now = false;          // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when
+    // Forgotten hosts and their last epoch. Other hosts keep them on disk long after they were
+    // members, so each new neighbour is told. The lowest epoch makes room.
+    static constexpr std::size_t kForgottenMax = 4096;
+    static constexpr std::size_t kForgottenToldMax = 64;  // a quarter of a link's queue of extras
+    std::map<crypto::NodeId, std::uint64_t> forgotten;
+    bool has_forgotten_more = false;
     struct EarlyForget {
         std::uint64_t epoch = 0;
         Instant until;

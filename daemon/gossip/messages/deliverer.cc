@@ -11,6 +11,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
+bool is_beyond_words(const Letter* letter) {
+    return letter != nullptr && (!letter->more_hosts.empty() || !letter->named.empty());
+}
+
 }  // namespace
 
 void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
@@ -62,9 +66,25 @@ bool Deliverer::put_out(Delivery delivery) {
         }
         delivery.letter = &core_.outbox.hold(std::move(opened));
     }
+    if (is_beyond_words(delivery.letter))
+        delivery.letter = &core_.outbox.hold(for_this_host(*delivery.letter));
     core_.outbox.deliver(delivery);
     core_.count(Counter::messages_delivered);
     return true;
+}
+
+// Programs see only the words, so the tail's hosts join them: this one with its whole key.
+Letter Deliverer::for_this_host(Letter letter) const {
+    const auto& roles = keeping_.decisions().roles_of(core_.self_id);
+    const std::uint64_t self = first_bytes_of(core_.self_id);
+    if (std::ranges::binary_search(letter.more_hosts, self) ||
+        !is_meant({core_.self_id, membership_.own().says().tags, roles}, letter.to))
+        letter.to.push_back(crypto::to_text(core_.self_id));
+    for (const std::uint64_t host : letter.more_hosts)
+        if (host != self) letter.to.push_back(key_prefix_text(host));
+    letter.more_hosts.clear();
+    letter.named.clear();
+    return letter;
 }
 
 // Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
@@ -109,6 +129,10 @@ ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std:
         ++place.index;
         step.gap = ReplayGap::dropped;
         ++step.missed;
+    }
+    if (!replayed_.empty() && is_beyond_words(letter)) {
+        replayed_letter_ = for_this_host(*letter);
+        for (Delivery& delivery : replayed_) delivery.letter = &replayed_letter_;
     }
     step.messages = replayed_;
     return step;

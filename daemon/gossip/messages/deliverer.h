@@ -49,6 +49,7 @@ private:
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
+    Letter for_this_host(Letter letter) const;
     bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
     bool put_out(Delivery delivery);
 

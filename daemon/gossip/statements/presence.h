@@ -25,6 +25,8 @@ inline constexpr std::size_t kTagsMax = 16;
 // A host tells one less: its features take the place of an address.
 inline constexpr std::size_t kOwnAddressesMax = kAddressesMax - 1;
 inline constexpr std::uint64_t kFeatureOpensSealed = 1;
+inline constexpr std::uint64_t kFeatureReadsMoreHosts = 2;  // Letter::more_hosts
+inline constexpr std::uint64_t kFeatureReadsSummaries = 4;  // of withdrawals of kept messages
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

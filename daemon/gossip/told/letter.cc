@@ -9,33 +9,84 @@ namespace hearsay::gossip {
 namespace {
 
 constexpr std::uint8_t kLetterFlagSealed = 1;
+constexpr std::uint8_t kLetterFlagMoreHosts = 2;
+constexpr std::uint8_t kLetterFlagNamed = 4;
+
+void write_letter_hosts(ByteWriter& writer, const std::vector<std::uint64_t>& hosts) {
+    writer.u16(static_cast<std::uint16_t>(hosts.size()));
+    for (const std::uint64_t host : hosts) writer.u64(host);
+}
+
+// False: damaged, and `hosts` stays empty.
+bool read_letter_hosts(ByteReader& reader, std::size_t count_max,
+                       std::vector<std::uint64_t>& hosts) {
+    const std::size_t count = reader.u16();
+    if (count > count_max || reader.rest().size() < count * sizeof(std::uint64_t)) return false;
+    for (std::size_t i = 0; i < count; ++i) hosts.push_back(reader.u64());
+    return true;
+}
 
 void write_letter_tail(ByteWriter& writer, const Letter& letter) {
-    if (!letter.is_sealed && letter.user.empty()) return;
-    writer.u8(letter.is_sealed ? kLetterFlagSealed : 0);
+    const int flags = (letter.is_sealed ? kLetterFlagSealed : 0) |
+                      (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
+                      (letter.named.empty() ? 0 : kLetterFlagNamed);
+    if (flags == 0 && letter.user.empty()) return;
+    writer.u8(static_cast<std::uint8_t>(flags));
     write_user_name(writer, letter.user);
-    if (!letter.is_sealed) return;
-    writer.u16(static_cast<std::uint16_t>(letter.recipients.size()));
-    for (const std::uint64_t recipient : letter.recipients) writer.u64(recipient);
+    if (letter.is_sealed) write_letter_hosts(writer, letter.recipients);
+    if (!letter.more_hosts.empty()) write_letter_hosts(writer, letter.more_hosts);
+    if (letter.named.empty()) return;
+    writer.u16(static_cast<std::uint16_t>(letter.named.size()));
+    for (const auto& [key, name] : letter.named) {
+        writer.bytes(key.view());
+        writer.u8(static_cast<std::uint8_t>(name.size()));
+        writer.bytes(bytes_of(name));
+    }
+}
+
+void read_letter_names(ByteReader& reader, std::vector<Letter::Named>& named) {
+    const std::size_t count = reader.u16();
+    for (std::size_t i = 0; i < std::min(count, Letter::kNamedMax); ++i) {
+        const auto key = reader.fixed<crypto::NodeId>();
+        const std::string_view name = text_of(reader.bytes(reader.u8()));
+        if (!reader.ok()) return;
+        named.push_back({key, std::string(name)});
+    }
 }
 
 // A damaged tail does not make a letter invalid, or this host would refuse kept messages that older
 // ones hold. If it is sealed it is then for nobody.
 void read_letter_tail(ByteReader reader, Letter& letter) {
-    const bool has_flag = (reader.u8() & kLetterFlagSealed) != 0;
+    const std::uint8_t flags = reader.u8();
+    const bool has_flag = (flags & kLetterFlagSealed) != 0;
     letter.user = read_user_name(reader);
     letter.is_sealed = has_flag && reader.ok() &&
                        (letter.kind == Letter::Kind::answer || letter.to == sealed_words());
-    if (!letter.is_sealed) return;
-    const std::size_t count = reader.u16();
-    if (count > kSealedRecipientsMax || reader.rest().size() < count * sizeof(std::uint64_t))
+    if (letter.is_sealed) read_letter_hosts(reader, kSealedRecipientsMax, letter.recipients);
+    if (has_flag) return;
+    if ((flags & kLetterFlagMoreHosts) != 0 &&
+        !read_letter_hosts(reader, Letter::kMoreHostsMax, letter.more_hosts))
         return;
-    for (std::size_t i = 0; i < count; ++i) letter.recipients.push_back(reader.u64());
+    std::ranges::sort(letter.more_hosts);
+    if ((flags & kLetterFlagNamed) != 0) read_letter_names(reader, letter.named);
 }
 
 }  // namespace
 
+const crypto::NodeId* Letter::key_named(std::string_view name) const {
+    const auto found = std::ranges::find(named, name, &Named::name);
+    return name.empty() || found == named.end() ? nullptr : &found->key;
+}
+
 std::uint64_t first_bytes_of(const crypto::NodeId& host) { return ByteReader(host.view()).u64(); }
+
+std::string key_prefix_text(std::uint64_t first_bytes) {
+    constexpr std::size_t kWholeCharacters = 64 / 5;  // of base32
+    Bytes key;
+    ByteWriter(key).u64(first_bytes);
+    key.resize(crypto::NodeId::kSize);
+    return crypto::to_text(crypto::NodeId::from(key)).substr(0, kWholeCharacters);
+}
 
 const std::vector<std::string>& sealed_words() {
     static const std::vector<std::string> kWords{"!sealed"};
@@ -113,7 +164,8 @@ bool is_for(const Addressee& host, const Letter& letter) {
     if (letter.kind == Letter::Kind::reminder)
         return std::ranges::find(letter.silent, first_bytes_of(host.id)) != letter.silent.end();
     if (letter.is_sealed) return std::ranges::count(letter.recipients, first_bytes_of(host.id)) > 0;
-    return is_meant(host, letter.to);
+    return is_meant(host, letter.to) ||
+           std::ranges::binary_search(letter.more_hosts, first_bytes_of(host.id));
 }
 
 bool is_meant(const Addressee& host, std::span<const std::string> to) {

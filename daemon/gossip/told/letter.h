@@ -22,9 +22,14 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //             | answer: asker[32] | uid[16] | index u32 | outcome u8 | is_again u8
 //             | reminder: uid[16] | index u32 | count u8 | count x (first 8 bytes of a key)
 //
-// Then, if it is sealed or names a user, what 25bfaef and fa1f5ea ignore:
+// Then, if any of it is needed, what 25bfaef and fa1f5ea ignore:
 //
-//     flags u8 (bit 0: sealed) | user_size u8 | user | if sealed: count u16 | count x recipient u64
+//     flags u8 | user_size u8 | user | bit 0, sealed: count u16 | count x recipient u64
+//                                    | bit 1: count u16 | count x more_hosts u64
+//                                    | bit 2: count u16 | count x (key[32] | name_size u8 | name)
+//
+// The tail can only add recipients to those of the words, so a host that ignores it is never
+// selected by mistake.
 //
 // The one word of a sealed message or question is "!sealed". It fits no host, so those releases
 // relay and keep it and never deliver it. What follows is of a later version and ignored.
@@ -32,12 +37,21 @@ struct Letter {
     static constexpr std::size_t kWordsMax = 16;
     static constexpr std::size_t kWordSizeMax = 255;
     static constexpr std::size_t kSilentMax = 100;
+    // 32 KiB and 24 KiB: with the words, a letter stays below the 64 KiB that its size field holds.
+    static constexpr std::size_t kMoreHostsMax = 4096;
+    static constexpr std::size_t kNamedMax = 256;
 
     enum class Kind : std::uint8_t { message = 1, question = 2, answer = 3, reminder = 4 };
     enum class Outcome : std::uint8_t {
         answered = 0,
         failed = 1,  // the payload says why
         nobody = 2,  // no program answers this there
+    };
+
+    struct Named {
+        crypto::NodeId key;
+        std::string name;
+        bool operator==(const Named&) const = default;
     };
 
     Kind kind = Kind::message;
@@ -56,12 +70,20 @@ struct Letter {
     bool is_sealed = false;
     // Of a sealed one: first_bytes_of() each recipient, in the order of the payload's slots.
     std::vector<std::uint64_t> recipients;
+    // first_bytes_of() each host that found no room in `to`, ascending. Then `to` is not empty.
+    std::vector<std::uint64_t> more_hosts;
+    // Of a kept message: recipients that were given by name, which a reinstalled host keeps.
+    std::vector<Named> named;
 
+    // Of `named`; null: none has that name.
+    const crypto::NodeId* key_named(std::string_view name) const;
     bool operator==(const Letter&) const = default;
 };
 
 // By which a reminder or a sealed letter names a host.
 std::uint64_t first_bytes_of(const crypto::NodeId& host);
+// How the text of that host's key begins.
+std::string key_prefix_text(std::uint64_t first_bytes);
 
 // The `to` of a sealed message or question, until it is opened.
 const std::vector<std::string>& sealed_words();

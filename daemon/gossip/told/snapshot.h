@@ -24,7 +24,7 @@ struct MemberSnapshot {
     bool is_linked = false;
     MemberState state = MemberState::alive;
     std::string name;
-    std::vector<Endpoint> addresses;   // where it was reached first, then what it says of itself
+    std::vector<Endpoint> addresses;  // where it was reached, then its own; link-local ones last
     std::vector<config::Tag> tags;
     std::string software;
     std::uint64_t epoch = 0;
@@ -39,6 +39,7 @@ struct MemberSnapshot {
     bool keeps_messages = false;                  // that live for more than an hour
     bool is_leaf = false;                         // flood.leaf
     bool opens_sealed = false;
+    bool reads_more_hosts = false;  // Letter::more_hosts
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };

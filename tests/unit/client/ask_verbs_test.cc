@@ -153,7 +153,7 @@ TEST_CASE("answers as JSON are one object a line, and the last line counts") {
 
 TEST_CASE("what is typed wrong in a question is told with what to type") {
     CHECK_THAT(run("ask load --to role=web,zone=b").err,
-               Catch::Contains("is given once for each: --to role=web --to zone=b"));
+               Catch::Contains("that have all of these: --to role=web --where zone=b"));
     CHECK_THAT(run("ask load --to alpha,beta").err, Catch::Contains("--to alpha --to beta"));
     CHECK_THAT(run("ask load --to ''").err, Catch::Contains("--to: is empty; without --to all"));
     for (const char* const words : {"ask load -node web1", "ask load -tag=role=db"})

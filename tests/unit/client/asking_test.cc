@@ -141,9 +141,12 @@ TEST_CASE("a value is text or nothing, and an older daemon is named as the cause
     CHECK_FALSE(client.get("a"));
     CHECK_THROWS_WITH(client.unset("a"), Catch::Contains("older than this program"));
     CHECK(hearsay_set(client.get(), "a", "\xff", nullptr) == HEARSAY_BAD_ARGUMENT);
-    for (const auto& to : {std::vector<std::string>(33, "a"), {std::string(256, 'a')}, {"\xff"}}) {
-        CHECK_THROWS_WITH(client.ask("load", "x", to), Catch::Contains("at most 16 words"));
-        CHECK_THROWS_WITH(client.publish_to(to, "t", "x"), Catch::Contains("at most 16 words"));
+    for (const auto& to : {std::vector<std::string>(4097, "a"),
+                           std::vector<std::string>(300, std::string(255, 'a')),
+                           {std::string(256, 'a')},
+                           {"\xff"}}) {
+        CHECK_THROWS_WITH(client.ask("load", "x", to), Catch::Contains("at most 4096 words"));
+        CHECK_THROWS_WITH(client.publish_to(to, "t", "x"), Catch::Contains("at most 4096 words"));
     }
 }
 

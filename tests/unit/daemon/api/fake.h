@@ -123,8 +123,12 @@ public:
         return result;
     }
     const std::vector<config::Tag>& tags() const override { return node_tags; }
-    std::optional<Refusal> set_tags(std::vector<config::Tag> tags) override {
+    std::vector<config::Tag> stored_tags;
+    const std::vector<config::Tag>& persistent_tags() const override { return stored_tags; }
+    std::optional<Refusal> set_tags(std::vector<config::Tag> tags,
+                                    std::vector<config::Tag> persistent) override {
         if (!error) node_tags = std::move(tags);
+        if (!error) stored_tags = std::move(persistent);
         return error;
     }
     std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) override {

@@ -51,10 +51,10 @@ TEST_CASE("a host that waits for admission has no name but to be accepted or ban
     CHECK(f.find("db1", Use::ban) == "ambiguous_member");
     CHECK(f.find(crypto::to_text(waiting), Use::live) == "no_such_member");
     CHECK(f.find(crypto::short_text(waiting), Use::grant) == crypto::to_text(waiting));
-    CHECK(find_meant(KnownHosts(f.target), {"app=db"}).empty());
+    CHECK(select_hosts(KnownHosts(f.target), Use::live, {{"app=db"}}).hosts.empty());
 
     f.forget(real);
-    CHECK(f.find("db1", Use::live) == "no_such_member");
+    CHECK(f.find("db1", Use::live) == crypto::to_text(real));
     CHECK(f.find("db1", Use::kept) == crypto::to_text(real));
     CHECK(f.find("db1", Use::grant) == crypto::to_text(real));
 }
@@ -71,7 +71,7 @@ TEST_CASE("a living namesake wins with a warning, unless it has renamed itself",
         CHECK_THAT(f.warnings[0], Catch::Contains(crypto::short_text(real)) &&
                                       Catch::Contains(crypto::short_text(other)));
     }
-    CHECK(f.find("db1", Use::live) == (is_renamed ? "no_such_member" : crypto::to_text(other)));
+    CHECK(f.find("db1", Use::live) == crypto::to_text(is_renamed ? real : other));
     const Json granted = f.as("root").ask(R"({"op":"network.role","member":"db1","name":"ops"})");
     CHECK(granted["warnings"].size() == 1);
     CHECK(f.find(crypto::short_text(other), Use::kept) == crypto::to_text(other));

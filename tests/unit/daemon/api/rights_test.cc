@@ -61,6 +61,7 @@ constexpr RightsRow kRightsRows[] = {
     {"ask.sealed", R"("topic":"hearsay/run","to":["alpha"],"size":0)", kRunners},
     {"ask.sealed", R"("topic":"hearsay/links","to":["alpha"],"size":0)", kPublishers},
     {"recipients", R"("to":["alpha"])", kAnybody},
+    {"select", "", kAnybody},
     {"reply", R"("question":"none","size":0)", kAnybody},
     {"answer", R"("topics":["t"])", kAnswerers},
     {"answer", R"("topics":["t","hearsay/run"])", {"ab", "b", "ab", "", "", "", "ab"}},

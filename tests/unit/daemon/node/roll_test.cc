@@ -24,7 +24,7 @@ Roll roll_of_three() {
     return roll;
 }
 
-TEST_CASE("a host that is off is expected for 30 days, unless it is put out", "[roll]") {
+TEST_CASE("a host that is off is expected until it is forgotten or banned", "[roll]") {
     Roll roll(roll_of_three().encode());
     roll.note({}, [](const crypto::NodeId& id) { return id.bytes[0] == 1; }, {31 * kRollDayMs});
     const auto absent = roll.with_absent({}).members;
@@ -32,16 +32,54 @@ TEST_CASE("a host that is off is expected for 30 days, unless it is put out", "[
     CHECK(absent[0].name == "bench2");
     CHECK(absent[0].is_gone());
     CHECK(absent[0].tags.at(0).value == "bench");
-    roll.note({}, nobody_is_unlisted, {32 * kRollDayMs});
-    CHECK(roll.with_absent({}).members.empty());
+    roll.note({}, nobody_is_unlisted, {1000 * kRollDayMs});
+    CHECK(roll.with_absent({}).members.size() == 2);
 }
 
-TEST_CASE("the 30 days of a host that was seen in 1970 begin when the clock is set", "[roll]") {
+gossip::MemberSnapshot bench1_as(std::uint8_t key, gossip::MemberState state) {
+    gossip::MemberSnapshot member;
+    member.id.bytes[0] = key;
+    member.name = "bench1";
+    member.state = state;
+    return member;
+}
+
+TEST_CASE("the roll keeps the last tags of a host, and that it left", "[roll]") {
     Roll roll = roll_of_three();
-    roll.note({}, nobody_is_unlisted, {20'000 * kRollDayMs});
-    CHECK(roll.with_absent({}).members.size() == 3);
-    roll.note({}, nobody_is_unlisted, {20'031 * kRollDayMs});
-    CHECK(roll.with_absent({}).members.empty());
+    gossip::Snapshot snapshot;
+    snapshot.members = {bench1_as(1, gossip::MemberState::left)};
+    snapshot.members[0].tags = {{"role", "web"}};
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    const auto saved = Roll(roll.encode()).all();
+    CHECK(saved[0].member.tags.at(0).value == "web");
+    CHECK(saved[0].member.state == gossip::MemberState::left);
+    CHECK(saved[1].member.state == gossip::MemberState::failed);
+}
+
+TEST_CASE("a replaced key is dropped after 30 days, counted with a clock that is set", "[roll]") {
+    Roll roll = roll_of_three();
+    gossip::Snapshot snapshot;
+    snapshot.members = {bench1_as(9, gossip::MemberState::alive)};
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    roll.note(snapshot, nobody_is_unlisted, {20'000 * kRollDayMs});
+    CHECK(roll.all().size() == 4);
+    roll.note(snapshot, nobody_is_unlisted, {20'031 * kRollDayMs});
+    CHECK(roll.all().size() == 3);
+}
+
+TEST_CASE("of two hosts that ran under one name, neither replaces the other", "[roll]") {
+    Roll roll = roll_of_three();
+    gossip::Snapshot snapshot;
+    snapshot.members = {bench1_as(9, gossip::MemberState::alive),
+                        bench1_as(1, gossip::MemberState::failed)};
+    snapshot.members[0].age = std::chrono::seconds(60);
+    const bool has_overlapped = GENERATE(false, true);
+    snapshot.members[1].last_heard = std::chrono::seconds(has_overlapped ? 10 : 70);
+    roll.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    Roll restarted(roll.encode());
+    snapshot.members.pop_back();
+    restarted.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    CHECK(restarted.all().front().is_replaced != has_overlapped);
 }
 
 TEST_CASE("a replaced host is remembered but not expected, and no impostor replaces it", "[roll]") {

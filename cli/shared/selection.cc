@@ -1,0 +1,129 @@
+#include "cli/shared/selection.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <map>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/host_list.h"
+#include "client/requests.h"
+
+namespace hearsay::client {
+namespace {
+
+bool is_tag_word(const std::string& word) { return word.find('=') != std::string::npos; }
+
+// "role=web,env=test" is one word to the daemon and several to whoever types it. Returns what to
+// type instead. Tags of different keys are meant to hold together, and a second --to would add
+// hosts instead. The value of a tag may have a comma, though.
+std::string selection_mistake(const std::string& option, const std::string& word) {
+    if (word.empty())
+        return option == "--to" ? "is empty; without --to all hosts are meant" : "is empty";
+    if (word.starts_with('&') || word.starts_with('!'))
+        return printable(word) + " begins with " + word[0] + "; use --where or --except";
+    const std::vector<std::string> parts = split_host_words(word, ",");
+    const auto tags = std::ranges::count_if(parts, is_tag_word);
+    if (parts.size() < 2 || (tags > 0 && tags < std::ssize(parts))) return "";
+    const auto key_of = [](const std::string& tag) { return tag.substr(0, tag.find('=')); };
+    const bool is_condition = tags > 0 && std::ranges::any_of(parts, [&](const std::string& part) {
+                                  return key_of(part) != key_of(parts.front());
+                              });
+    std::string apart;
+    for (const std::string& part : parts)
+        apart += " " + (is_condition && option == "--to" && !apart.empty() ? "--where" : option) +
+                 " " + shell_word(part);
+    if (!is_condition || option == "--except") return "is given once for each:" + apart;
+    return "takes one tag; for the hosts that have all of these:" + apart;
+}
+
+void add_selecting_option(CLI::App& verb, const std::string& name, const std::string& mark,
+                          std::vector<std::string>& words, const std::string& help) {
+    const auto add = [&words, mark](const std::vector<std::string>& given) {
+        for (const std::string& word : given) words.push_back(mark + word);
+    };
+    verb.add_option_function<std::vector<std::string>>(name, add, help)
+        ->type_name("WHOM")
+        ->allow_extra_args(false)
+        ->transform(typed_text)
+        ->check([name](const std::string& word) { return selection_mistake(name, word); });
+}
+
+std::string selected_state(const Json& host) {
+    const std::string state = host.at("state");
+    if (host.value("too_old", false)) return "too old";
+    return state == "failed" || state == "left" ? "offline" : "online";
+}
+
+}  // namespace
+
+void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
+    add_selecting_option(verb, "--to", "", to,
+                         "Only these hosts: a name, web*, web[01-20], a tag (app=web) or a @role; "
+                         "each --to adds hosts");
+    const auto add_files = [&to, &verb](const std::vector<std::string>& paths) {
+        const std::size_t before = to.size();
+        for (const std::string& path : paths)
+            for (std::string& word : read_host_list(path)) to.push_back(std::move(word));
+        // No word at all would mean every host.
+        if (to.size() == before && verb.count("--to") == 0)
+            throw Stop{kExitRefused,
+                       "no host is selected: " + printable(paths.back()) + " names none"};
+    };
+    verb.add_option_function<std::vector<std::string>>("--to-file", add_files,
+                                                       "As --to, for each line of this file")
+        ->type_name("FILE")
+        ->allow_extra_args(false);
+    add_selecting_option(verb, "--where", "&", to,
+                         "Only hosts that also match this; may be repeated");
+    add_selecting_option(verb, "--except", "!", to,
+                         "Leave out hosts that match this; may be repeated");
+}
+
+void add_dry_run_flag(CLI::App& verb, bool& is_dry_run) {
+    verb.add_flag("--dry-run", is_dry_run, "List the selected hosts, and send nothing")
+        ->disable_flag_override();
+}
+
+Json selection_json(const std::vector<std::string>& words) {
+    std::vector<const char*> texts;
+    texts.reserve(words.size());
+    for (const std::string& word : words) texts.push_back(word.c_str());
+    const auto members = selection_members(texts.data(), texts.size());
+    if (!members) throw Stop{kExitUsage, kSelectionLimits};
+    return Json::parse("{" + *members + "}");
+}
+
+Json select_hosts(Visit& visit, const std::vector<std::string>& words, bool is_kept) {
+    Json request = selection_json(words);
+    if (is_kept) request["lifetime"] = 2 * HEARSAY_KEPT_ABOVE_MS / 1000;
+    return visit.ask("select", request);
+}
+
+void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
+                     bool is_kept) {
+    const Json reply = select_hosts(visit, words, is_kept);
+    const Json& hosts = reply.at("hosts");
+    if (is_json) print_json(reply);
+    if (hosts.empty()) {
+        const Json& unmatched = reply.at("unmatched");
+        const bool is_told = words.size() != 1 || unmatched.empty();
+        throw Stop{kExitRefused, is_told ? "no host is selected"
+                                         : "no host is selected: none matches " +
+                                               printable(unmatched.front().get<std::string>())};
+    }
+    if (is_json) return;
+    Table table({"NAME", "STATE"});
+    std::map<std::string, std::size_t> counts;
+    for (const Json& host : hosts) {
+        table.row({label_of(host), selected_state(host)});
+        ++counts[selected_state(host)];
+    }
+    std::fputs(table.text({}).c_str(), stdout);
+    std::fflush(stdout);
+    std::string summary = "hearsay: dry run: " + std::to_string(hosts.size()) + " selected";
+    for (const char* const state : {"offline", "too old"})
+        if (counts[state] > 0) summary += ", " + std::to_string(counts[state]) + " " + state;
+    advise(summary + "\n");
+}
+
+}  // namespace hearsay::client

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/shared/visit.h"
+
+namespace CLI {
+class App;
+}
+
+// The options that select hosts, the same for every verb.
+namespace hearsay::client {
+
+// --to, --to-file, --where and --except, into one list: &WORD is a --where and !WORD an --except.
+// The list is empty only if none of them was given.
+void add_to_option(CLI::App& verb, std::vector<std::string>& to);
+void add_dry_run_flag(CLI::App& verb, bool& is_dry_run);
+// The members "to", "where" and "except" of a request, as far as they have words.
+Json selection_json(const std::vector<std::string>& words);
+// For --dry-run: lists the selected hosts with their state, and stops if there is none. `is_kept`:
+// for a message that lives for more than an hour.
+void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
+                     bool is_kept = false);
+// The reply of the operation `select`.
+Json select_hosts(Visit& visit, const std::vector<std::string>& words, bool is_kept = false);
+
+}  // namespace hearsay::client

@@ -1,0 +1,332 @@
+#include "daemon/api/answers/selection.h"
+
+#include <algorithm>
+
+#include "config/text/glob.h"
+#include "config/text/host_pattern.h"
+#include "config/text/host_selector.h"
+#include "config/text/typed.h"
+#include "daemon/api/answers/members.h"
+#include "daemon/gossip/told/letter.h"
+
+namespace hearsay::host {
+namespace {
+
+// Names in one sentence; `unmatched` has them all.
+constexpr std::size_t kUnmatchedNamedMax = 64;
+
+std::string unmatched_text(const std::vector<std::string>& words) {
+    std::string text;
+    for (std::size_t i = 0; i < std::min(words.size(), kUnmatchedNamedMax); ++i)
+        text.append(i == 0 ? "" : ", ").append(words[i]);
+    if (words.size() > kUnmatchedNamedMax)
+        text += " and " + std::to_string(words.size() - kUnmatchedNamedMax) + " more";
+    return text;
+}
+
+// One selection being made.
+class Selector {
+public:
+    Selector(const KnownHosts& known, KnownHosts::Use use, bool needs_proof)
+        : known_(known), use_(use), needs_proof_(needs_proof) {}
+
+    Selection select(const SelectionWords& words) {
+        if (auto error = check(words)) return refused(std::move(*error));
+        is_everybody_ =
+            words.to.empty() || (!needs_proof_ && std::ranges::count(words.to, "*") > 0);
+        if (is_everybody_) add_group(all_that([](const Host&) { return true; }));
+        for (const std::string& word : words.to) add(word);
+        for (const std::string& word : words.where) narrow(word, true);
+        for (const std::string& word : words.except) narrow(word, false);
+        if (!unknown_.empty())
+            return refused({"no_such_member",
+                            "no host and no role is called " + unmatched_text(unknown_) +
+                                "; a tag is written KEY=VALUE, and `hearsay members` shows names "
+                                "and tags"});
+        if (error_) return refused(*error_);
+        return finish(words);
+    }
+
+private:
+    using Host = KnownHosts::Host;
+    using Hosts = std::set<const Host*>;  // in the order of KnownHosts::all()
+
+    static std::optional<ApiError> check(const SelectionWords& words) {
+        if (words.to.size() + words.where.size() + words.except.size() > SelectionWords::kCountMax)
+            return ApiError{"bad_request", "more than 4096 words select hosts: give them a tag"};
+        for (const auto* list : {&words.to, &words.where, &words.except})
+            for (const std::string& word : *list)
+                if (word.empty() || word.size() > gossip::Letter::kWordSizeMax)
+                    return ApiError{"no_such_member", "a word of \"to\" has 1 to 255 bytes"};
+        return std::nullopt;
+    }
+
+    static Selection refused(ApiError error) {
+        Selection selection;
+        selection.error = std::move(error);
+        return selection;
+    }
+
+    void fail(ApiError error) {
+        if (!error_) error_ = std::move(error);
+    }
+
+    // A host that only the keeper knows has no tags here, and nothing tells when it is gone for
+    // good. It is a recipient only of what is sealed for it.
+    template <typename Matches>
+    Hosts all_that(Matches matches) const {
+        Hosts found;
+        for (const Host& host : known_.all())
+            if ((needs_proof_ || host.source != Host::Source::listed) && host.is_in() &&
+                matches(host))
+                found.insert(found.end(), &host);
+        return found;
+    }
+
+    Hosts with_role(std::string_view role) const {
+        return all_that([&](const Host& host) { return std::ranges::count(host.roles, role) > 0; });
+    }
+
+    Hosts with_tag(const std::string& word) const {
+        const std::size_t equals = word.find('=');
+        const config::Tag tag{word.substr(0, equals), word.substr(equals + 1)};
+        return all_that(
+            [&](const Host& host) { return std::ranges::count(host.member.tags, tag) > 0; });
+    }
+
+    Hosts matching_glob(const std::string& glob, bool by_signed_name) const {
+        const std::string small = config::small_letters(glob);
+        return all_that([&](const Host& host) {
+            const std::string& name =
+                by_signed_name && !host.member.is_self ? host.listed_name : host.member.name;
+            return !name.empty() && config::glob_matches(small, config::small_letters(name));
+        });
+    }
+
+    std::vector<std::string> expanded(const std::string& pattern) {
+        auto words = config::expand_ranges(pattern, SelectionWords::kCountMax - expanded_);
+        if (!words) {
+            fail({"bad_request", pattern + " is not a pattern of hosts: a range is written " +
+                                     "web[01-20] or web[1,3-5], and all ranges together name at " +
+                                     "most 4096 hosts"});
+            return {};
+        }
+        expanded_ += words->size();
+        return std::move(*words);
+    }
+
+    // The hosts that `match` finds for each word that the pattern stands for. Notes the gaps.
+    template <typename Match>
+    Hosts matching_pattern(const std::string& pattern, const char* mark, Match match) {
+        Hosts found;
+        std::vector<std::string> gaps;
+        for (const std::string& word : expanded(pattern)) {
+            Hosts more = match(word);
+            if (more.empty()) gaps.push_back(word);
+            found.merge(more);
+        }
+        if (found.empty()) gaps = {pattern};
+        for (const std::string& gap : gaps) selection_.unmatched.push_back(mark + gap);
+        return found;
+    }
+
+    // ---- "to"
+
+    void add(const std::string& word) {
+        if (config::is_host_pattern(word)) return add_pattern(word);
+        if (needs_proof_) return add_proved(word);
+        if (word.find('=') != std::string::npos) return add_group(word, with_tag(word));
+        if (word.starts_with('@') && known_.is_role(word.substr(1)))
+            return add_group(word, with_role(word.substr(1)));
+        if (const auto id = crypto::node_id_from_text(word); id && use_ == KnownHosts::Use::kept)
+            return add_kept_key(*id);
+        const auto [host, error] = known_.find(word, use_, selection_.warnings);
+        const bool is_role = known_.is_role(word);
+        if (host != nullptr && (!is_role || host->source == Host::Source::member)) {
+            if (is_role)
+                selection_.warnings.push_back(
+                    config::ambiguity_warning(config::selectors::kMember, word));
+            add_host(*host, !host->has_key_prefix(word));
+        } else if (is_role) {
+            add_group("@" + word, with_role(word));
+        } else if (error) {
+            fail(*error);
+        } else {
+            unknown_.push_back(word);
+        }
+    }
+
+    void add_host(const Host& host, bool is_named) {
+        if (host.is_replaced) replaced_.insert(&host);
+        if (is_named) selection_.named.insert(&host);
+        chosen_.insert(&host);
+        add_word(crypto::to_text(host.member.id));
+    }
+
+    // A kept message may be for a host that has yet to join.
+    void add_kept_key(const crypto::NodeId& id) {
+        const Host* const host = known_.with_key(id);
+        host != nullptr ? add_host(*host, false) : add_word(crypto::to_text(id));
+    }
+
+    void add_word(std::string word) {
+        if (words_seen_.insert(word).second) selection_.words.push_back(std::move(word));
+    }
+
+    void add_group(const Hosts& hosts) {
+        for (const Host* host : hosts) (host->is_replaced ? replaced_ : chosen_).insert(host);
+    }
+
+    void add_group(const std::string& word, const Hosts& hosts) {
+        if (hosts.empty()) selection_.unmatched.push_back(word);
+        add_group(hosts);
+        add_word(word);
+    }
+
+    void add_pattern(const std::string& pattern) {
+        const auto match = [&](const std::string& word) {
+            if (config::has_wildcard(word)) return matching_glob(word, needs_proof_);
+            const auto [host, error] = needs_proof_ ? known_.find_proved(word)
+                                                    : known_.find(word, use_, selection_.warnings);
+            // A banned host leaves a gap in a range, like one that never was.
+            if (error && error->code != "no_such_member") fail(*error);
+            return host == nullptr ? Hosts() : Hosts{host};
+        };
+        for (const Host* host : matching_pattern(pattern, "", match)) {
+            if (host->is_replaced)
+                replaced_.insert(host);
+            else
+                add_host(*host, true);
+        }
+    }
+
+    void add_proved(const std::string& word) {
+        if (word.find('=') != std::string::npos)
+            return fail({"bad_recipient", "any host can give itself the tag " + word +
+                                              "; seal for a @ROLE, a key or a host's name"});
+        if (word.starts_with('@')) {
+            // With former keys: a namesake, which replaces one, proves nothing.
+            Hosts hosts = with_role(word.substr(1));
+            if (hosts.empty())
+                fail({"bad_recipient", "no admitted host has the role " + word.substr(1)});
+            return chosen_.merge(hosts);
+        }
+        if (known_.is_role(word))
+            return fail({"bad_recipient", word + " is a role: write @" + word +
+                                              ", or the key of a host that has this name"});
+        const auto [host, error] = known_.find_proved(word);
+        host != nullptr ? add_host(*host, false) : fail(error.value_or(no_such_member()));
+    }
+
+    // ---- "where" and "except"
+
+    Hosts called(const std::string& word) const {
+        const auto hosts = known_.matching(word);
+        return {hosts.begin(), hosts.end()};
+    }
+
+    // Every host that the word could mean, so that an exception never misses a namesake.
+    Hosts matching_filter(const std::string& word, const char* mark) {
+        if (config::is_host_pattern(word))
+            return matching_pattern(word, mark, [&](const std::string& one) {
+                return config::has_wildcard(one) ? matching_glob(one, false) : called(one);
+            });
+        const bool is_tag = word.find('=') != std::string::npos;
+        const std::string role = word.substr(word.starts_with('@') ? 1 : 0);
+        Hosts found = is_tag ? with_tag(word) : with_role(role);
+        if (!is_tag) found.merge(called(word));
+        if (!found.empty()) return found;
+        if (is_tag || known_.is_role(role))
+            selection_.unmatched.push_back(mark + word);
+        else
+            unknown_.push_back(word);
+        return found;
+    }
+
+    void narrow(const std::string& word, bool keeps_matches) {
+        const Hosts matches = matching_filter(word, keeps_matches ? "&" : "!");
+        for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named}) {
+            if (keeps_matches)
+                std::erase_if(*hosts, [&](const Host* host) { return !matches.contains(host); });
+            else
+                for (const Host* host : matches) hosts->erase(host);
+        }
+    }
+
+    // ---- the result
+
+    void warn_of_unmatched(bool is_only_word) {
+        std::vector<std::string> selecting;
+        std::vector<std::string> excepting;
+        for (const std::string& word : selection_.unmatched)
+            (word.starts_with('!') ? excepting : selecting)
+                .push_back(word.substr(word.starts_with('!') || word.starts_with('&') ? 1 : 0));
+        // If the only word matches nobody, the empty result says so.
+        if (!selecting.empty() && !(is_only_word && chosen_.empty()))
+            selection_.warnings.push_back("no host matches " + unmatched_text(selecting));
+        if (!excepting.empty())
+            selection_.warnings.push_back("no host matches the exception " +
+                                          unmatched_text(excepting) + ", so it excludes none");
+    }
+
+    Selection finish(const SelectionWords& words) {
+        const bool is_narrowed = !words.where.empty() || !words.except.empty();
+        selection_.hosts.assign(chosen_.begin(), chosen_.end());
+        selection_.replaced.assign(replaced_.begin(), replaced_.end());
+        selection_.is_everybody = is_everybody_ && !is_narrowed;
+        if (is_everybody_ || is_narrowed) selection_.words.clear();
+        // Recipients know only unions, so anything narrower travels as keys.
+        if (is_narrowed)
+            for (const Host* host : chosen_)
+                selection_.words.push_back(crypto::to_text(host->member.id));
+        warn_of_unmatched(words.to.size() == 1 && !is_narrowed);
+        return std::move(selection_);
+    }
+
+    const KnownHosts& known_;
+    KnownHosts::Use use_;
+    bool needs_proof_;
+    bool is_everybody_ = false;
+    Selection selection_;
+    Hosts chosen_;
+    Hosts replaced_;
+    std::set<std::string> words_seen_;
+    std::vector<std::string> unknown_;
+    std::size_t expanded_ = 0;
+    std::optional<ApiError> error_;
+};
+
+}  // namespace
+
+SelectionWords SelectionWords::of(const ApiRequest& request) {
+    const std::vector<std::string> none;
+    SelectionWords words{{}, request.where.value_or(none), request.except.value_or(none)};
+    for (const std::string& word : request.to ? *request.to : none) {
+        if (word.starts_with('&'))
+            words.where.push_back(word.substr(1));
+        else if (word.starts_with('!'))
+            words.except.push_back(word.substr(1));
+        else
+            words.to.push_back(word);
+    }
+    return words;
+}
+
+Selection select_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words) {
+    return Selector(known, use, false).select(words);
+}
+
+Selection select_proved_hosts(const KnownHosts& known, const SelectionWords& words) {
+    return Selector(known, KnownHosts::Use::grant, true).select(words);
+}
+
+ApiError nobody_selected(const Selection& selection) {
+    std::vector<std::string> words;
+    for (const std::string& word : selection.unmatched)
+        if (!word.starts_with('!')) words.push_back(word.substr(word.starts_with('&') ? 1 : 0));
+    return {"no_such_member", words.empty()
+                                  ? "no host is selected: none meets all conditions"
+                                  : "no host is selected: none matches " + unmatched_text(words)};
+}
+
+}  // namespace hearsay::host
