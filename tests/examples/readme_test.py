@@ -107,7 +107,7 @@ class Readme(Typed):
             for line in filter(ENDLESS.search, EVERYDAY):
                 with self.subTest(line):
                     process = self.type(a, line)
-                    eventually(lambda: a.call("status")["api"]["clients"] > 1, "its connection")
+                    eventually(lambda: self.is_working(a, b, line, listener), "it to work")
                     a.stop()
                     a.start()
                     if "--follow" in line:
@@ -128,6 +128,16 @@ class Readme(Typed):
                     while listener.next_event("message")[1] != b"another":
                         pass
                     self.end(process)
+
+    def is_working(self, daemon, other, line, listener):
+        """By its effect: a count of connections may still include the command before it."""
+        if "answer" in line:
+            return "load average" in other.command("ask", "load").stdout
+        if "publish" in line:
+            return listener.next_event("message")[1] == b"one line"
+        if "deploy" in line:
+            daemon.call("publish", b"done", topic="deploy")
+        return self.is_said(daemon, other, "done" if "subscribe" in line else "beta")
 
     def is_said(self, daemon, other, word):
         """Lets something happen that may be waited for."""
