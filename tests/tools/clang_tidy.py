@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """clang-tidy on the C and C++ files that release fa1f5ea did not have. Any finding in one of them fails."""
 import argparse
+import bisect
 import concurrent.futures
 import json
 import os
@@ -9,11 +10,16 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
 
 from lint_new import C_SUFFIXES, added_since, has_commit
+from unite import set_apart
 
 EXEMPT = "fa1f5ea"
 DIAGNOSTIC = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
+BATCH_SIZE = 12
+# The analyzer's default of 225,000 steps a function takes ten times as long, nearly all in the standard library.
+ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=15000"]
 
 
 def preprocessor_flags(build: pathlib.Path) -> list[str]:
@@ -33,22 +39,61 @@ def generate_headers(build: pathlib.Path) -> None:
 
 
 def without_included(files: set[pathlib.Path]) -> set[pathlib.Path]:
-    """A header is checked with a source that includes it. Each run costs 20 s, mostly for the standard library."""
+    """A header is checked with a source that includes it."""
     return files - {pathlib.Path(name).resolve() for file in files if file.suffix not in (".h", ".hpp")
                     for name in re.findall(r'^#include "(.+)"', file.read_text(), re.MULTILINE)}
 
 
-def findings_in(file: pathlib.Path, flags: list[str], new: set[pathlib.Path]) -> list[str]:
+def batches_of(files: set[pathlib.Path]) -> list[list[pathlib.Path]]:
+    """Sources that the build compiles as one are checked as one: most of a run goes into others' headers."""
+    groups: dict[tuple[str, ...], list[pathlib.Path]] = {}
+    for file in sorted(files):
+        parts = file.relative_to(pathlib.Path.cwd().resolve()).parts
+        is_program = file.name == "main.cc" or (parts[0] == "tests" and not file.name.endswith("_test.cc"))
+        depth = {"cli": 1, "tests": 3, "daemon": 2, "addons": 2}.get(parts[0], len(parts))
+        groups.setdefault(parts if is_program or file.suffix != ".cc" else parts[:-1][:depth], []).append(file)
+    return [group[at:at + BATCH_SIZE] for group in groups.values() for at in range(0, len(group), BATCH_SIZE)]
+
+
+def diagnostics_of(file: pathlib.Path, flags: list[str]) -> tuple[bool, str]:
+    """Whether it could be checked, and what was said."""
     command = ["clang-tidy", "--quiet", "--use-color=false", "--config-file=.clang-tidy", str(file)]
     if file.suffix in (".h", ".hpp"):  # what a header declares is used elsewhere
         command.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls,"
                        "-clang-diagnostic-pragma-once-outside-header")
     # Not -xc++-header: clang-tidy 14 then drops all flags.
     language = ["-std=gnu11"] if file.suffix == ".c" else ["-xc++", "-std=c++20"]
-    done = subprocess.run([*command, "--", *language, *flags], capture_output=True, text=True, errors="replace")
-    if done.returncode or "Running without flags" in done.stderr:
-        return [f"{file}: clang-tidy could not check it\n{done.stdout}{done.stderr}"]
-    return [text for text in DIAGNOSTIC.split(done.stdout) if pathlib.Path(text.partition(":")[0]).resolve() in new]
+    done = subprocess.run([*command, "--", *language, *ANALYZER_FLAGS, *flags], capture_output=True, text=True,
+                          errors="replace")
+    is_checked = done.returncode == 0 and "Running without flags" not in done.stderr
+    return is_checked, done.stdout if is_checked else done.stdout + done.stderr
+
+
+def diagnostics_of_batch(files: list[pathlib.Path], flags: list[str]) -> tuple[bool, str]:
+    """The texts are joined, since the analyzer and some checks skip what is only included."""
+    texts = [set_apart(file.read_text("utf-8"), f"file_{number}") if file.name.endswith("_test.cc")
+             else file.read_text("utf-8") for number, file in enumerate(files)]
+    lines_before = [sum(text.count("\n") + 1 for text in texts[:number]) for number in range(len(texts))]
+
+    def place(match: re.Match[str]) -> str:
+        number = bisect.bisect_left(lines_before, int(match[1])) - 1
+        return f"{files[number]}:{int(match[1]) - lines_before[number]}:"
+
+    with tempfile.TemporaryDirectory() as folder:
+        joined = pathlib.Path(folder, "joined.cc")
+        joined.write_text("\n".join(texts), "utf-8")
+        is_checked, said = diagnostics_of(joined, flags)
+    return is_checked, re.sub(rf"{re.escape(str(joined))}:(\d+):", place, said)
+
+
+def findings_in(files: list[pathlib.Path], flags: list[str], new: set[pathlib.Path]) -> list[str]:
+    is_checked, said = diagnostics_of_batch(files, flags) if len(files) > 1 else diagnostics_of(files[0], flags)
+    if is_checked:
+        return [text for text in DIAGNOSTIC.split(said) if pathlib.Path(text.partition(":")[0]).resolve() in new]
+    if len(files) > 1:  # two of them use one name, or one is broken
+        middle = len(files) // 2
+        return findings_in(files[:middle], flags, new) + findings_in(files[middle:], flags, new)
+    return [f"{files[0]}: clang-tidy could not check it\n{said}"]
 
 
 def main() -> int:
@@ -68,7 +113,8 @@ def main() -> int:
     flags = preprocessor_flags(options.build)
     seen: set[str] = set()  # a header's findings come again with each file that includes it
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for findings in pool.map(lambda file: findings_in(file, flags, new), sorted(without_included(files))):
+        batches = sorted(batches_of(without_included(files)), key=len, reverse=True)
+        for findings in pool.map(lambda batch: findings_in(batch, flags, new), batches):
             print("".join(text for text in findings if text not in seen), end="", flush=True)
             seen.update(findings)
     print(f"clang-tidy: {len(seen)} findings in {len(files)} new files")
