@@ -80,10 +80,16 @@ std::string services_text(const Json& reply, const Painter& paint) {
 
 std::string duties_text(const Json& reply, const Painter& paint) {
     Table table({"DUTY", "HOST", "STATE", "SINCE"});
-    for (const Json& row : reply["duties"])
-        table.row({listed_text(row, "duty"), label_of(row), listed_text(row, "state"),
-                   since_text(row["since"])},
-                  row["state"] == "holds" ? Color::green : Color::none, 2);
+    for (const Json& row : reply["duties"]) {
+        std::string state = listed_text(row, "state");
+        Color color = state == "holds" ? Color::green : Color::none;
+        if (state == "failed") {
+            state += " (exit " + row["exit"].dump() + ")";
+            color = Color::red;
+        }
+        table.row({listed_text(row, "duty"), label_of(row), state, since_text(row["since"])}, color,
+                  2);
+    }
     return table.empty() ? "No host holds a duty, or has lately run one.\n" : table.text(paint);
 }
 
@@ -130,9 +136,8 @@ int run_once(const DutyOptions& options, platform::DaemonWatcher& lookout) {
     const Milliseconds within = duration_argument("--within", options.within);
     if (within < std::chrono::seconds(1) || within > std::chrono::days(31))
         throw CLI::ValidationError("--within", options.within + " is out of bounds; 1s to 31d");
-    const auto ran = duties::find_who_runs(options.duty, within, lookout);
-    const std::vector<std::string>& words = options.duty.command;
-    if (!ran) return os::report_exec_error(words[0], os::exec_program(words, true));
+    const auto [exit_code, ran] = duties::run_once(options.duty, within, lookout);
+    if (!ran) return exit_code;
     if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
         std::fprintf(stderr, "hearsay: %s: %s has begun it at %s; calls within %s count as one\n",
                      options.duty.name.c_str(), printable(ran->label).c_str(),
@@ -173,8 +178,7 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
         if (const std::string why = os::why_not_run(duty.command.front()); !why.empty())
             throw Stop{os::kExitNotFound, why};
         setenv("HEARSAY_DUTY", duty.name.c_str(), 1);
-        platform::DaemonWatcher lookout(globals.socket,
-                                        {duty.key(), duty.key() + std::string(duties::kRanSuffix)});
+        platform::DaemonWatcher lookout(globals.socket, duty.keys());
         try {
             throw Stop{run(chosen, lookout), ""};
         } catch (const Error& error) {

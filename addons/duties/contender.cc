@@ -8,6 +8,7 @@ namespace hearsay::duties {
 namespace {
 
 constexpr Span kWellKnownAfter = 4 * kSettle;
+constexpr Span kHeadStart = 6 * kSettle;  // for the others, of a host that backs off
 constexpr Span kShortTick = 20ms;
 constexpr std::int64_t kPatienceTimesMax = 4;  // then it outlasts the longest roll call
 
@@ -44,15 +45,37 @@ void Contender::warn_of_ambiguous_words() {
                             config::ambiguity_warning(config::selectors::kPrefer, word));
 }
 
+// Or a command that fails at once and is restarted at once could win every election.
+bool Contender::lets_others_go_first() const {
+    return is_backing_off_ && !all_.empty() && all_.front().term == 0 &&
+           moment_now() - began_ < kHeadStart;
+}
+
+// A holder that took the duty in a minority is an ordinary one once it has heard from more hosts,
+// and none of them holds it.
+void Contender::raise_term() {
+    if (own_.term == 0 || own_.term >= kMinorityTermMax) return;
+    const std::int64_t term = term_for(lookout_.state(), highest_term_, wall_ms());
+    const bool has_rival = std::ranges::any_of(
+        all_, [&](const Standing& each) { return each.term > 0 && each.run != own_.run; });
+    if (term <= own_.term || has_rival || !lookout_.is_steady()) return reaches_more_since_.reset();
+    reaches_more_since_ = reaches_more_since_.value_or(moment_now() + kWellKnownAfter);
+    if (!lookout_.has_heard_all_since(*reaches_more_since_)) return;
+    own_.term = term;
+    reaches_more_since_.reset();
+}
+
 void Contender::advance() {
     warn_of_ambiguous_words();
     const Moment now = moment_now();
     own_.host = lookout_.state().self();
-    own_.preference = preference();
+    own_.preference = is_backing_off_ && own_.term == 0 ? 0 : preference();
     all_ = standings_in(lookout_.state(), duty_.key());
     const auto here = std::ranges::find(all_, own_.host, &Standing::host);
-    if (own_.term > 0 || (here == all_.end() ? lookout_.is_steady() : here->run == own_.run))
-        lookout_.hold(duty_.key(), own_.value());
+    raise_term();
+    const bool may_stand = here == all_.end() ? lookout_.is_steady() && !lets_others_go_first()
+                                              : here->run == own_.run;
+    if (own_.term > 0 || may_stand) lookout_.hold(duty_.key(), own_.value());
 
     if (here == all_.end() || *here != own_ || !lookout_.is_steady() || !obstacle().empty()) {
         standing_since_ = turn_at_ = std::nullopt;
@@ -107,10 +130,10 @@ std::string Contender::refusal() const {
     return of_value.empty() ? lookout_.roll_call_refusal() : of_value;
 }
 
-// By the clock too, to be above holders that this one has never seen.
 void Contender::take() {
     own_.urgency = 0;
-    own_.term = highest_term_ = std::max(highest_term_ + 1, wall_ms());
+    own_.term = term_for(lookout_.state(), highest_term_, wall_ms());
+    highest_term_ = std::max(highest_term_, own_.term);
     advance();
 }
 

@@ -34,11 +34,15 @@ public:
     // Those of Duty::preferred that name no member.
     std::vector<std::string> unknown_hosts() const;
 
+    // While it is set, this host has no preference, and lets others go first.
+    void back_off(bool is_backing_off) { is_backing_off_ = is_backing_off; }
     void take();
     void stand_anew();
 
 private:
     std::int64_t preference() const;
+    bool lets_others_go_first() const;
+    void raise_term();
     void warn_of_ambiguous_words();
 
     const Duty& duty_;
@@ -48,7 +52,10 @@ private:
     std::int64_t highest_term_ = 0;
     std::optional<Moment> standing_since_;  // without a break, in a steady picture
     std::optional<Moment> turn_at_;
+    Moment began_ = moment_now();
+    std::optional<Moment> reaches_more_since_;  // than its term says
     std::ptrdiff_t place_ = 0;
+    bool is_backing_off_ = false;
     bool has_checked_words_ = false;
     bool is_heir_ = false;  // has long been known as the next behind a holder
 };

@@ -2,16 +2,40 @@
 
 #include <algorithm>
 
+#include "client/json_scan.h"
 #include "config/text/timestamp.h"
 #include "platform/fields.h"
 
 namespace hearsay::duties {
 namespace {
 
-std::string duty_row(const std::string& key, const std::string& host, const std::string& label,
-                     const char* state, const std::string& since) {
+constexpr std::uint64_t kExitCodeMax = 255;
+
+Fields duty_row(const std::string& key, const std::string& host, const std::string& label,
+                const char* state, const std::string& since) {
     Fields fields = Fields().text("duty", key.substr(kDutyPrefix.size())).text("host", host);
-    return fields.text("label", label).text("state", state).text("since", since).object();
+    return fields.text("label", label).text("state", state).text("since", since);
+}
+
+// Each host that called `once` has a copy of the record, from before or after the command ended.
+std::string last_run_row(const NetworkState& picture, const std::string& key,
+                         const std::vector<Ran>& runs) {
+    Ran last = runs.front();
+    for (const Ran& copy : runs) {
+        if (copy.run != last.run) continue;
+        last.reports_exit |= copy.reports_exit;
+        if (copy.exit_code) last.exit_code = copy.exit_code;
+    }
+    const char* state = "ran";
+    if (last.exit_code.value_or(0) != 0)
+        state = "failed";
+    else if (!last.exit_code && last.reports_exit)
+        state = picture.said_by(last.host, key + std::string(kRunningSuffix)) == last.run
+                    ? "running"
+                    : "unknown";
+    return duty_row(key, last.host, last.label, state, config::time_text(last.due_ms))
+        .json("exit", last.exit_code ? std::to_string(*last.exit_code) : "null")
+        .object();
 }
 
 }  // namespace
@@ -25,12 +49,10 @@ std::string Standing::value() const {
 }
 
 std::string Ran::value() const {
-    return Fields()
-        .text("run", run)
-        .number("due", due_ms)
-        .text("host", host)
-        .text("label", label)
-        .object();
+    Fields fields = Fields().text("run", run).number("due", due_ms);
+    fields.text("host", host).text("label", label);
+    if (reports_exit) fields.json("exit", exit_code ? std::to_string(*exit_code) : "null");
+    return fields.object();
 }
 
 bool is_duty_name(std::string_view name) {
@@ -46,6 +68,17 @@ std::uint64_t lot_of(std::string_view key, std::string_view host) {
         for (const char letter : part)
             hash = (hash ^ static_cast<unsigned char>(letter)) * 0x100000001b3;
     return hash;
+}
+
+std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms) {
+    std::int64_t reached = 1;
+    std::int64_t missing = 0;
+    for (const auto& [id, host] : picture.hosts()) {
+        if (id == picture.self() || host.state == HostState::left) continue;
+        ++(picture.has_link() && host.state == HostState::alive ? reached : missing);
+    }
+    if (reached == 1 || reached <= missing) return reached;
+    return std::max({highest_seen + 1, now_ms, kMinorityTermMax});
 }
 
 std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key) {
@@ -65,8 +98,12 @@ std::vector<Standing> standings_in(const NetworkState& picture, const std::strin
 std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key) {
     std::vector<Ran> all;
     for (const auto& [id, said] : picture.about(key + std::string(kRanSuffix))) {
-        const Ran ran{text_at(said.text, "host"), text_at(said.text, "label"),
-                      text_at(said.text, "run"), number_at(said.text, "due")};
+        Ran ran{text_at(said.text, "host"), text_at(said.text, "label"), text_at(said.text, "run"),
+                number_at(said.text, "due")};
+        const std::string_view exit = client::json_member(said.text, "exit");
+        ran.reports_exit = !exit.empty();
+        if (const auto code = client::json_number(exit); code && *code <= kExitCodeMax)
+            ran.exit_code = static_cast<int>(*code);
         if (!ran.run.empty() && picture.allows(id, key)) all.push_back(ran);
     }
     std::ranges::sort(all, std::greater(), &Ran::due_ms);
@@ -79,12 +116,12 @@ std::string duties_json(const NetworkState& picture) {
         if (!key.starts_with(kDutyPrefix)) continue;
         for (const Standing& each : standings_in(picture, key))
             rows.push_back(duty_row(key, each.host, picture.host(each.host).label,
-                                    each.term > 0 ? "holds" : "waits", said.at(each.host).since));
+                                    each.term > 0 ? "holds" : "waits", said.at(each.host).since)
+                               .object());
         if (!key.substr(kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
         const std::string duty = key.substr(0, key.size() - kRanSuffix.size());
         if (const std::vector<Ran> runs = runs_in(picture, duty); !runs.empty())
-            rows.push_back(duty_row(duty, runs[0].host, runs[0].label, "ran",
-                                    config::time_text(runs[0].due_ms)));
+            rows.push_back(last_run_row(picture, duty, runs));
     }
     return Fields().json("duties", json_list(rows)).object();
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "platform/clock.h"
 #include "platform/network_state.h"
@@ -13,6 +14,7 @@ using namespace platform;
 
 inline constexpr std::string_view kDutyPrefix = "duty/";
 inline constexpr std::string_view kRanSuffix = "/ran";
+inline constexpr std::string_view kRunningSuffix = "/running";
 inline constexpr const char* kDutyKeys = "duty/*";
 // For a word to reach all hosts and theirs to come back, also when it has to be repaired once.
 inline constexpr Span kSettle = 500ms;
@@ -24,6 +26,11 @@ struct Duty {
     std::vector<std::string> command;
 
     std::string key() const { return std::string(kDutyPrefix) + name; }
+    std::string ran_key() const { return key() + std::string(kRanSuffix); }
+    std::string running_key() const { return key() + std::string(kRunningSuffix); }
+    std::string tries_key() const { return key() + "/tries"; }
+    // For a DaemonWatcher.
+    std::vector<std::string> keys() const { return {key(), ran_key(), running_key(), tries_key()}; }
 };
 
 // One program that would do a duty.
@@ -32,7 +39,7 @@ struct Standing {
     std::string run;              // its token
     std::int64_t since_ms = 0;    // by its own clock
     std::int64_t preference = 0;  // the higher, the more
-    std::int64_t term = 0;        // 0: it waits. Else it holds; who took it later has a higher one
+    std::int64_t term = 0;        // 0: it waits. Else it holds: see term_for()
     std::int64_t urgency = 0;     // raised to go before those who let their turn pass
 
     std::string value() const;
@@ -45,6 +52,8 @@ struct Ran {
     std::string label;
     std::string run;
     std::int64_t due_ms = 0;  // when it was called there, by the clock there
+    bool reports_exit = false;  // releases up to fa1f5ea do not
+    std::optional<int> exit_code = std::nullopt;
 
     std::string value() const;
 };
@@ -53,6 +62,13 @@ struct Ran {
 bool is_duty_name(std::string_view name);
 // The lowest comes first. It depends on the duty, so that duties spread over the hosts.
 std::uint64_t lot_of(std::string_view key, std::string_view host);
+
+// Terms below this count hosts; the others are times.
+inline constexpr std::int64_t kMinorityTermMax = 1'000'000;
+// The term with which this host would take a duty. Of two holders the higher one stays, in every
+// release. A host that reaches most of the network takes the time, and so displaces a holder that
+// was cut off. Any other takes the number of hosts that it reaches, and so yields when it is back.
+std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms);
 
 // Those that the keeper's rules allow, the next to take it first.
 std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key);

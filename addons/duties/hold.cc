@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "addons/duties/backoff.h"
 #include "addons/duties/contender.h"
 #include "config/text/escape.h"
 #include "config/text/timestamp.h"
@@ -17,16 +18,22 @@ namespace {
 class Holder {
 public:
     Holder(const Duty& duty, Span grace, DaemonWatcher& lookout)
-        : duty_(duty), grace_(grace), lookout_(lookout), contender_(duty, lookout) {}
+        : duty_(duty),
+          grace_(grace),
+          lookout_(lookout),
+          contender_(duty, lookout),
+          backoff_(duty, lookout) {}
 
     int run() {
         while (true) {
             lookout_.advance();
+            backoff_.advance();
+            contender_.back_off(backoff_.left() > Span{});
             contender_.advance();
             tell_unknown_hosts();
             handle_signals();
             if (command_) look_after_command();
-            if (!command_ && exit_code_) return *exit_code_;
+            if (!command_ && exit_code_) return finish();
             if (!command_) wait_for_turn();
             pollfd entries[] = {{lookout_.fd(), POLLIN, 0},
                                 {signals_.fd(), POLLIN, 0},
@@ -36,6 +43,18 @@ public:
     }
 
 private:
+    // The next `hold` on this host has to know how this one has ended.
+    int finish() {
+        for (const Moment end = moment_now() + kSettle; lookout_.is_answering();) {
+            backoff_.advance();
+            if (backoff_.is_saved() || moment_now() >= end) break;
+            pollfd entry{lookout_.fd(), POLLIN, 0};
+            poll(&entry, 1, contender_.wait_ms());
+            lookout_.advance();
+        }
+        return *exit_code_;
+    }
+
     void handle_signals() {
         while (const auto signal = signals_.take()) {
             if (exit_code_ && signal->number == SIGINT) kill_at_ = moment_now();
@@ -66,6 +85,9 @@ private:
         if (!why_lost().empty() || !contender_.refusal().empty()) return contender_.stand_anew();
         if (contender_.all().empty() || contender_.all().front() != contender_.own()) return;
         tell("this host holds it");
+        started_ms_ = wall_ms();
+        backoff_.note_start();
+        backoff_.advance();
         command_.emplace(os::ChildOptions{.scope = os::Scope::session,
                                           .words = duty_.command,
                                           .inherits_descriptors = true,
@@ -78,18 +100,28 @@ private:
         std::string why = contender_.refusal();
         if (why.empty()) why = contender_.obstacle();
         if (why.empty() && !all.empty() && all[0].term > 0 && all[0].run != contender_.own().run)
-            why = label_of(all[0]) + " holds it";
+            why = label_of(all[0]) + " holds it" + backoff_note();
         if (!why.empty()) tell("waiting: " + why);
+    }
+
+    std::string backoff_note() const {
+        if (backoff_.left() == Span{} || duty_.preferred.empty()) return "";
+        return "; this host has lost it " + std::to_string(backoff_.tries()) +
+               " times in a row, so --prefer is suspended for " +
+               std::to_string(Backoff::pause_after(backoff_.tries()) / 1s) +
+               "s, or until `hearsay unset " + backoff_.key() + "`";
     }
 
     void look_after_command() {
         if (!kill_at_) {
             std::string why = exit_code_ ? "told to end" : why_lost();
+            const bool is_handover = exit_code_ || (!why.empty() && why == why_outranked());
             if (const auto exit = command_->exit(); exit && !exit_code_) {
                 exit_code_ = exit->code;
                 why = "the command has ended with " + std::to_string(exit->code);
             }
             if (why.empty()) return;
+            is_handover ? backoff_.note_handover() : backoff_.note_failure();
             command_->terminate();
             kill_at_ = moment_now() + grace_;
             tell("letting go: " + why);
@@ -115,13 +147,20 @@ private:
             if (other.run == own.run) continue;
             if (other.term >= own.term && other == contender_.all().front())
                 return label_of(other) +
-                       " took it while the two did not see each other; both have run the command "
+                       " also held it while the two did not see each other; both have run the "
+                       "command "
                        "since " +
-                       config::time_text(other.term);
-            if (other.term == 0 && other.preference > own.preference &&
+                       config::time_text(std::max(other.term, started_ms_));
+        }
+        return why_outranked();
+    }
+
+    std::string why_outranked() const {
+        const Standing& own = contender_.own();
+        for (const Standing& other : contender_.all())
+            if (other.run != own.run && other.term == 0 && other.preference > own.preference &&
                 std::ranges::count(passed_over_, other) == 0)
                 return label_of(other) + " is preferred";
-        }
         return "";
     }
 
@@ -140,6 +179,8 @@ private:
     Span grace_;
     DaemonWatcher& lookout_;
     Contender contender_;
+    Backoff backoff_;
+    std::int64_t started_ms_ = 0;  // the command
     os::Signals signals_{{}, {SIGTERM, SIGINT, SIGHUP}};
     std::vector<Standing>
         passed_over_;  // they had their turn: preferred or not, they don't take it

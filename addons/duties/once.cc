@@ -5,6 +5,8 @@
 #include <set>
 
 #include "addons/duties/contender.h"
+#include "os/process/child.h"
+#include "os/service_log.h"
 
 namespace hearsay::duties {
 namespace {
@@ -20,19 +22,71 @@ public:
     DueRun(const Duty& duty, Span within, DaemonWatcher& lookout)
         : duty_(duty), within_(within), lookout_(lookout), contender_(duty, lookout) {}
 
-    std::optional<Ran> decide() {
+    // The run that counts, which may be this program's own.
+    Ran decide() {
         while (true) {
             lookout_.advance();
             const std::optional<Ran> ran = find_run();
-            if (ran && ran->run == contender_.own().run) return std::nullopt;
-            if (ran) return repeat(*ran);
+            if (ran && is_own(*ran)) return *ran;
+            if (ran) {
+                save(*ran, kSettle);  // so that it is still known when the host that ran it is not
+                return *ran;
+            }
             stand();
             give_up_if_hopeless();
             wait();
         }
     }
 
+    bool is_own(const Ran& ran) const { return ran.run == contender_.own().run; }
+
+    int execute(Ran ran) {
+        ran.exit_code = os::run_in_foreground(
+            duty_.command,
+            [&](int signals) {
+                lookout_.advance();
+                stand_down();
+                if (is_latest_here(ran)) {
+                    remember(ran);
+                    lookout_.hold(duty_.running_key(), ran.run);
+                }
+                pollfd entries[] = {{signals, POLLIN, 0}, {lookout_.fd(), POLLIN, 0}};
+                poll(entries, 2, DaemonWatcher::kTick.count());
+            },
+            true);
+        if (!save(ran, DaemonWatcher::kStall))
+            os::log_warning("hearsay: " + duty_.name + ": hearsayd has not taken the exit code, " +
+                            "so `hearsay duties` shows this run as unknown");
+        return *ran.exit_code;
+    }
+
 private:
+    // The next run must not wait behind this one.
+    void stand_down() {
+        const NetworkState& picture = lookout_.state();
+        if (text_at(picture.said_by(picture.self(), duty_.key()), "run") == contender_.own().run)
+            lookout_.unset(duty_.key());
+    }
+
+    // A host has one record, and a long run may overlap with the next.
+    bool is_latest_here(const Ran& ran) const {
+        const std::string said = lookout_.state().said_by(lookout_.state().self(), ran_key_);
+        return text_at(said, "run") == ran.run || number_at(said, "due") < ran.due_ms;
+    }
+
+    // False: the daemon has not taken it in that time.
+    bool save(const Ran& ran, Span patience) {
+        for (const Moment end = moment_now() + patience; moment_now() < end; wait()) {
+            lookout_.advance();
+            if (!lookout_.is_answering()) continue;
+            const NetworkState& picture = lookout_.state();
+            if (picture.said_by(picture.self(), ran_key_) == ran.value()) return true;
+            if (is_own(ran) && !is_latest_here(ran)) return true;
+            remember(ran);
+        }
+        return false;
+    }
+
     // That of another program before our own.
     std::optional<Ran> find_run() const {
         if (!lookout_.is_answering()) return std::nullopt;
@@ -58,23 +112,11 @@ private:
         }
         if (!contender_.is_its_turn()) return;
         const Standing& own = contender_.own();
-        remember({own.host, lookout_.state().host(own.host).label, own.run, own.since_ms});
+        remember({own.host, lookout_.state().host(own.host).label, own.run, own.since_ms, true});
     }
 
     void remember(const Ran& ran) {
         lookout_.leave(ran_key_, ran.value(), within_ + kRememberedFor);
-    }
-
-    // So that it is still known when the host that ran it is not.
-    Ran repeat(const Ran& ran) {
-        const NetworkState& picture = lookout_.state();
-        remember(ran);
-        const Moment end = moment_now() + kSettle;
-        while (picture.said_by(picture.self(), ran_key_) != ran.value() && moment_now() < end) {
-            wait();
-            lookout_.advance();
-        }
-        return ran;
     }
 
     void give_up_if_hopeless() {
@@ -103,7 +145,7 @@ private:
     }
 
     const Duty& duty_;
-    const std::string ran_key_ = duty_.key() + std::string(kRanSuffix);
+    const std::string ran_key_ = duty_.ran_key();
     Span within_;
     DaemonWatcher& lookout_;
     Contender contender_;
@@ -113,8 +155,11 @@ private:
 
 }  // namespace
 
-std::optional<Ran> find_who_runs(const Duty& duty, Span within, DaemonWatcher& lookout) {
-    return DueRun(duty, within, lookout).decide();
+Outcome run_once(const Duty& duty, Span within, DaemonWatcher& lookout) {
+    DueRun due(duty, within, lookout);
+    const Ran ran = due.decide();
+    if (due.is_own(ran)) return {due.execute(ran), std::nullopt};
+    return {0, ran};
 }
 
 }  // namespace hearsay::duties

@@ -102,7 +102,7 @@ bool Child::is_over() {
 }
 
 int run_in_foreground(const std::vector<std::string>& words,
-                      const std::function<void(int fd)>& wait) {
+                      const std::function<void(int fd)>& wait, bool has_shell_fallback) {
     sigset_t inherited;
     sigprocmask(SIG_SETMASK, nullptr, &inherited);
     signal(SIGCHLD, SIG_DFL);  // if it is ignored, the exit code is lost
@@ -111,7 +111,7 @@ int run_in_foreground(const std::vector<std::string>& words,
     if (pid < 0) fail_to_start(errno);
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, &inherited, nullptr);
-        const int error = exec_program(words);
+        const int error = exec_program(words, has_shell_fallback);
         dprintf(STDERR_FILENO, "%s: ", program_invocation_short_name);
         _exit(report_exec_error(words[0], error));
     }

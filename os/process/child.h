@@ -56,6 +56,6 @@ private:
 // and gets the signals that we are sent. Returns its exit code. `wait` does the caller's work until
 // `fd` is readable, or returns sooner. Throws std::system_error.
 int run_in_foreground(const std::vector<std::string>& words,
-                      const std::function<void(int fd)>& wait);
+                      const std::function<void(int fd)>& wait, bool has_shell_fallback = false);
 
 }  // namespace hearsay::os

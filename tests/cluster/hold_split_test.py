@@ -14,6 +14,16 @@ class Split(Holding):
         self.expect("+h1 +h2 -h1 -h2 +h1")
         self.assertIn("both have run the command since", a.said())
 
+    def test_a_standby_that_was_alone_yields(self):
+        a, b, c = self.lan(3)
+        self.hold_everywhere()
+        self.lab.unplug("h3")
+        self.expect("+h1 +h3")
+        self.lab.replug("h3", "br0")
+        self.expect("+h1 +h3 -h3")
+        until(lambda: c.said().count("waiting: h1 holds it") == 2, "h3 waits again")
+        self.assertNotIn("letting go", a.said() + b.said())
+
     def test_among_leaves_it_to_the_larger_side(self):
         a, _, _ = self.lan(3)
         self.hold_everywhere("--among", "3", *IN_ORDER)

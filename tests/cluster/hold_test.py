@@ -42,6 +42,21 @@ class Hold(Holding):
             until(lambda: not is_running(lines_of(self.notes)[-1]), "what it has started has ended")
         self.assertIn("has not ended in time", a.said())
 
+    def test_a_preferred_host_that_keeps_failing_backs_off(self):
+        a, b = self.lan(2)
+        b.hold(self.notes, *IN_ORDER)
+        self.expect("+h2")
+        failing = ("hold", "job", *IN_ORDER, "--", "false")
+        for count in (1, 2):
+            self.assertEqual(a.hearsay(*failing).wait(60), 1)
+            self.expect("+h2" + " -h2 +h2" * count)
+        third = a.hearsay(*failing)
+        until(lambda: "--prefer is suspended for 30s" in a.said(), "h1 backs off")
+        until(lambda: b.values("duty/job").get("h1", {}).get("preference") == 0, "h2 knows it")
+        self.assertEqual((third.poll(), len(lines_of(self.notes))), (None, 5))
+        self.assertEqual(a.host.command("unset", "duty/job/tries").returncode, 0)
+        self.assertEqual(third.wait(60), 1)
+
     def test_a_rule_takes_it_away(self):
         a, b = self.lan(2)
         self.hold_everywhere(*IN_ORDER)

@@ -26,6 +26,7 @@ class Once(Served):
             machine.host.start()
         self.expect_runs(1, *programs)
         runner, = (machine for machine in early if lines_of(self.notes) == [f"backup {machine.name}"])
+        until(lambda: all(m.values("duty/backup/ran")[runner.name]["exit"] == 0 for m in early), "all know its end")
         runner.kill()
         late.host.start()
         self.expect_runs(1, late.once(self.notes, "backup", "--within", "1h"))
@@ -67,6 +68,12 @@ class Once(Served):
         words = ["a b", "", "--help", "[x,y]", "--", "$(id)", "--socket=", "status", "++"]
         done = a.host.command("once", "words", "--", "sh", "-c", 'printf "%s\n" "$@"; exit 9', "sh", *words)
         self.assertEqual((done.returncode, done.stdout.splitlines()), (9, words), done.stderr)
+        until(lambda: [(row["state"], row["exit"]) for row in b.listed("duties")] == [("failed", 9)], "how it ended")
+        self.assertRegex(b.host.command("duties").stdout, r"words +h1 +failed \(exit 9\)")
+        slow = a.hearsay("once", "slow", "--", "sleep", "60")
+        until(lambda: [row["state"] for row in b.listed("duties") if row["duty"] == "slow"] == ["running"], "it runs")
+        slow.terminate()
+        self.assertEqual(slow.wait(30), 143)
         a.host.ask(op="network.leave")
         for words, code, said in ((["job", "--", "/no/such"], 127, "cannot run /no/such"), (["job"], 2, "COMMAND"),
                                   (["/bin/echo", "--", "x"], 2, "is no name"), (["job", "--", "true"], 1, "network")):

@@ -17,14 +17,28 @@ const services = new Table(byId("services"), "Services and who offers them", [
   sinceColumn,
 ], 3, false);
 
-const duties = new Table(byId("duties"), "Duties and who does them", [
-  { name: "Duty", value: (d) => d.duty },
-  { name: "Host", value: (d) => d.label },
-  { name: "State", value: (d) => d.state,
-    show: (cell, d) => cell.append(
-      make("span", { class: d.state === "holds" ? "state" : "state left" }, d.state)) },
-  sinceColumn,
-], 0, false);
+const kDutyLooks = {
+    holds: '',
+    running: '',
+    failed: 'failed',
+    unknown: 'suspect'
+};
+
+const duties = new Table(
+    byId('duties'), 'Duties and who does them',
+    [
+        {name: 'Duty', value: (d) => d.duty},
+        {name: 'Host', value: (d) => d.label},
+        {
+            name: 'State',
+            value: (d) => d.state,
+            show: (cell, d) => cell.append(make(
+                'span', {class: 'state ' + (kDutyLooks[d.state] ?? 'left')},
+                d.state === 'failed' ? 'failed (exit ' + d.exit + ')' : d.state))
+        },
+        sinceColumn,
+    ],
+    0, false);
 
 function showListing(name, table, rows, notes) {
   byId(name + "-section").hidden = rows.length + notes.length === 0;
