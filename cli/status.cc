@@ -116,6 +116,14 @@ void print_leaf(const Json& delivery) {
                             (topics.empty() ? "; no topics" : "; topics " + all_of(topics)));
 }
 
+void print_components(const Json& components) {
+    std::string words;
+    for (const Json& component : components)
+        words += (words.empty() ? "" : ", ") + component.value("name", "") + " " +
+                 component.value("state", "");
+    if (!words.empty()) print_field("units", printable(words));
+}
+
 void print_health(const Json& status, const Painter& paint) {
     std::printf("\n%s\n", paint(Color::bold, "Health:").c_str());
     const std::vector<Finding> findings = findings_in(status);
@@ -174,6 +182,7 @@ void print_status(const Json& status, const Painter& paint) {
     print_rates(status["rates"]);
     print_waiting(status.value("waiting", Json::object()));
     print_kept_use(status.value("kept", Json::object()));
+    print_components(status.value("components", Json::array()));
     print_health(status, paint);
 }
 

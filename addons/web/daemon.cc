@@ -105,6 +105,24 @@ platform::NetworkState services_and_duties(client::Client& client) {
     }
 }
 
+// A daemon of an earlier release has no record of runs.
+Json runs_of(client::Client& client) {
+    try {
+        Json reply = Json::parse(client.request(R"({"op":"runs","brief":true})"));
+        Json runs = Json::array();
+        // Only these, whatever this program's user may read: the page has no password.
+        for (const Json& run : reply.at("runs"))
+            runs.push_back({{"id", run.at("id")},
+                            {"user", run.at("user")},
+                            {"created", run.at("created")},
+                            {"states", run.at("states")}});
+        return {{"count", reply.at("count")}, {"runs", std::move(runs)}};
+    } catch (const client::Error& error) {
+        if (error.code() != HEARSAY_REFUSED) throw;
+        return {{"count", 0}, {"runs", Json::array()}};
+    }
+}
+
 Json state_of(client::Client& client, Links& links) {
     const auto ask = [&client](const char* request) {
         return Json::parse(client.request(request));
@@ -123,6 +141,7 @@ Json state_of(client::Client& client, Links& links) {
             {"rates", status.at("rates")},
             {"offers", Json::parse(services::services_json(said))},
             {"duties", Json::parse(duties::duties_json(said)).at("duties")},
+            {"runs", runs_of(client)},
             {"findings", status.value("findings", Json::array())},
             {"members", std::move(members)},
             {"topics", ask(R"({"op":"topics"})").at("topics")},

@@ -131,7 +131,9 @@ struct Server::Site {
 
     Answer answer_targets(std::string_view service) const {
         const auto json = targets.json(service);
-        if (!json) return refusal(MHD_HTTP_SERVICE_UNAVAILABLE, "hearsayd does not answer");
+        if (!json)
+            return refusal(MHD_HTTP_SERVICE_UNAVAILABLE,
+                           "hearsayd does not answer, or has yet to hear from the other hosts");
         return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(*json)};
     }
 

@@ -70,7 +70,7 @@ std::optional<Components::State> Components::reported_state(std::string_view nam
     const auto found = heard_.find(name);
     if (found == heard_.end()) {
         if (!is_configured) return std::nullopt;
-        return State{name, now - started_ < kSilenceMax ? "starting" : "down", {}, {}};
+        return State{name, now - started_ < kSilenceMax ? "unknown" : "down", {}, {}};
     }
     const auto& [report, at, crashes] = found->second;
     const bool is_silent = now - at >= kSilenceMax;
@@ -78,7 +78,7 @@ std::optional<Components::State> Components::reported_state(std::string_view nam
     if (report.has_failed)
         return State{name, "down", report.problems.empty() ? "" : report.problems.front(), {}};
     if (is_silent) return State{name, "down", {}, {}};
-    if (report.is_stopping) return State{name, "starting", {}, {}};
+    if (report.is_stopping) return State{name, "unknown", {}, {}};
     // The loop is over once an instance has lasted.
     const bool is_looping = crashes.size() == kCrashesInLoop &&
                             now - crashes.front() < kCrashWindow &&
@@ -100,7 +100,7 @@ std::vector<Components::State> Components::states(const Look& look, Instant now)
             states.push_back({kind.name, "running", {}, {}});
         } else if (setup.has_process && setup.is_configured) {
             states.push_back(
-                {kind.name, now - started_ < kSilenceMax ? "starting" : "down", {}, {}});
+                {kind.name, now - started_ < kSilenceMax ? "unknown" : "down", {}, {}});
         }
     }
     return states;

@@ -37,7 +37,8 @@ public:
     };
     struct State {
         std::string_view name;
-        std::string_view state;  // "running", "starting", "down" or "restarting"
+        // "running", "down", "restarting"; "unknown" while it or the daemon may be starting
+        std::string_view state;
         std::string cause;       // of the last failure, if the program has said it
         std::vector<Problem> problems;
     };

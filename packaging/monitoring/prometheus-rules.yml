@@ -13,12 +13,28 @@ groups:
           description: "There: systemctl status hearsay hearsay-web"
 
       - alert: HearsayFinding
-        expr: hearsay_findings{severity="error"} > 0
+        expr: hearsay_findings{severity="error",code!="component_down"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is cut off or loses messages ({{ $labels.code }})"
           description: "There: sudo hearsay doctor says why and what mends it"
+
+      - alert: HearsayComponentDown
+        expr: hearsay_component_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "hearsay-{{ $labels.component }} does not work on {{ $labels.instance }}"
+          description: "There: hearsay status has the cause, if it is known"
+
+      - alert: HearsayComponentProblem
+        expr: hearsay_component_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "hearsay-{{ $labels.component }} on {{ $labels.instance }} reports {{ $labels.code }}"
+          description: "There: hearsay status has the cause and the fix"
 
       - alert: HearsaySplit
         expr: >-

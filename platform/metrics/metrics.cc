@@ -113,6 +113,20 @@ void write_findings(Page& page, const Reply& status) {
         page.sample(count, {{"severity", kind.first}, {"code", kind.second}});
 }
 
+void write_components(Page& page, const Reply& components) {
+    page.gauge("component_up", "1 when a configured program of hearsay works on this host.");
+    for (const Reply& component : components)
+        if (const std::string state = text_of(component, "state"); state != "unknown")
+            page.sample(state == "running", {{"component", text_of(component, "name")}});
+    std::map<std::pair<std::string, std::string>, int> counts;
+    for (const Reply& component : components)
+        for (const Reply& problem : component.at("problems"))
+            ++counts[{text_of(component, "name"), text_of(problem, "code")}];
+    page.gauge("component_problems", "Problems that a program of hearsay reports, by code.");
+    for (const auto& [kind, count] : counts)
+        page.sample(count, {{"component", kind.first}, {"code", kind.second}});
+}
+
 void write_tables(Page& page, const Reply& status) {
     write_figures(
         page, status.at("tables"),
@@ -202,6 +216,7 @@ std::string metrics_text(std::string_view status_line, std::string_view links_li
     Page page;
     write_self(page, status);
     write_findings(page, status);
+    write_components(page, status.value("components", Reply::array()));
     write_tables(page, status);
     if (status.contains("delivery")) write_delivery(page, status.at("delivery"));
     write_links(page, links.at("links"));

@@ -62,7 +62,7 @@ class Figures(Viewed):
         a, _ = self.network_of("alpha", "beta")
         web = self.web(a)
         used = set(re.findall(r"\bhearsay_\w+", RULES.read_text().split("groups:")[1]))
-        used -= {"hearsay_findings"}  # only while there are some
+        used -= {"hearsay_findings", "hearsay_component_up", "hearsay_component_problems"}  # only while there are some
 
         def missing():
             return used - set(re.findall(r"^(hearsay_\w+)", web.get("/metrics")[1], flags=re.M))
@@ -102,10 +102,12 @@ class Outages(Viewed):
         for alert, name, good, bad in (("MessagesMissed", 'hearsay_findings{code="messages_missed"}', 0, 1),
                                        ("SlowHost", 'hearsay_findings{code="slow_host"}', 0, 1),
                                        ("HostOutrun", 'hearsay_findings{code="host_outrun"}', 0, 1),
+                                       ("ComponentDown", 'hearsay_component_up{component="files"}', 1, 0),
+                                       ("ComponentProblem", 'hearsay_component_problems{code="no_room"}', 0, 1),
                                        ("Congested", "hearsay_congested_seconds", 0, 400),
                                        ("LeafWithoutHub", "hearsay_hubs", 2, 0)):
             firing = f'count(ALERTS{{alertname="Hearsay{alert}",alertstate="firing"}}) or vector(0)'
-            self.check({firing: (0, int(alert not in ("SlowHost", "LeafWithoutHub")), 1, 0)},
+            self.check({firing: (0, int(alert not in ("SlowHost", "LeafWithoutHub", "ComponentProblem")), 1, 0)},
                        {name: f"{good}x3 {bad}x10 {good}x15", "hearsay_leaf": "1x30"})
 
     def test_the_alarm_rings_for_each(self):

@@ -6,6 +6,7 @@ const kPatience = 6000;  // for an answer
 const kRateOver = 10;    // seconds that rates are taken over
 const kTopicsMax = 12;
 const kChangesMax = 6;
+const kRunsMax = 10;
 
 const byId = (id) => document.getElementById(id);
 
@@ -137,6 +138,23 @@ const kept = new Table(byId("kept"), "Kept messages", [
     show: (cell, k) => cell.append(new Date(k.until).toLocaleString([], { dateStyle: "short", timeStyle: "short" })) },
 ], 2, true);
 
+const kRunLooks = {
+    ok: '',
+    failed: 'failed',
+    lost: 'failed',
+    refused: 'failed'
+};
+
+const runs = new Table(byId('runs'), 'Runs and their hosts by state', [
+  { name: 'Run', value: (r) => r.id.slice(0, 16) },
+  { name: 'User', value: (r) => r.user ?? '' },
+  { name: 'Hosts', value: (r) => Object.keys(r.states).join(' '),
+    show: (cell, r) => cell.append(...Object.entries(r.states).map(([state, hosts]) =>
+      make('div', {}, make('span', { class: 'state ' + (kRunLooks[state] ?? 'suspect') }, hosts + ' ' + state)))) },
+  { name: 'Started', number: true, value: (r) => Date.parse(r.created),
+    show: (cell, r) => cell.append(new Date(r.created).toLocaleString([], { dateStyle: 'short', timeStyle: 'short' })) },
+], 3, true);
+
 function waitsFor(message) {
   if (message.held_back) return "held back by a rule for its topic";
   const some = (names, all) => names.slice(0, 8).join(", ") + (all > 8 ? " and " + (all - 8) + " more" : "");
@@ -262,6 +280,14 @@ function showKept(state) {
     ? "The newest " + newest.length + " of " + state.kept.count + ". All of them: hearsay kept" : "";
 }
 
+function showRuns(state) {
+    const {count: all, runs: newest} = state.runs;
+    byId('runs-section').hidden = newest.length === 0;
+    runs.show(newest.map((r) => ({...r, key: r.id})), kRunsMax);
+    byId('runs-note').textContent =
+        all > kRunsMax ? kRunsMax + ' of ' + all + '. All of them: hearsay run --list' : '';
+}
+
 // ---- asking
 
 let shown = null;
@@ -283,6 +309,7 @@ function show(state) {
   showTopics(state);
   showChanges(state);
   showKept(state);
+  showRuns(state);
   showServices(state);
   showMembers(state);
   tellNews(state);
