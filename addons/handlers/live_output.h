@@ -36,7 +36,7 @@ public:
     void acknowledge(const std::string& asker, client::RunOffsets offsets, Clock::time_point now);
     // What there is from `offsets` on, up to `most` bytes; 0 or more than that: kRunReadMax.
     client::RunChunk read(client::RunOffsets offsets, std::uint64_t most) const;
-    client::RunOffsets end() const { return {out_.end(), err_.end()}; }
+    client::RunOffsets printed() const { return {out_.end(), err_.end()}; }
     std::size_t size() const { return out_.bytes.size() + err_.bytes.size(); }
 
 private:

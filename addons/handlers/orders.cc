@@ -148,7 +148,7 @@ bool Orders::answer_held(const Held& held) {
         report = report_of_new(held.run);
         if (is_patient && report.status == "running") return false;
     } else if (chunk) {
-        if (chunk->end() != live->second.output.end()) {
+        if (chunk->end() != live->second.output.printed()) {
             report.status = "running";
             report.exit_code = -1;
             report.why = report.cause = "";

@@ -106,6 +106,21 @@ TEST_CASE("until decisions are compared only a host's own messages run, and not 
     CHECK(kind_for(alone, "*", event_of('s')) == Kind::allowed);
 }
 
+TEST_CASE("a host's own order from before its start waits for a neighbour, however long") {
+    const std::string rules = R"({"compared":false,"own":"in","keeper":"k","hosts":[{"id":")" +
+                              key_of('s') + R"(","standing":"in"}]})";
+    const AccessView view = AccessView::of(rules, key_of('s'), false, 5000);
+    config::Handler handler;
+    handler.from = {key_of('s')};
+    handler.takes_orders = true;
+    Event order = event_of('s');
+    order.lifetime_ms = 86'400'000;
+    order.created_ms = 4999;
+    CHECK(view.judge(handler, order).kind == Kind::unknown_network);
+    order.created_ms = 5000;
+    CHECK(view.judge(handler, order).kind == Kind::allowed);
+}
+
 TEST_CASE("with an older daemon a role may follow a kept message for ten seconds") {
     const AccessView older = view_with(R"("closed":false)");
     Event event = event_of('b');
