@@ -3,9 +3,19 @@
 #include "base/byte_io.h"
 #include "config/validate.h"
 #include "daemon/gossip/statements/clock.h"
+#include "daemon/gossip/statements/kept_summary.h"
+#include "daemon/gossip/statements/succession.h"
 #include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {
+namespace {
+
+constexpr Refusal kTooManyWithdrawals{
+    "kept_share_full",
+    "this host has withdrawn too many messages whose lifetime is not over, and a host of version "
+    "0.1.0 cannot take more: upgrade or ban that host, or give shorter lifetimes"};
+
+}  // namespace
 
 Kept::Kept(Core& core, Links& links, Membership& membership, VerifyDesk& desk, Keeping& keeping)
     : core_(core),
@@ -17,6 +27,7 @@ Kept::Kept(Core& core, Links& links, Membership& membership, VerifyDesk& desk, K
 void Kept::begin(KeptRecords saved, Now now) {
     if (saved.empty()) return;
     shelf_.restore(std::move(saved));
+    drop_summarised(nullptr, now.monotonic);
     catching_up_until_ = now.monotonic + kPatience;
     catching_up_since_ms_ = now.wall.ms;
     if (shelf_.bytes() > room()) drop_expired(now);
@@ -53,7 +64,9 @@ std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
     says.payload = payload;
     KeptStatement statement = KeptStatement::message(says, *core_.signer, core_.network.id);
     const std::size_t cost = Shelf::cost_of(statement);
-    if (own.bytes + cost > KeptUse::kShareBytes) return refusals::kKeptShareFull;
+    if (own.bytes - own.withdrawn_bytes + cost > KeptUse::kShareBytes)
+        return refusals::kKeptShareFull;
+    if (own.bytes + cost > kOwnBytesMax) return kTooManyWithdrawals;
     if (shelf_.bytes() + cost > room()) return refusals::kKeptFull;
     ++published_;
     Event& accepted = news_.emplace_back();
@@ -81,7 +94,54 @@ std::optional<Refusal> Kept::withdraw(const crypto::Uid& uid, Now now) {
         known->says.publisher == core_.self_id ? core_.signer : keeping_.keeper_signer();
     if (signer == nullptr) return refusals::kNotYours;
     take(known->withdrawn(*signer, core_.network.id), 0, now);
+    summarise_if_due(now);
     return std::nullopt;
+}
+
+// Membership forgets a host after a day, and it may come back with a message for thirty.
+void Kept::note_older_hosts(Now now) {
+    constexpr std::uint64_t kDayMs = 24 * std::uint64_t{wire::kLifetimeMsMax};
+    const std::uint64_t needed_ms = clocks(now).late_ms + KeptMessage::kLifetimeMsMax;
+    for (const auto& [id, member] : membership_.all()) {
+        if (member.spoken == nullptr) continue;
+        const bool is_older = member.has_flag(wire::kFlagKeepsMessages) &&
+                              (member.presence().features & kFeatureReadsSummaries) == 0;
+        const auto noted = shelf_.older_hosts().find(id);
+        const std::uint64_t noted_ms = noted == shelf_.older_hosts().end() ? 0 : noted->second;
+        if (is_older ? noted_ms < needed_ms : noted_ms != 0)
+            shelf_.note_older_host(id, is_older ? needed_ms + kDayMs : 0);
+    }
+}
+
+bool Kept::has_older_hosts() const {
+    return std::ranges::any_of(shelf_.older_hosts(), [&](const auto& entry) {
+        return entry.second != 0 && keeping_.is_heard(entry.first);
+    });
+}
+
+void Kept::summarise_if_due(Now now) {
+    const std::size_t count = shelf_.use_of(core_.self_id).withdrawals;
+    const std::size_t count_max = shelf_.bytes() > room() / 2
+                                      ? kWithdrawalsWhenShort
+                                      : room() / kWithdrawalsPart / Shelf::kOverhead;
+    if (count < count_max || count == 0) return;
+    note_older_hosts(now);
+    if (has_older_hosts()) return;
+    // One that was made under a wrong clock would get the whole summary refused.
+    const std::uint64_t early_ms = clocks(now).early_ms;
+    std::vector<const KeptMessage*> withdrawn;
+    for (const auto& [place, held] : shelf_.all())
+        if (held.is_withdrawal() && held.says.publisher == core_.self_id && held.says.seq != 0 &&
+            held.says.ends_ms() > early_ms &&
+            held.says.ends_ms() <= early_ms + KeptMessage::kLifetimeMsMax)
+            withdrawn.push_back(&held.says);
+    if (withdrawn.size() < kWithdrawalsWhenShort) return;
+    for (const SummaryDraft& draft : draft_summaries(std::move(withdrawn))) {
+        KeptMessage head = own_head(
+            0, std::max<std::uint64_t>(draft.ends_ms - early_ms, wire::kLifetimeMsMax + 1), now);
+        head.created_ms = early_ms;
+        take(sign_summary(std::move(head), draft, *core_.signer, core_.network.id), 0, now);
+    }
 }
 
 void Kept::plan_receipt(Instant now) {
@@ -206,6 +266,8 @@ void Kept::check(const Courier::Arrival& arrival, Now now) {
 void Kept::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     auto checked = checks_.take(key);
     if (!checked || shelf_.has(checked->name)) return;
+    // No fault of the neighbour, which has yet to get the summary.
+    if (is_valid && shelf_.is_summarised(checked->statement)) return refuse(checked->name);
     if (!is_valid || !may_take(checked->statement, now)) {
         if (is_valid) refuse(checked->name);
         return core_.count(Counter::refused_kept);
@@ -253,10 +315,11 @@ bool Kept::may_take(const KeptStatement& statement, Now now) const {
     const std::uint64_t ends_ms_max =
         late_ms + KeptMessage::kLifetimeMsMax + whole_ms(core_.config.flood.clock_skew_max);
     const Shelf::Use used = shelf_.use_of(says.publisher);
+    const std::size_t slack = statement.is_summary() ? kSummarySlack : 0;
     return says.ends_ms() > late_ms && says.ends_ms() <= ends_ms_max &&
-           used.bytes < 2 * KeptUse::kShareBytes &&
+           used.bytes < 2 * KeptUse::kShareBytes + slack &&
            (!statement.is_message() || used.messages < 2 * KeptUse::kShareMessages) &&
-           (!shelf_.messages().empty() || shelf_.bytes() < room());
+           (!shelf_.messages().empty() || shelf_.bytes() < room() + slack);
 }
 
 // New, and checked or our own.
@@ -267,6 +330,7 @@ void Kept::take(KeptStatement statement, LinkMask known_by, Now now) {
         drop(*known, now.monotonic);
     }
     const KeptStatement& held = shelf_.put(std::move(statement));
+    if (held.is_summary()) drop_summarised(&held, now.monotonic);
     unoffered_.emplace_back(held.says.uid, known_by);
     comparison_.note_change(now.monotonic);
     if (due_.empty()) deliver_by_ = now.monotonic + kTerms.tell_again;
@@ -280,6 +344,18 @@ void Kept::drop(const KeptStatement& statement, Instant now) {
     unopened_.erase(statement.says.uid);
     shelf_.erase(statement.name().place);
     comparison_.note_change(now);
+}
+
+// By this summary; null: by any.
+void Kept::drop_summarised(const KeptStatement* summary, Instant now) {
+    for (auto next = shelf_.all().begin(); next != shelf_.all().end();) {
+        const KeptStatement& statement = next++->second;
+        if (!(summary ? summary_covers(*summary, statement) : shelf_.is_summarised(statement)))
+            continue;
+        tell_withdrawn(statement);
+        drop(statement, now);
+        refused_.clear();  // there is room again
+    }
 }
 
 void Kept::tell_withdrawn(const KeptStatement& statement) {
@@ -311,12 +387,15 @@ void Kept::drop_expired(Now now) {
         drop(statement, now.monotonic);
     }
     shelf_.erase_marks_before(early_ms - std::min(early_ms, kMarkOutlivesMs));
+    shelf_.erase_older_hosts_before(early_ms);
 }
 
 // A host that is alone may have any time, and the only copy: it hides what is over, and keeps it.
 void Kept::sweep(Now now) {
     constexpr std::uint64_t kPauseMsMin = 1000;
     if (links_.clock_offset_ms()) drop_expired(now);
+    if (!shelf_.all().empty()) note_older_hosts(now);
+    if (links_.size() > 0) summarise_if_due(now);
     swept_ms_ = clocks(now).early_ms;
     std::uint64_t pause_ms = whole_ms(kSweepPause);
     for (const auto& [place, statement] : shelf_.all())
@@ -379,7 +458,8 @@ std::optional<Instant> Kept::next_deadline() const {
 
 bool Kept::is_for_here(const KeptMessage& message) const {
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
-    return is_for({core_.self_id, membership_.own().says().tags, roles}, message.letter) &&
+    return (is_for({core_.self_id, membership_.own().says().tags, roles}, message.letter) ||
+            inherits(keeping_.decisions().listed_name(core_.self_id), message, shelf_)) &&
            !unopened_.contains(message.uid);
 }
 
@@ -420,7 +500,8 @@ std::vector<const KeptMessage*> Kept::take_due(Now now) {
     std::size_t refused = 0;
     while (!due_.empty() && taken.size() + refused < kDueTogether) {
         const KeptMessage& message = due_.extract(due_.begin()).value()->says;
-        if (message.ends_ms() <= late_ms || !is_allowed(message)) continue;
+        // The receipt of this host's former key may have come since it fell due.
+        if (message.ends_ms() <= late_ms || !is_allowed(message) || !is_for_here(message)) continue;
         if (message.letter.is_sealed && !open(message)) {  // no mark, and so no receipt
             unopened_.insert(message.uid);
             core_.count(Counter::refused_sealed);
@@ -449,8 +530,7 @@ std::vector<ListedKept> Kept::list(Now now) const {
             result.push_back(
                 {&held->says, false, !is_allowed(held->says), is_for_here(held->says)});
     for (const auto& [place, held] : shelf_.all())
-        if (!held.is_message() && held.kind != KeptStatement::Kind::receipt)
-            result.push_back({&held.says, true});
+        if (held.is_withdrawal()) result.push_back({&held.says, true});
     return result;
 }
 
@@ -473,7 +553,7 @@ KeptUse Kept::use(Now now) const {
             .bytes = shelf_.bytes(),
             .bytes_max = room(),
             .own_messages = own.messages,
-            .own_bytes = own.bytes,
+            .own_bytes = own.bytes - own.withdrawn_bytes,
             .is_short_of_room = !refused_.empty() && short_of_room_until_ms_ > now.wall.ms};
 }
 

@@ -18,6 +18,9 @@ namespace hearsay::gossip {
 // Where this host's clock and its neighbours' differ, a message is taken only while it lives by
 // both, and dropped only when it is over by both.
 //
+// A withdrawal is held until its message would have expired. A publisher whose withdrawals take
+// much room replaces them by a summary, unless a host that cannot read one may hold its messages.
+//
 // Bounds: KeptUse. A publisher is refused at its share; others take twice that of it, since it may
 // have lost its disk. Where all room is taken the oldest messages leave.
 class Kept final : private Compared {
@@ -46,6 +49,14 @@ public:
     // Two hosts may differ for good: one has less room, or follows another keeper. A guess.
     static constexpr Duration kComparedAfter = std::chrono::minutes(1);
     static constexpr std::size_t kDueTogether = 16;  // in one call of the engine: 1 MiB at most
+    // Of one publisher with its withdrawals: what every release takes of it, less its receipt.
+    static constexpr std::size_t kOwnBytesMax = 2 * KeptUse::kShareBytes - (std::size_t{64} << 10);
+    // Withdrawals are summarised when they take this part of the room,
+    static constexpr std::size_t kWithdrawalsPart = 16;
+    // or when they are so many and half of the room is taken. A summary costs as much as one.
+    static constexpr std::size_t kWithdrawalsWhenShort = 8;
+    // A summary frees room, so it is taken this far beyond the limits.
+    static constexpr std::size_t kSummarySlack = std::size_t{1} << 20;
 
     Kept(Core& core, Links& links, Membership& membership, VerifyDesk& desk, Keeping& keeping);
     void begin(KeptRecords saved, Now now);
@@ -117,6 +128,10 @@ private:
     void take(KeptStatement statement, LinkMask known_by, Now now);
     void drop(const KeptStatement& statement, Instant now);
     void tell_withdrawn(const KeptStatement& statement);
+    void note_older_hosts(Now now);
+    bool has_older_hosts() const;
+    void summarise_if_due(Now now);
+    void drop_summarised(const KeptStatement* summary, Instant now);
     void make_room(Instant now);
     void drop_expired(Now now);
     void sweep(Now now);

@@ -87,11 +87,11 @@ std::optional<KeptStatement> KeptStatement::parse(Bytes bytes) {
         return std::nullopt;
     read.says.uid = read.kind == Kind::receipt ? place_of_receipt(read.says.publisher)
                                                : crypto::uid_of(kept_head_in(*read.bytes));
-    if (read.kind == Kind::withdrawal || read.kind == Kind::keepers_withdrawal)
+    if (read.is_withdrawal())
         return body.empty() ? std::optional(std::move(read)) : std::nullopt;
     const bool is_good = read.kind == Kind::receipt
                              ? body.size() % kGotSize == 0 && body.size() <= kGotMax * kGotSize
-                             : read.is_message() && read_kept_body(reader, read.says);
+                             : read.kind == Kind::message && read_kept_body(reader, read.says);
     if (!is_good || crypto::blake2b({body}) != body_hash) return std::nullopt;
     return read;
 }
@@ -137,7 +137,7 @@ crypto::Uid KeptStatement::place_of_receipt(const crypto::NodeId& host) {
 
 KeptName KeptStatement::name() const {
     if (kind == Kind::receipt) return {says.uid, says.seq};
-    return {says.uid, is_message() ? 1U : 2U};
+    return {says.uid, is_withdrawal() ? 2U : 1U};
 }
 
 bool KeptStatement::covers(const KeptMessage& kept) const {

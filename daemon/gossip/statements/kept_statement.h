@@ -29,6 +29,7 @@ struct KeptStatement {
     // The last message of each publisher, as epoch and seq, that was meant for a host and is there.
     using Got = std::map<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>>;
     static constexpr std::size_t kGotMax = 2048;  // 48 KiB
+    static constexpr std::string_view kSummaryTopic = "hearsay/withdrawn";
 
     Kind kind{};
     crypto::Signature signature;
@@ -45,7 +46,12 @@ struct KeptStatement {
     KeptStatement withdrawn(const crypto::Signer& signer, const crypto::NetworkId& network) const;
 
     static crypto::Uid place_of_receipt(const crypto::NodeId& host);
-    bool is_message() const { return kind == Kind::message; }
+    // One that somebody has published, so not a summary (kept_summary.h).
+    bool is_message() const { return kind == Kind::message && !is_summary(); }
+    bool is_summary() const { return says.seq == 0 && says.topic == kSummaryTopic; }
+    bool is_withdrawal() const {
+        return kind == Kind::withdrawal || kind == Kind::keepers_withdrawal;
+    }
     KeptName name() const;
     // Of a receipt.
     bool covers(const KeptMessage& kept) const;

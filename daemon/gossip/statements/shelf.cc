@@ -4,6 +4,7 @@
 
 #include "base/byte_io.h"
 #include "crypto/hash.h"
+#include "daemon/gossip/statements/kept_summary.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -19,6 +20,19 @@ Bytes record_of_mark(const Shelf::Mark& mark) {
     writer.bytes(mark.uid.view());
     for (const std::uint64_t number : {mark.epoch, mark.number, mark.delivered_ms, mark.ends_ms})
         writer.u64(number);
+    return bytes;
+}
+
+// An older host on disk: 255, which is no statement's kind either | host[32] | until_ms u64.
+constexpr std::uint8_t kOlderHostKind = 255;
+constexpr std::size_t kOlderHostSize = 1 + 32 + 8;
+
+Bytes record_of_older_host(const crypto::NodeId& host, std::uint64_t until_ms) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.u8(kOlderHostKind);
+    writer.bytes(host.view());
+    writer.u64(until_ms);
     return bytes;
 }
 
@@ -61,6 +75,9 @@ const KeptStatement& Shelf::put(KeptStatement statement) {
         messages_.insert(&held);
         ++use.messages;
     }
+    if (held.is_withdrawal()) ++use.withdrawals;
+    if (held.is_summary()) summaries_.emplace(held.says.publisher, name.place);
+    if (held.is_withdrawal() || held.is_summary()) use.withdrawn_bytes += cost_of(held);
     new_records_.push_back(*held.bytes);
     return held;
 }
@@ -72,6 +89,9 @@ void Shelf::erase(const crypto::Uid& place) {
     sums_.remove(held, kept_place_hash(place), kept_hash(held.name()));
     Use& use = uses_.at(held.says.publisher);
     use.messages -= messages_.erase(&held);
+    if (held.is_withdrawal()) --use.withdrawals;
+    if (held.is_summary()) summaries_.erase({held.says.publisher, place});
+    if (held.is_withdrawal() || held.is_summary()) use.withdrawn_bytes -= cost_of(held);
     use.bytes -= cost_of(held);
     bytes_ -= cost_of(held);
     if (use.bytes == 0) uses_.erase(held.says.publisher);
@@ -81,6 +101,24 @@ void Shelf::erase(const crypto::Uid& place) {
 Shelf::Use Shelf::use_of(const crypto::NodeId& host) const {
     const auto found = uses_.find(host);
     return found == uses_.end() ? Use{} : found->second;
+}
+
+bool Shelf::is_summarised(const KeptStatement& statement) const {
+    const crypto::NodeId& publisher = statement.says.publisher;
+    for (auto next = summaries_.lower_bound({publisher, {}});
+         next != summaries_.end() && next->first == publisher; ++next)
+        if (summary_covers(held_.at(next->second), statement)) return true;
+    return false;
+}
+
+void Shelf::note_older_host(const crypto::NodeId& host, std::uint64_t until_ms) {
+    if (older_hosts_.size() >= kOlderHostsMax && !older_hosts_.contains(host)) return;
+    older_hosts_[host] = until_ms;
+    new_records_.push_back(record_of_older_host(host, until_ms));
+}
+
+void Shelf::erase_older_hosts_before(std::uint64_t until_ms) {
+    std::erase_if(older_hosts_, [&](const auto& entry) { return entry.second < until_ms; });
 }
 
 const Shelf::Mark* Shelf::mark_of(const crypto::Uid& uid) const {
@@ -106,6 +144,9 @@ void Shelf::restore(KeptRecords records) {
         if (record.size() == kMarkSize && reader.u8() == 0) {
             const auto uid = reader.fixed<crypto::Uid>();
             marks_[uid] = {uid, reader.u64(), reader.u64(), reader.u64(), reader.u64()};
+        } else if (record.size() == kOlderHostSize && reader.u8() == kOlderHostKind) {
+            const auto host = reader.fixed<crypto::NodeId>();
+            older_hosts_[host] = reader.u64();
         } else if (auto read = KeptStatement::parse(std::move(record));
                    read && !has(read->name())) {
             put(std::move(*read));
@@ -117,12 +158,15 @@ void Shelf::restore(KeptRecords records) {
 KeptRecords Shelf::records() const {
     KeptRecords result;
     for (const auto& [uid, delivered] : marks_) result.push_back(record_of_mark(delivered));
+    for (const auto& [host, until_ms] : older_hosts_)
+        result.push_back(record_of_older_host(host, until_ms));
     for (const auto& [place, statement] : held_) result.push_back(*statement.bytes);
     return result;
 }
 
 std::size_t Shelf::record_bytes() const {
-    return bytes_ - held_.size() * kOverhead + marks_.size() * kMarkSize;
+    return bytes_ - held_.size() * kOverhead + marks_.size() * kMarkSize +
+           older_hosts_.size() * kOlderHostSize;
 }
 
 }  // namespace hearsay::gossip

@@ -19,6 +19,7 @@ public:
     static constexpr std::size_t kOverhead = 768;
     // More than messages fit. Beyond it those leave whose message is gone.
     static constexpr std::size_t kMarksMax = 2 * KeptUse::kBytesMax / kOverhead;
+    static constexpr std::size_t kOlderHostsMax = 4096;  // one is enough to hold summaries back
 
     struct Mark {
         crypto::Uid uid;
@@ -30,6 +31,8 @@ public:
     struct Use {
         std::size_t messages = 0;
         std::size_t bytes = 0;
+        std::size_t withdrawals = 0;
+        std::size_t withdrawn_bytes = 0;  // of `bytes`: withdrawals and their summaries
     };
     // Oldest first.
     struct ByAge {
@@ -52,6 +55,14 @@ public:
     const SumTree<KeptStatement>& sums() const { return sums_; }
     std::size_t bytes() const { return bytes_; }
     Use use_of(const crypto::NodeId& host) const;
+    // A summary that is held stands for its withdrawal.
+    bool is_summarised(const KeptStatement& statement) const;
+
+    // Hosts that keep messages but cannot read summaries, and until when each may hold one that
+    // it has now. 0: it has been upgraded.
+    void note_older_host(const crypto::NodeId& host, std::uint64_t until_ms);
+    void erase_older_hosts_before(std::uint64_t until_ms);
+    const std::map<crypto::NodeId, std::uint64_t>& older_hosts() const { return older_hosts_; }
 
     const Mark* mark_of(const crypto::Uid& uid) const;
     void mark(const Mark& mark);
@@ -70,6 +81,8 @@ private:
     SumTree<KeptStatement> sums_;
     std::map<crypto::NodeId, Use> uses_;
     std::size_t bytes_ = 0;
+    std::set<std::pair<crypto::NodeId, crypto::Uid>> summaries_;
+    std::map<crypto::NodeId, std::uint64_t> older_hosts_;
     std::map<crypto::Uid, Mark> marks_;
     KeptRecords new_records_;
 };
