@@ -73,6 +73,8 @@ public:
         add_token_file();
         add_whole(installation_.handlers_state(), "the state of handlers and runs");
         add_whole(installation_.services_state(), "the state of services");
+        add_whole(installation_.state + "/hearsay-web",
+                  "the Prometheus targets that hearsay-web remembers");
         add_shared_files(files_folder_);
         add_shared_files(installation_.files_folder());
         if (installation_.is_of_user)

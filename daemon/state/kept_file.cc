@@ -67,13 +67,22 @@ int open_for_records(const std::string& path) {
 
 }  // namespace
 
-KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network)
-    : log_(log),
+KeptFile::KeptFile(Loop& loop, Warn warn, std::string path, Kind kind)
+    : warn_(std::move(warn)),
       path_(std::move(path)),
-      first_line_(std::string(kStateFamily) + std::to_string(kStateFileVersion) + " kept " +
-                  crypto::to_hex(network.view().first(8)) + "\n"),
+      if_damaged_(std::move(kind.if_damaged)),
+      first_line_(std::string(kStateFamily) + std::to_string(kStateFileVersion) + " " + kind.name +
+                  "\n"),
       sync_timer_(loop, [this] { sync(); }),
       background_(loop) {}
+
+KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network)
+    : KeptFile(
+          loop, [&log](std::string_view cause, std::string_view text) { log.warning(cause, text); },
+          std::move(path),
+          {"kept " + crypto::to_hex(network.view().first(8)),
+           "neighbours bring again the kept messages that are missing, and some may come once "
+           "more, marked as repeats"}) {}
 
 KeptFile::~KeptFile() {
     if (since_rewrite_) os::discard_draft(path_);
@@ -106,10 +115,7 @@ KeptFile::Found KeptFile::read() {
         found.records.push_back(std::move(record));
         size_ = at;
     }
-    if (is_damaged_)
-        log_.warning("", path_ +
-                             " is damaged: neighbours bring again the kept messages that are "
-                             "missing, and some may come once more, marked as repeats");
+    if (is_damaged_) warn_("", path_ + " is damaged: " + if_damaged_);
     found.is_damaged = is_damaged_;
     return found;
 }
@@ -152,20 +158,35 @@ bool KeptFile::write(const Records& records) {
 void KeptFile::note(int error) {
     const std::string problem =
         error == 0 ? "" : "cannot write " + path_ + ": " + std::strerror(error);
-    if (std::exchange(problem_, problem) != problem && error != 0) log_.warning("state", problem);
+    if (std::exchange(problem_, problem) != problem && error != 0) warn_("state", problem);
+}
+
+void KeptFile::sync_now(std::function<void(bool)> on_done) {
+    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
+    if (!unwritten_.empty() || !file_) return on_done(unwritten_.empty());
+    awaiting_sync_.push_back(std::move(on_done));
+    if (!is_syncing_) sync();
 }
 
 void KeptFile::sync() {
     sync_at_ = Loop::now() + kSyncPause;
     if (is_syncing_) return sync_timer_.start_at(sync_at_);
-    is_syncing_ = background_.run([this, file = file_, path = path_]() -> Background::Finish {
-        const int error = fdatasync(file->get()) == 0 ? os::sync_folder_of(path).value() : errno;
-        return [this, error] {
-            is_syncing_ = false;
-            is_damaged_ |= error != 0;
-            if (error != 0) note(error);
-        };
-    });
+    sync_timer_.stop();
+    const auto awaiting = std::exchange(awaiting_sync_, {});
+    is_syncing_ =
+        background_.run([this, awaiting, file = file_, path = path_]() -> Background::Finish {
+            const int error =
+                fdatasync(file->get()) == 0 ? os::sync_folder_of(path).value() : errno;
+            return [this, awaiting, error] {
+                is_syncing_ = false;
+                is_damaged_ |= error != 0;
+                if (error != 0) note(error);
+                for (const auto& on_done : awaiting) on_done(error == 0);
+                if (!awaiting_sync_.empty()) sync();
+            };
+        });
+    if (is_syncing_) return;
+    for (const auto& on_done : awaiting) on_done(false);
 }
 
 void KeptFile::keep_house(std::size_t needed_bytes, const std::function<Records()>& needed) {

@@ -11,9 +11,9 @@
 
 namespace hearsay::host {
 
-// The file `kept`: records that the engine gives, to which is only appended, as suits SD cards.
+// A log of records, to which is only appended, as suits SD cards: the files `kept` and `runs`.
 //
-//     "hearsay-state-1 kept NETWORK\n" | (size u32 | first 8 bytes of H(record) | record)...
+//     "hearsay-state-1 KIND\n" | (size u32 | first 8 bytes of H(record) | record)...
 //
 // What append() has taken survives a crash of the process at once, and one of the host within
 // kSyncPause. A record that is cut off or damaged takes no earlier one with it. When half of the
@@ -27,7 +27,15 @@ public:
     static constexpr Duration kRewritePause = std::chrono::minutes(1);
     static constexpr std::size_t kWasteMin = std::size_t{256} << 10;  // worth writing anew
 
+    struct Kind {
+        std::string name;
+        std::string if_damaged;  // what that means for the operator
+    };
+    using Warn = std::function<void(std::string_view cause, std::string_view text)>;  // as os::Log
+
     // There is no file until something is written.
+    KeptFile(Loop& loop, Warn warn, std::string path, Kind kind);
+    // Of kept messages: its kind is "kept NETWORK".
     KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network);
     ~KeptFile();
 
@@ -41,6 +49,8 @@ public:
     void append(const Records& records);
     // False: nothing of them is written, nor will be.
     bool try_append(const Records& records);
+    // Syncs now, and tells whether all that was appended so far is on disk.
+    void sync_now(std::function<void(bool is_synced)> on_done);
     // Every few seconds. `needed` gives all records that count, `needed_bytes` of them.
     void keep_house(std::size_t needed_bytes, const std::function<Records()>& needed);
     // Why something is not on disk, in words; empty: all is.
@@ -55,8 +65,9 @@ private:
     void rewrite(Records records);
     void replace_by(const File& file, std::size_t size, int error);
 
-    os::Log& log_;
+    Warn warn_;
     std::string path_;
+    std::string if_damaged_;
     std::string first_line_;
     File file_;
     std::size_t size_ = 0;  // up to the end of the last good record
@@ -66,6 +77,7 @@ private:
     Instant rewrite_at_{};                  // not before
     Instant sync_at_{};
     bool is_syncing_ = false;
+    std::vector<std::function<void(bool)>> awaiting_sync_;  // the next one
     std::string problem_;
     Timer sync_timer_;
     Background background_;
