@@ -1,4 +1,4 @@
-file(GLOB CLIENT_SOURCES CONFIGURE_DEPENDS *.cc)
+file(GLOB CLIENT_SOURCES CONFIGURE_DEPENDS *.cc run/*.cc)
 
 # The C API (hearsay.h) with its thin C++ header (hearsay.hpp), for programs outside this tree: nothing
 # but hearsay_* can be seen of it.

@@ -227,13 +227,13 @@ typedef struct hearsay_run_options {
     size_t to_count;
     uint32_t timeout_ms; /* then it is ended; 0: what each host allows */
     uint32_t later_ms;   /* 1 hour to 30 days: hosts that are off run it when back; 0: no */
-    uint32_t at_once;    /* so many hosts at a time, until one fails; 0: all. Not with later_ms */
+    uint32_t at_once;    /* so many hosts at a time, until one fails; 0: all */
 } hearsay_run_options;
 
 typedef struct hearsay_run_host {
     const char* host; /* its key; NULL: all are accounted for */
     const char* label;
-    const char* status; /* "asked", "waiting", "running", then an end: docs/API.md, "run" */
+    const char* status; /* docs/REMOTE-EXECUTION.md, "States" */
     int is_over;        /* nothing more comes of this host, unless the run is stopped */
     int exit_code;      /* -1: there is none */
     const char* why;    /* for people: the failure, or that background processes were killed */
@@ -251,7 +251,8 @@ typedef struct hearsay_run_host {
  * `options` may be NULL; `run_id`, if not NULL, gets HEARSAY_MESSAGE_ID_SIZE bytes at most. */
 hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_t count,
                          const hearsay_run_options* options, char* run_id);
-/* The same for how an earlier one stands now. Of `options` only `to` counts. */
+/* The same for how an earlier one stands now, on the hosts that it promised. Of `options` only `to`
+ * counts, which selects some of them. */
 hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
                                  const hearsay_run_options* options);
 /* hearsay_run() with the command and its output sealed. `options->to` is needed, as of
@@ -266,9 +267,47 @@ hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_
  * HEARSAY_TIMEOUT; signals and hearsay_interrupt() do not end that. HEARSAY_REFUSED: this user may
  * no longer run commands; what has begun goes on. */
 hearsay_code hearsay_run_next(hearsay_client* handle, hearsay_run_host* host, int wait_ms);
-/* From now on hearsay_run_next() ends it where it runs, and nobody begins it. Without this, what
- * has begun goes on when the handle is freed. */
+/* Of the host that hearsay_run_next() gave last, a JSON object: `cause` (`why` for programs),
+ * `size` (of all its output, or null), `dropped` (bytes of live output that never came) and
+ * `capped_timeout` (the host's limit in seconds if the timeout was longer, else null). */
+const char* hearsay_run_details(const hearsay_client* handle);
+/* From now on hearsay_run_next() ends it where it runs, and nobody begins it; after
+ * hearsay_run_results() with `to`, on those hosts only. Without this, what has begun goes on when
+ * the handle is freed. */
 hearsay_code hearsay_run_stop(hearsay_client* handle);
+
+/* All that docs/REMOTE-EXECUTION.md describes. Zero it, set `size`, then what you need. */
+typedef struct hearsay_run_plan {
+    size_t size; /* sizeof(hearsay_run_plan), so that members can be added */
+    hearsay_run_options options;
+    int sealed; /* as hearsay_run_sealed() */
+
+    uint32_t at_once_percent;      /* in place of options.at_once */
+    uint32_t max_failures;         /* a rolling run goes on after so many */
+    uint32_t max_failures_percent; /* in place of that */
+    uint32_t pause_ms;             /* between the batches of a rolling run */
+    int wait_reboot;               /* a host is done when it has rebooted */
+    const char* wait_healthy;      /* and when this service is healthy there; NULL: none */
+    uint32_t wait_timeout_ms;      /* for both together; 0: 15 minutes */
+
+    hearsay_bytes input;            /* standard input; with script and words at most 1 MiB */
+    hearsay_bytes script;           /* runs in place of the first word, which only names it */
+    const char* directory;          /* NULL: the user's home */
+    const char* const* environment; /* "NAME=VALUE" */
+    size_t environment_count;
+
+    /* Live output, in pieces that need not be lines: called within hearsay_run_next(), and results
+     * then have no `output`. `stream` is 1 or 2, as the descriptor. It must not use the handle. */
+    void (*on_output)(void* context, const char* host, const char* label, int stream,
+                      const void* data, size_t size);
+    void* context;
+} hearsay_run_plan;
+
+/* hearsay_run() with a plan. If a run for later is rolling or waits, this returns only when it
+ * knows which hosts are offline: within 30 s. hearsay_warnings() has the words that select nobody.
+ */
+hearsay_code hearsay_run_planned(hearsay_client* handle, const char* const* words, size_t count,
+                                 const hearsay_run_plan* plan, char* run_id);
 
 /* ---- values ----------------------------------------------------------------------------- */
 

@@ -166,6 +166,20 @@ public:
                            const std::vector<std::string>& to, hearsay_run_options options = {}) {
         return run_with(hearsay_run_sealed, command, to, options);
     }
+    // See hearsay_run_planned(). This sets `plan.size`.
+    std::string run_planned(const std::vector<std::string>& command,
+                            const std::vector<std::string>& to, hearsay_run_plan plan) {
+        const std::vector<const char*> words = views_of(command);
+        const std::vector<const char*> hosts = views_of(to);
+        plan.size = sizeof plan;
+        if (!to.empty()) {
+            plan.options.to = hosts.data();
+            plan.options.to_count = hosts.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_run_planned(get(), words.data(), words.size(), &plan, id));
+        return id;
+    }
     void run_results(const std::string& id, const std::vector<std::string>& to = {}) {
         const std::vector<const char*> hosts = views_of(to);
         const hearsay_run_options options{hosts.data(), hosts.size(), 0, 0, 0};
@@ -184,6 +198,8 @@ public:
         check(code);
         return host;
     }
+    // Of that host, as JSON: see hearsay_run_details().
+    std::string run_details() const { return hearsay_run_details(handle_.get()); }
     void run_stop() { check(hearsay_run_stop(get())); }
 
     // What this host says to all: see hearsay_set().

@@ -72,7 +72,7 @@ class Run(RunCase):
         self.assertRegex(long, r"(?s)^beta: exit 0\n  1\n.*\[\d+ bytes left out\].*\n  200000\n$")
         for words, told in (([], "a command is needed"), (["df -h"], "-- sh -c 'df -h'"),
                             (["--later", "5min", "true"], "1h to 30d"), (["--results", "../x"], "not the id"),
-                            (["--later", "2h", "--at-once", "1", "true"], "excludes"),
+                            (["--later", "2h", "--results", "abcdef"], "excludes"),
                             (["--to", "a=b", "true"], "no host is meant"), (["echo", "x" * 70000], "64 KiB")):
             done = self.a.command("run", *words)
             self.assertIn(told, done.stderr)

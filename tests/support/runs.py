@@ -1,9 +1,13 @@
 """Hosts on loopback that accept `hearsay run`."""
 import getpass
+import json
 import re
+import signal
 import subprocess
 
+from support.bad_days import link
 from support.handlers import HandlersCase
+from support.harness import alive
 from support.waiting import eventually
 
 
@@ -51,3 +55,31 @@ class RunCase(HandlersCase):
     def hinted(self, errors, option):
         """Types what it has advised."""
         return self.a.command(*re.search(f"run {option} .*", errors)[0].split())
+
+    def switch_off(self, host, number=signal.SIGKILL):
+        self.services[host.name].stop()
+        host.stop(number)
+        eventually(lambda: host.name not in alive(self.a), f"{host.name} to be missed")
+
+    def switch_on(self, host):
+        """As after a boot: with a new boot id, and without the tag, which was not persistent."""
+        self.services[host.name].new_boot()
+        link(host.start(), self.a)
+        self.services[host.name].start()
+        eventually(lambda: host.name in alive(self.a), f"{host.name} to be met")
+
+    def states(self, *words):
+        """The exit code of `hearsay run --json WORDS`, and the status of each host, of which it printed one."""
+        done = self.a.command("run", "--json", *words)
+        results = [line for line in map(json.loads, done.stdout.splitlines()) if line["event"] == "result"]
+        self.assertEqual(len({line["host"] for line in results}), len(results), done.stdout)
+        return done.returncode, {line["label"]: line["status"] for line in results}
+
+    def last_run(self):
+        return self.a.call("runs")["runs"][0]["id"]
+
+    def recorded(self):
+        """The state of each host in the record of the last run."""
+        runs = self.a.call("runs")["runs"]
+        hosts = self.a.call("runs", run=runs[0]["id"])["runs"][0]["hosts"] if runs else []
+        return {host["label"]: host["state"] for host in hosts}

@@ -1,0 +1,64 @@
+#include "cli/run/input.h"
+
+#include <fcntl.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+
+#include "cli/shared/lines.h"
+#include "cli/shared/visit.h"
+#include "client/run_protocol.h"
+#include "os/file_descriptor.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string read_for_run(int fd, const std::string& name) {
+    std::string bytes;
+    std::array<char, 16384> buffer{};
+    while (bytes.size() <= kRunQuestionMax) {
+        const ssize_t size = read(fd, buffer.data(), buffer.size());
+        if (size == 0) return bytes;
+        if (size > 0)
+            bytes.append(buffer.data(), static_cast<std::size_t>(size));
+        else if (errno != EINTR)
+            throw Stop{kExitRefused, "cannot read " + name + ": " + std::strerror(errno)};
+    }
+    throw Stop{kExitRefused, name + " is larger than 1 MiB; `hearsay share` sends large files"};
+}
+
+// The first line decides, so that a script with a binary payload behind it stays as it is.
+bool is_saved_by_windows(std::string_view script) {
+    return script.starts_with("\xef\xbb\xbf") || script.starts_with("\xff\xfe") ||
+           script.starts_with("\xfe\xff") ||
+           (!script.starts_with("\177ELF") && script.substr(0, script.find('\n')).ends_with('\r'));
+}
+
+}  // namespace
+
+std::string read_run_input() { return read_for_run(STDIN_FILENO, "standard input"); }
+
+std::string read_run_script(const std::string& path) {
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        throw Stop{kExitRefused, "cannot read " + printable(path) + ": " + std::strerror(errno)};
+    const os::FileDescriptor file(fd);
+    std::string script = read_for_run(file.get(), printable(path));
+    if (is_saved_by_windows(script)) {
+        std::string saved = std::exchange(script, {});
+        for (const std::string& line : Lines(kRunQuestionMax).take(saved, true))
+            script.append(line).push_back('\n');
+    }
+    if (script.empty()) throw Stop{kExitRefused, printable(path) + " is empty"};
+    return script;
+}
+
+bool is_input_waiting() {
+    int size = 0;
+    return isatty(STDIN_FILENO) == 0 && ioctl(STDIN_FILENO, FIONREAD, &size) == 0 && size > 0;
+}
+
+}  // namespace hearsay::client

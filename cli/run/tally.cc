@@ -1,0 +1,168 @@
+#include "cli/run/tally.h"
+
+#include <algorithm>
+#include <cstring>
+#include <set>
+#include <sstream>
+
+#include "cli/run/live_output.h"
+#include "cli/shared/sending.h"
+
+namespace hearsay::client {
+namespace {
+
+// bench7 before bench12.
+bool is_before_by_name(const std::string& a, const std::string& b) {
+    return strverscmp(a.c_str(), b.c_str()) < 0;
+}
+
+std::vector<std::string> output_lines(const std::string& output) {
+    std::vector<std::string> lines;
+    std::istringstream text(output.substr(0, output.find_last_not_of("\r\n") + 1));
+    for (std::string line; std::getline(text, line);) append_shown_line(lines.emplace_back(), line);
+    return lines;
+}
+
+bool has_ended(const RunReport& report) {
+    return report.status == "ok" || report.status == "failed";
+}
+
+// What the line of a host on standard output leaves unsaid.
+std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped) {
+    std::vector<std::string> notes;
+    const std::string plain = "ended with " + std::to_string(report.exit_code);
+    if (has_ended(report) ? report.exit_code >= 0 && report.why.size() > plain.size()
+                          : !report.why.empty() && report.cause != "not_running")
+        notes.push_back(printable(report.why));
+    if (report.capped_timeout_s != 0)
+        notes.push_back("--timeout is capped at " + std::to_string(report.capped_timeout_s) +
+                        " s, the `timeout` of its [[run]] table");
+    if (dropped != 0) notes.push_back(std::to_string(dropped) + " bytes of output were lost");
+    return notes;
+}
+
+const char* fix_for_refusal(const std::string& cause) {
+    if (cause == "not_running") return "start it there: sudo systemctl start hearsay-handlers";
+    if (cause == "not_in_from")
+        return "give this host a role that `from` in their [[run]] table names, on a keeper: sudo "
+               "hearsay network role ROLE HOST";
+    if (cause == "no_run_table" || cause.empty())
+        return "a host allows it in /etc/hearsay/handlers.d/run.toml: man hearsay-handlers";
+    return nullptr;
+}
+
+}  // namespace
+
+void RunTally::note(const hearsay_run_host& host, const Json& details) {
+    RunReport report{host.status, host.why, host.exit_code, "", {host.output, host.output_size}};
+    report.cause = details.at("cause");
+    if (const Json& limit = details.at("capped_timeout"); !limit.is_null())
+        report.capped_timeout_s = limit;
+    hosts_[host.host] = {host.label, std::move(report), details.at("dropped")};
+}
+
+template <typename Predicate>
+std::vector<std::string> RunTally::labels_where(Predicate is_wanted) const {
+    std::vector<std::string> labels;
+    for (const auto& [id, host] : hosts_)
+        if (is_wanted(host.report)) labels.push_back(host.label);
+    std::ranges::sort(labels, is_before_by_name);
+    return labels;
+}
+
+std::vector<std::string> RunTally::with(std::initializer_list<std::string_view> statuses) const {
+    return labels_where(
+        [&](const RunReport& report) { return std::ranges::count(statuses, report.status) > 0; });
+}
+
+std::string RunTally::progress() const {
+    std::string text = std::to_string(with({"ok"}).size()) + " of " + std::to_string(size()) +
+                       " done, " + std::to_string(with({"failed"}).size()) + " failed, " +
+                       std::to_string(with({"running"}).size()) + " running";
+    for (const char* const status : {"rebooting", "checking"})
+        if (const std::size_t count = with({status}).size(); count > 0)
+            text += ", " + std::to_string(count) + " " + status;
+    return text;
+}
+
+std::string RunTally::text(const Painter& paint) const {
+    std::string outputs;
+    std::string failures;
+    for (const auto& [labels, report] : groups()) {
+        const std::string names =
+            all_of(labels) +
+            (labels.size() > 1 ? " (" + std::to_string(labels.size()) + " hosts)" : "");
+        const std::string head =
+            paint(report.status == "ok" ? Color::green : Color::red, names) + ": " +
+            (report.exit_code < 0 ? printable(report.why)
+                                  : "exit " + std::to_string(report.exit_code));
+        const std::vector<std::string> lines = output_lines(report.output);
+        if (report.status != "ok")
+            failures += head + (lines.empty() ? "" : ", \"" + lines.back() + "\"") + "\n";
+        if (report.status != "ok" && lines.size() < 2) continue;
+        outputs += head + "\n";
+        for (const std::string& line : lines) outputs += "  " + line + "\n";
+    }
+    const auto name = [&](const char* what, const std::vector<std::string>& labels) {
+        if (!labels.empty()) failures += paint(Color::yellow, what) + ": " + all_of(labels) + "\n";
+    };
+    const auto refused = [&](bool is_stopped) {
+        return labels_where([&](const RunReport& report) {
+            return report.status == "refused" && (report.cause == "not_running") == is_stopped;
+        });
+    };
+    name("goes on", with({"running"}));
+    name("ran it, not back yet", with({"rebooting"}));
+    name("ran it, not healthy yet", with({"checking"}));
+    name("went away, may have run it", with({"lost"}));
+    name("not run", with({"skipped", "waiting"}));
+    name("does not allow it", refused(false));
+    name("hearsay-handlers is not running", refused(true));
+    name("too old for it, upgrade hearsay", with({"too_old"}));
+    name("silent", with({"silent", "asked"}));
+    name("off", with({"off"}));
+    name("off, will run it", with({"later"}));
+    return outputs + failures;
+}
+
+std::string RunTally::notes() const {
+    std::map<std::string, std::vector<std::string>> labels_by_note;
+    std::set<std::string> fixes;
+    for (const auto& [id, host] : hosts_) {
+        for (const std::string& note : notes_on(host.report, host.dropped))
+            labels_by_note[note].push_back(host.label);
+        const char* const fix = fix_for_refusal(host.report.cause);
+        if (host.report.status == "refused" && fix != nullptr) fixes.insert(fix);
+    }
+    std::string text;
+    for (auto& [note, labels] : labels_by_note) {
+        std::ranges::sort(labels, is_before_by_name);
+        text += "hearsay: " + some_of(labels) + ": " + note + "\n";
+    }
+    for (const std::string& fix : fixes) text += "hearsay: " + fix + "\n";
+    return text;
+}
+
+std::vector<RunTally::Group> RunTally::groups() const {
+    std::vector<Group> all;
+    for (const auto& [id, host] : hosts_) {
+        const RunReport& report = host.report;
+        if (!has_ended(report)) continue;
+        auto same = std::ranges::find_if(all, [&](const Group& group) {
+            const RunReport& other = group.second;
+            return report.status == other.status && report.exit_code == other.exit_code &&
+                   (report.exit_code >= 0 || report.why == other.why) &&
+                   report.output == other.output;
+        });
+        if (same == all.end()) same = all.insert(same, Group{{}, report});
+        same->first.insert(std::ranges::upper_bound(same->first, host.label, is_before_by_name),
+                           host.label);
+    }
+    std::ranges::sort(all, [](const Group& a, const Group& b) {
+        return a.first.size() != b.first.size() ? a.first.size() > b.first.size()
+                                                : is_before_by_name(a.first[0], b.first[0]);
+    });
+    return all;
+}
+
+}  // namespace hearsay::client

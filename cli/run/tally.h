@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/shared/visit.h"
+#include "client/run_protocol.h"
+
+namespace hearsay::client {
+
+// What hosts have said of a run so far, and how that is shown.
+class RunTally {
+public:
+    // `details`: as of hearsay_run_details().
+    void note(const hearsay_run_host& host, const Json& details);
+
+    std::size_t size() const { return hosts_.size(); }
+    // Labels, in name order.
+    std::vector<std::string> with(std::initializer_list<std::string_view> statuses) const;
+    // Those that are not done yet: running, or awaited afterwards.
+    std::vector<std::string> going_on() const { return with({"running", "rebooting", "checking"}); }
+
+    std::string progress() const;
+    // What went wrong stands last, where it is seen.
+    std::string text(const Painter& paint) const;
+    // For standard error: reasons, limits that were met, and how to be allowed.
+    std::string notes() const;
+
+private:
+    struct Entry {
+        std::string label;
+        RunReport report;
+        std::uint64_t dropped = 0;
+    };
+    using Group = std::pair<std::vector<std::string>, RunReport>;
+
+    template <typename Predicate>
+    std::vector<std::string> labels_where(Predicate is_wanted) const;
+    // Of those where it has ended, the largest first.
+    std::vector<Group> groups() const;
+
+    std::map<std::string, Entry> hosts_;  // by key
+};
+
+}  // namespace hearsay::client

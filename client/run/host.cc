@@ -1,0 +1,65 @@
+#include "client/run/host.h"
+
+namespace hearsay::client::runs {
+namespace {
+
+RunReport with_cause(const char* status, const char* cause, std::string why) {
+    RunReport report{status, std::move(why)};
+    report.cause = cause;
+    return report;
+}
+
+// A record has these states only while the run's client is still waiting for the host.
+bool is_recovering(const RunReport& report) {
+    return report.status == "rebooting" || report.status == "checking";
+}
+
+bool may_have_started(const RunReport& report) {
+    return report.status == "running" || report.status == "lost";
+}
+
+RunReport state_queued(const Host& host) {
+    if (!host.is_cancelled) return {"later"};
+    if (!host.obeys_cancel)
+        return with_cause("later", "not_cancelled",
+                          "may be too old to skip an order that stands for other hosts; stop the "
+                          "run without --to");
+    if (host.lacks_order) return with_cause("skipped", "cancelled", "");
+    return with_cause("lost", "cancelled",
+                      "had the order when it went offline, and may have started it by then");
+}
+
+}  // namespace
+
+RunReport Host::state_unheard(RunReport seen) const {
+    if (reported) return state_heard(*reported);
+    if (recorded && (is_result(*recorded) || is_recovering(*recorded))) return *recorded;
+    if (seen.status == "skipped" && is_reinstalled)
+        return with_cause("skipped", "replaced",
+                          "was reinstalled, and the order has not passed to its new key");
+    if (seen.status == "skipped") return seen;
+    const bool is_away = seen.status == "off" || seen.status == "silent";
+    if (is_away && recorded && (recorded->status == "skipped" || recorded->status == "refused"))
+        return *recorded;
+    if (is_away && is_queued) return state_queued(*this);
+    if (recorded && may_have_started(*recorded)) {
+        RunReport lost = is_away ? *recorded : std::move(seen);
+        lost.status = "lost";
+        return lost;
+    }
+    return is_away && recorded && recorded->status == "off" ? *recorded : seen;
+}
+
+// Only the record knows whether the host came back afterwards, and it outlasts the host's report.
+RunReport Host::state_heard(RunReport said) const {
+    if (recorded && is_recovering(*recorded)) return *recorded;
+    if (!recorded || !is_result(*recorded)) return said;
+    if (recorded->status == said.status && said.cause != "forgotten") return said;
+    said.status = recorded->status;
+    said.why = recorded->why;
+    said.cause = recorded->cause;
+    said.exit_code = recorded->exit_code;
+    return said;
+}
+
+}  // namespace hearsay::client::runs

@@ -1,0 +1,140 @@
+#include "client/run/record.h"
+
+#include <algorithm>
+
+#include "client/handle.h"
+#include "client/run/json.h"
+
+namespace hearsay::client::runs {
+namespace {
+
+constexpr std::size_t kHostsInRequest = 256;
+constexpr std::size_t kStoredSizeMax = 1024;  // of a command or a selection, by the daemon
+constexpr std::size_t kWhySizeMax = 256;
+
+// A command may have any bytes, and a request only UTF-8.
+std::string storable(std::string_view text, std::size_t size_max) {
+    std::size_t size = std::min(text.size(), size_max);
+    while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
+    std::string kept(text.substr(0, size));
+    if (!is_utf8(kept))
+        std::ranges::replace_if(
+            kept, [](char byte) { return (byte & 0x80) != 0; }, '?');
+    return kept;
+}
+
+// A little more than the daemon stores, so that it knows when they were cut.
+std::string storable_list(const std::vector<std::string>& words) {
+    std::vector<std::string> kept;
+    std::size_t size = 0;
+    for (const std::string& word : words) {
+        if (size > kStoredSizeMax) break;
+        size += kept.emplace_back(storable(word, kStoredSizeMax + 4)).size() + 1;
+    }
+    return json_list_of(kept);
+}
+
+std::string state_members(const Host& host, bool is_staged) {
+    const RunReport& report = host.report;
+    // The daemon must not take such a host for one that the queued order will reach.
+    const bool is_rolled = is_staged && !host.is_queued && !host.is_over();
+    std::string members = R"("state":)" + json_of(report.status);
+    if (report.exit_code >= 0) members += R"(,"exit":)" + std::to_string(report.exit_code);
+    if (!report.why.empty()) members += R"(,"why":)" + json_of(storable(report.why, kWhySizeMax));
+    if (is_rolled || !report.cause.empty())
+        members += R"(,"cause":)" + json_of(is_rolled ? "rolling" : storable(report.cause, 24));
+    return members;
+}
+
+bool is_too_old_for_records(const Error& error) {
+    return error.name() == "unknown_op" || error.name() == "bad_request";
+}
+
+Host recorded_host(std::string_view entry) {
+    Host host{text_at(entry, "id"), text_at(entry, "label")};
+    const auto code = json_number(json_member(entry, "exit"));
+    host.recorded = {text_at(entry, "state"), text_at(entry, "why"),
+                     code && *code <= 255 ? static_cast<int>(*code) : -1};
+    host.recorded->cause = text_at(entry, "cause");
+    host.reported = RunReport::read(bytes_of_base64(text_at(entry, "report_base64")));
+    return host;
+}
+
+}  // namespace
+
+std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) try {
+    const std::string reply =
+        daemon.request(R"({"op":"runs","payloads":true,"run":)" + json_of(id) + "}");
+    const auto runs = list_at(reply, "runs");
+    if (runs.empty()) return std::nullopt;
+    Recorded run{text_at(runs[0], "id"),
+                 texts_at(runs[0], "to"),
+                 flag_at(runs[0], "sealed"),
+                 flag_at(runs[0], "active"),
+                 {}};
+    for (const std::string_view entry : list_at(runs[0], "hosts"))
+        run.hosts.emplace(text_at(entry, "id"), recorded_host(entry));
+    return run;
+} catch (const Error& error) {
+    if (error.name() != "no_such_run" && !is_too_old_for_records(error)) throw;
+    return std::nullopt;
+}
+
+bool RecordWriter::is_supported(Client& daemon) try {
+    daemon.request(R"({"op":"runs","brief":true})");
+    return true;
+} catch (const Error& error) {
+    if (!is_too_old_for_records(error)) throw;
+    return false;
+}
+
+void RecordWriter::drive(const Plan& plan) {
+    id_ = plan.order.id;
+    is_staged_ = plan.is_staged();
+    const std::vector<std::string>& words = plan.order.words;
+    opening_ = R"("to":)" + storable_list(plan.to) + R"(,"command":)" +
+               (plan.secrecy == Secrecy::sealed ? storable_list({words[0]}) + R"(,"sealed":true)"
+                                                : storable_list(words));
+}
+
+void RecordWriter::write(const Hosts& hosts, bool waits_for_disk) {
+    if (id_.empty()) return;
+    const auto is_driving = [&] {
+        return opening_.empty() || driving_connection_ == daemon_.get()->opened_at;
+    };
+    if (unwritten_.empty() && is_driving()) return;
+    if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
+    if (!is_driving()) {
+        send(opening_ + R"(,"wait":false)");
+        driving_connection_ = daemon_.get()->opened_at;
+        for (const auto& [id, host] : hosts) note(host);  // it may have crashed before writing
+    }
+    std::map<std::string, std::vector<const Host*>> by_state;
+    for (const std::string& id : unwritten_)
+        by_state[state_members(hosts.at(id), is_staged_)].push_back(&hosts.at(id));
+    std::size_t left = unwritten_.size();
+    for (const auto& [state, group] : by_state)
+        for (std::size_t first = 0; first < group.size(); first += kHostsInRequest) {
+            std::vector<std::string> keys;
+            std::vector<std::string> labels;
+            for (std::size_t i = first; i < std::min(group.size(), first + kHostsInRequest); ++i) {
+                keys.push_back(group[i]->id);
+                labels.push_back(group[i]->label);
+            }
+            left -= keys.size();
+            send(state + R"(,"hosts":)" + json_list_of(keys) + R"(,"labels":)" +
+                 json_list_of(labels) + (waits_for_disk && left == 0 ? "" : R"(,"wait":false)"));
+        }
+    unwritten_.clear();
+}
+
+void RecordWriter::release() {
+    if (!opening_.empty() && daemon_.fd() >= 0) send(R"("on":false)");
+    opening_.clear();
+}
+
+void RecordWriter::send(const std::string& members) {
+    daemon_.request(R"({"op":"run.record","run":)" + json_of(id_) + "," + members + "}");
+}
+
+}  // namespace hearsay::client::runs
