@@ -409,6 +409,7 @@ RunReport Orders::report_of_new(const std::string& id) {
     // While the command that is to reboot still runs, it may yet fail.
     if (is_message ? system_.holds_queue(Clock::now()) : system_.is_going_down(Clock::now()))
         return report_with_cause("new", "shutting_down");
+    if (system_.has_own_schedule()) return report_with_cause("new", "shutdown_scheduled");
     return is_queued ? report_with_cause("running", "queued") : RunReport{"new"};
 }
 

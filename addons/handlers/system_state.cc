@@ -93,8 +93,8 @@ bool SystemState::is_going_down(Clock::time_point now) {
 }
 
 bool SystemState::holds_queue(Clock::time_point now) {
-    return is_within(kQueuedRebootPatience, kQueuedScheduleMargin, now) ||
-           (own_schedule_ != 0 && own_schedule_ == schedule()) || is_stopping(now);
+    return is_within(kQueuedRebootPatience, kQueuedScheduleMargin, now) || has_own_schedule() ||
+           is_stopping(now);
 }
 
 void SystemState::note_end(bool asked_for_reboot, std::uint64_t schedule_before,

@@ -35,6 +35,8 @@ public:
 
     // Unix time of the scheduled shutdown in microseconds; 0: there is none.
     std::uint64_t schedule() const;
+    // One of our commands has made the present schedule.
+    bool has_own_schedule() const { return own_schedule_ != 0 && own_schedule_ == schedule(); }
     // A command has ended. `schedule_before`: as when it started. What it has asked for is
     // remembered for the rest of this boot, also by the next process.
     void note_end(bool asked_for_reboot, std::uint64_t schedule_before, Clock::time_point now);

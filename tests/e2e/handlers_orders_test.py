@@ -108,6 +108,15 @@ class Orders(OrdersCase):
         self.assertEqual(now["began_boot"], before["boot"])
         self.assertNotEqual(now["boot"], before["boot"])
 
+    def test_a_scheduled_reboot_holds_the_queue_and_can_be_cancelled(self):
+        file = self.service.write_system_file("run/systemd/shutdown/scheduled", "")
+        self.finish("start", "sh", "-c", f"echo USEC=$(($(date +%s) + 3600))000000 > {file}")
+        self.assertEqual(state_of(self.ask("look", new_id())), ("new", "shutdown_scheduled"))
+        queued = self.queue("true")
+        self.waits_because(self.service, "about to shut down")
+        self.assertEqual(self.finish("start", "rm", str(file))["status"], "ok")
+        self.assertEqual(self.kept_report(queued)["status"], "ok")
+
     def test_a_shutdown_starts_nothing_and_what_it_cuts_off_is_reported_as_that(self):
         # It exits with 0 when it is terminated, which must not pass for success.
         cut = self.queue("trap 'exit 0' TERM; echo half; echo cut >> $OUT; sleep 60 & wait")
