@@ -36,6 +36,14 @@ if(CPG_FOUND)
   target_link_libraries(hearsay_load PRIVATE PkgConfig::CPG)
 endif()
 
+# Debian has no Zenoh: -Dzenohc_ROOT=DIRECTORY says where it is.
+find_package(zenohc QUIET)
+if(zenohc_FOUND)
+  target_sources(hearsay_load PRIVATE peers/zenoh_link.cc)
+  target_compile_definitions(hearsay_load PRIVATE HEARSAY_LOAD_ZENOH)
+  target_link_libraries(hearsay_load PRIVATE zenohc::lib)
+endif()
+
 # One node's engine and verify pool, fed without sockets.
 file(GLOB RELAY_SOURCES CONFIGURE_DEPENDS relay/*.cc)
 add_executable(hearsay_relay ${RELAY_SOURCES})

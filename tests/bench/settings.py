@@ -18,6 +18,7 @@ class Setting:
     def __init__(self, name):
         nodes, _, mbit = name.partition("@")
         self.name, self.nodes, self.mbit = name, int(nodes), int(mbit or 0)
+        self.namespaces = []  # of the nodes, while they have cables
 
     @contextlib.contextmanager
     def cables(self, lab, namespace):
@@ -32,6 +33,7 @@ class Setting:
             lab.set_cable(f"n{number}", self.mbit)
             lab.plug(place, "clients", CLIENTS_BRIDGE, f"c-n{number}", f"10.82.0.{number + 1}/24")
             places.append((place, f"10.81.0.{number + 1}", f"10.82.0.{number + 1}"))
+        self.namespaces = [place for place, _, _ in places]
         yield places
         lab.clear_switch()
         for place, _, _ in places:

@@ -193,7 +193,7 @@ class Linters(InFolder):
         self.assertEqual(tidy("0123abc")[0], 1)
         for name, text, cause in (("tests/new_test.cc", "int* none() { return 0; }\n", "use-nullptr"),
                                   ("files/alone.h", "inline int* none() { return 0; }\n", "use-nullptr"),
-                                  ("web/second.cc", "\nint half(int n) { int z = 0; return n / z; }\n", "2:.*DivideZero"),
+                                  ("web/second.cc", "\nint f(int n) { int z = 0; return n / z; }\n", "2:.*DivideZero"),
                                   ("web/twin.cc", "int one() { int* none = 0; return !none; }\n", "1:.*use-nullptr"),
                                   ("web/broken.cc", '#include "missing.h"\n', "could not check")):
             self.write(name, text)

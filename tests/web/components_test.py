@@ -57,7 +57,8 @@ class Components(Viewed):
         self.assertEqual((a.command("check").returncode, a.command("doctor").returncode), (1, 1))
         for name in names:
             self.assertIn(f"hearsay-{name} is not running", a.command("status").stdout)
-            eventually(lambda n=name: f'hearsay_component_up{{component="{n}"}} 0' in web.get("/metrics")[1], "/metrics")
+            sample = f'hearsay_component_up{{component="{name}"}} 0'
+            eventually(lambda sample=sample: sample in web.get("/metrics")[1], sample)
         eventually(lambda: [each["code"] for each in web.state()["findings"]].count("component_down") == 3, "the page")
 
         services.send_signal(signal.SIGCONT)

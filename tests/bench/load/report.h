@@ -12,6 +12,7 @@ namespace hearsay::load {
 // there are none. `ratio_min` is the delivered part at the subscriber that got least.
 std::string report_of(const Options& options,
                       const std::vector<std::unique_ptr<Subscriber>>& subscribers,
-                      const std::vector<std::unique_ptr<Publisher>>& publishers);
+                      const std::vector<std::unique_ptr<Publisher>>& publishers,
+                      double cpu_seconds);
 
 }  // namespace hearsay::load

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <ctime>
 #include <functional>
 #include <stdexcept>
 
@@ -29,7 +30,9 @@ public:
 
     void warm_up();
     void measure();
-    std::string report() const { return report_of(options_, subscribers_, publishers_); }
+    std::string report(double cpu_seconds) const {
+        return report_of(options_, subscribers_, publishers_, cpu_seconds);
+    }
 
 private:
     void add(Client& client);
@@ -151,8 +154,9 @@ void Run::measure() {
 std::string run(const Options& options) {
     Run run(options);
     run.warm_up();
+    const std::clock_t before = std::clock();
     run.measure();
-    return run.report();
+    return run.report(static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC);
 }
 
 }  // namespace hearsay::load

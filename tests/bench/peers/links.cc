@@ -11,6 +11,9 @@ std::vector<std::string> systems() {
 #ifdef HEARSAY_LOAD_CPG
         "corosync",
 #endif
+#ifdef HEARSAY_LOAD_ZENOH
+        "zenoh",
+#endif
     };
 }
 
@@ -20,6 +23,9 @@ std::unique_ptr<Link> make_link(const Options& options, const std::string& endpo
 #endif
 #ifdef HEARSAY_LOAD_CPG
     if (options.system == "corosync") return make_cpg_link(endpoint);
+#endif
+#ifdef HEARSAY_LOAD_ZENOH
+    if (options.system == "zenoh") return make_zenoh_link(endpoint);
 #endif
     return make_stream_link(options, endpoint);
 }

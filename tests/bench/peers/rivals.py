@@ -12,11 +12,11 @@ from nats_mesh import NatsMesh
 RIVALS = [NatsMesh, Mosquitto, CycloneDds, Corosync]
 
 
-def present(namespace):
+def present(namespace, rivals=RIVALS):
     """Those that can run here; says of each other one why not."""
     wanted = os.environ.get("HEARSAY_BENCH_SYSTEMS")
     found = []
-    for rival in RIVALS:
+    for rival in rivals:
         if wanted is not None and rival.name not in wanted.split(","):
             continue
         obstacle = rival.obstacle(namespace)

@@ -1,0 +1,28 @@
+"""Zenoh in peer mode, for comparison: its peers live in hearsay_load itself, as a TCP mesh on loopback."""
+from load import speaks
+
+
+class Zenoh:
+    name = label = "zenoh"
+    package = "libzenohc"
+
+    def __init__(self, lab, namespace, nodes, places=None):
+        self.nodes = nodes
+
+    @staticmethod
+    def obstacle(namespace):
+        if not namespace:
+            return "it needs a network namespace for its ports"
+        return None if speaks("zenoh") else "hearsay_load was built without libzenohc (docs/PERFORMANCE.md, Method)"
+
+    def start(self):
+        pass
+
+    def endpoints(self):
+        return range(self.nodes)
+
+    def pids(self):
+        return []
+
+    def close(self):
+        pass
