@@ -1,0 +1,85 @@
+"""What goes to a command beside its words, and its output as it comes."""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import unittest
+
+from support.runs import RunCase
+from support.waiting import PATIENCE
+
+
+class Streams(RunCase):
+    def with_input(self, stdin, *words):
+        return subprocess.run(self.a.command_line("run", "--to", "kind=web", *words), stdin=stdin,
+                              capture_output=True, text=True, timeout=PATIENCE, check=False)
+
+    def pipe_of(self, data):
+        ours, theirs = os.pipe()
+        self.addCleanup(os.close, ours)
+        os.write(theirs, data)
+        os.close(theirs)
+        return ours
+
+    def test_input_script_directory_and_variables_arrive_and_unsent_input_is_left_alone(self):
+        self.hosts("beta")
+        waiting = self.pipe_of(b"new\n")
+        done = self.with_input(waiting, "cat")
+        self.assertEqual((done.stdout, done.stderr.count("--stdin")), ("beta: exit 0\n", 1))
+        done = self.with_input(waiting, "--stdin", "cat")
+        self.assertEqual((done.stdout, done.stderr), ("beta: exit 0\n  new\n", ""))
+
+        script = pathlib.Path(self.folder) / "my script.sh"
+        text = '#!/bin/sh\necho "$1|$PWD|$A|$B"\ncat\n'
+        windows = text.replace("\n", "\r\n")
+        for saved, later in ((text.encode(), ["--later", "1h"]), (windows.encode("utf-8-sig"), []),
+                             (windows.encode("utf-16"), [])):
+            script.write_bytes(saved)
+            done = self.with_input(self.pipe_of(b"in\n"), *later, "--script", str(script), "--stdin", "--chdir", "/usr",
+                                   "--env", "A=x=$y", "--env", "B=[a,b]", "--", "--to me")
+            self.assertEqual(done.stdout, "beta: exit 0\n  --to me|/usr|x=$y|[a,b]\n  in\n")
+
+        script.write_bytes(bytes(70_000))
+        with open("/dev/zero", "rb") as endless:
+            for words, told in ((["--stdin", "cat"], "larger than 1 MiB"), (["--script", "/none"], "No such file"),
+                                (["--script", str(script), "--later", "1h"], "64 KiB"), (["--env", "A", "true"], "NAME=VALUE"),
+                                (["--env", "HEARSAY_USER=root", "true"], "HEARSAY_*")):
+                done = self.with_input(endless, *words)
+                self.assertEqual((done.stdout, done.returncode != 0), ("", True))
+                self.assertIn(told, done.stderr)
+
+    def test_live_lines_come_before_the_end_with_errors_apart_and_none_is_left_out(self):
+        self.hosts("beta", "gamma")
+        run = self.begin("--live", *self.script("printf 'fir'; echo oops >&2; printf 'st\\033\\n'; gate; printf last"))
+        self.assertEqual(sorted(run.stdout.readline() for _ in range(2)), ["beta: first\\x1b\n", "gamma: first\\x1b\n"])
+        self.open_gate()
+        shown, errors = run.communicate(timeout=PATIENCE)
+        self.assertEqual((run.returncode, sorted(shown.splitlines())), (0, ["beta: last", "gamma: last"]))
+        self.assertEqual(sorted(errors.splitlines()), ["beta, gamma (2 hosts): exit 0", "beta: oops", "gamma: oops"])
+
+        shown = self.a.command("run", "--live", "--to", "beta", "seq", "300000").stdout  # twice the target's buffer
+        self.assertTrue(shown == "".join(f"beta: {number}\n" for number in range(1, 300_001)), len(shown))
+        lines = self.a.command("run", "--live", "--json", "--later", "1h", "--to", "beta", "printf", "a\\n\\377").stdout
+        text, raw, result, _ = map(json.loads, lines.splitlines())
+        self.assertEqual((text["line"], text["stream"], raw["line_base64"], result["status"]), ("a", "stdout", "/w==", "ok"))
+
+    def test_a_signal_ends_a_live_run_whose_output_never_pauses(self):
+        self.hosts("beta")
+        run = self.begin("--live", "--timeout", "30s", "yes", "y" * 1000)
+        run.stdout.readline()
+        run.send_signal(signal.SIGTERM)
+        errors = run.communicate(timeout=PATIENCE)[1]
+        self.assertIn("goes on: beta", errors)
+        self.assertEqual(self.hinted(errors, "--stop").returncode, 0)
+
+    def test_a_capped_timeout_and_the_true_size_are_told(self):
+        self.hosts("beta")
+        done = self.on_web("--timeout", "2h", "--json", "head", "-c", "1000000", "/dev/zero")
+        result = json.loads(done.stdout.splitlines()[0])
+        self.assertEqual((done.returncode, result["size"], result["capped_timeout"]), (0, 1_000_000, 3600))
+        self.assertIn("beta: --timeout is capped at 3600 s", done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
