@@ -162,6 +162,7 @@ void write_link(JsonWriter& json, const gossip::LinkSnapshot& link, const Labels
     json.key("chunks_queued").number(link.chunks_queued);
     json.key("packets_in_flight").number(link.packets_in_flight);
     json.key("slow").flag(link.is_slow);
+    if (link.is_behind_nat) json.key("behind_nat").flag(true);
     json.end_object();
 }
 

@@ -349,6 +349,7 @@ Snapshot Engine::snapshot(Now now) const {
         if (parts.core.config.flood.leaf && link.can_be_hub())
             result.delivery.hubs.push_back(link.id());
         LinkSnapshot snapshot = link.snapshot(now.monotonic);
+        snapshot.is_behind_nat = parts.overlay.is_behind_nat(link);
         if (const Member* member = parts.membership.find(link.id()))
             snapshot.name = member->presence().name;
         result.links.push_back(std::move(snapshot));

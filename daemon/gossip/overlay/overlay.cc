@@ -527,7 +527,10 @@ bool Overlay::is_dependent(const Link& link) const {
     const auto turned = turned_away_.find(link.id());
     if (turned != turned_away_.end() && turned->second.last - turned->second.first >= kFullTime / 2)
         return true;
-    // NAT: it comes from an address that it does not know as its own.
+    return is_behind_nat(link);
+}
+
+bool Overlay::is_behind_nat(const Link& link) const {
     const Member* const member = membership_.find(link.id());
     if (member == nullptr || link.at().is_link_local() || link.at().is_loopback()) return false;
     const std::vector<Endpoint>& own = member->presence().addresses;

@@ -95,6 +95,8 @@ public:
     void note_full(const crypto::NodeId& id, Instant now);
     // Rule 1 holds. A node that has just started knows nobody but may remember a thousand.
     bool is_small() const;
+    // The neighbour comes from an address that it does not know as its own.
+    bool is_behind_nat(const Link& link) const;
     // A living leaf is not dialled, but by leaves that have no hub and only each other.
     bool is_spared_leaf(const Member& member) const;
     // Before a link is opened: a full table lets one go.

@@ -52,10 +52,6 @@ inline constexpr Refusal kKeptShareFull{
     "kept_share_full",
     "this host has its share of messages that live for more than an hour, 1024 or 8 MiB: give a "
     "shorter lifetime, or see `hearsay kept` and `hearsay withdraw`"};
-inline constexpr Refusal kTooManyWithdrawals{
-    "kept_share_full",
-    "this host has withdrawn too many messages whose lifetime is not over, and a host of version "
-    "0.1.0 cannot take more: upgrade or ban that host, or give shorter lifetimes"};
 inline constexpr Refusal kKeptFull{
     "kept_full",
     "all room for messages that live for more than an hour is taken: give a shorter lifetime, or "

@@ -63,6 +63,7 @@ struct LinkSnapshot {
     std::size_t chunks_queued = 0;
     std::size_t packets_in_flight = 0;
     bool is_slow = false;
+    bool is_behind_nat = false;  // the other host does not know `at` as its own
 };
 
 struct CandidateSnapshot {
