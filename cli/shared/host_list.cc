@@ -98,11 +98,17 @@ std::vector<std::string> read_host_list(const std::string& path) {
     std::array<char, 4096> buffer{};
     while (true) {
         const ssize_t size = ::read(file.get(), buffer.data(), buffer.size());
-        if (size == 0) return parse_host_list(bytes, path);
+        if (size == 0) break;
         if (size < 0 && errno != EINTR) throw refusal(std::strerror(errno));
         if (size > 0) bytes.append(buffer.data(), static_cast<std::size_t>(size));
         if (bytes.size() > kHostListSizeMax) throw refusal("it is larger than 1 MiB");
     }
+    // Standard input is used up. Whoever reads a payload from it must fail, not send an empty one.
+    if (path == "-" || path == "/dev/stdin") {
+        const os::FileDescriptor unreadable(::open("/dev/null", O_WRONLY | O_CLOEXEC));
+        if (dup2(unreadable.get(), STDIN_FILENO) < 0) throw refusal(std::strerror(errno));
+    }
+    return parse_host_list(bytes, path);
 }
 
 }  // namespace hearsay::client

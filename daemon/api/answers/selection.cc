@@ -38,6 +38,7 @@ public:
         for (const std::string& word : words.to) add(word);
         for (const std::string& word : words.where) narrow(word, true);
         for (const std::string& word : words.except) narrow(word, false);
+        if (!words.except.empty()) drop_unknown_hosts();
         if (!unknown_.empty())
             return refused({"no_such_member",
                             "no host and no role is called " + unmatched_text(unknown_) +
@@ -251,6 +252,18 @@ private:
             else
                 for (const Host* host : matches) hosts->erase(host);
         }
+    }
+
+    // Of a host that has only been seen to leave, nobody can say that an exception misses it.
+    void drop_unknown_hosts() {
+        std::vector<std::string> keys;
+        std::erase_if(chosen_, [&](const Host* host) {
+            if (host->member.name.empty()) keys.push_back(crypto::short_text(host->member.id));
+            return host->member.name.empty();
+        });
+        if (!keys.empty())
+            selection_.warnings.push_back("left out, as name and tags are not known here: " +
+                                          unmatched_text(keys));
     }
 
     // ---- the result

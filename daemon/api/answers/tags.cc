@@ -55,6 +55,11 @@ std::optional<ApiError> set_tags(Tags& tags, const std::vector<std::string>& set
 std::optional<ApiError> persist_tags(Tags& persistent, Tags configured,
                                      const std::vector<std::string>& set) {
     if (auto error = set_tags(persistent, set)) return error;
+    // To persist what the configuration says ends the override.
+    std::erase_if(persistent, [&](const config::Tag& tag) {
+        return std::ranges::count(configured, tag) > 0 &&
+               std::ranges::count(set, tag.key + "=" + tag.value) > 0;
+    });
     std::vector<std::string> all;
     for (const config::Tag& tag : persistent) all.push_back(tag.key + "=" + tag.value);
     return set_tags(configured, all);
