@@ -37,6 +37,21 @@ def require_no_problem(host):
     assert not problem, problem
 
 
+def test_members_shows_ipv4_before_link_local(lab):
+    """Also if the link uses the link-local address, as here, where IPv4 comes up later."""
+    lab.add_bridge("br46")
+    places = [lab.add_namespace(name) for name in ("both-a", "both-b")]
+    for number, place in enumerate(places, 1):
+        lab.plug(place, "eth0", "br46", f"p-both{number}", f"fe80::46:{number}/64")
+    a, b = start(lab, *places)
+    require_link("without IPv4", a, b)
+    run("ip", "-n", places[1], "address", "add", "10.46.0.2/24", "dev", "eth0")
+    eventually(lambda: "10.46.0.2:" in a.command("members").stdout, "members to show the IPv4 address")
+    assert a.ask(op="links")["links"][0]["address"].startswith("[fe80:")
+    assert a.ask(op="members")["members"][1]["addresses"][-1].startswith("[fe80:")
+    stop(lab)
+
+
 def test_ipv6_only(lab):
     """Link-local addresses, which every interface has, are enough; they name it."""
     lab.add_bridge("br6")
@@ -127,7 +142,7 @@ def test_carrier_before_running(lab):
 
 
 TESTS = (test_carrier_before_running, test_ipv6_only, test_many_interfaces, test_late_interface,
-         test_one_address_twice)
+         test_one_address_twice, test_members_shows_ipv4_before_link_local)
 
 
 def test():

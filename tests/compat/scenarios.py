@@ -17,6 +17,7 @@ from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
 from sealed import sealed
+from selection import selection
 from services_and_duties import services_and_duties
 from shared_files import shared_files
 from support import harness
@@ -128,4 +129,5 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed]
+             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed,
+             selection]
