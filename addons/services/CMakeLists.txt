@@ -13,7 +13,7 @@ target_compile_options(hearsay-services PRIVATE -O1)
 target_link_libraries(hearsay-services PRIVATE hearsay_services hearsay_process PkgConfig::CURL)
 
 # In C: the module is loaded into every program of a host, and brings nothing but itself.
-add_library(hearsay_names STATIC names/table.c)
+add_library(hearsay_names STATIC names/order.c names/table.c)
 set_target_properties(hearsay_names PROPERTIES C_VISIBILITY_PRESET hidden DISABLE_PRECOMPILE_HEADERS ON)
 target_compile_definitions(hearsay_names PUBLIC _GNU_SOURCE)
 target_link_libraries(hearsay_names PUBLIC hearsay_base)

@@ -5,11 +5,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <list>
 
 #include "addons/services/dns/answer.h"
 #include "config/text/endpoint.h"
+#include "os/clock.h"
+#include "os/file_descriptor.h"
 #include "os/listen.h"
 #include "os/service_log.h"
 
@@ -18,6 +21,8 @@ namespace {
 
 constexpr std::size_t kQuerySizeMax = 1500;  // a name has 255 bytes; the rest is for EDNS
 constexpr std::size_t kCallersMax = 128;     // by TCP; the oldest makes way
+// "On the order of seconds" (RFC 7766, 6.2.3).
+constexpr Duration kIdleMax = std::chrono::seconds(5);
 
 // For as long as the process lives.
 int open_dns_socket(const Endpoint& at, int type) {
@@ -44,44 +49,67 @@ void answer_datagram(int fd, const std::string& names_file) {
     if (!reply.empty()) sendmsg(fd, &message, 0);
 }
 
-// A connection: messages with two bytes of size before each (RFC 1035, 4.2.2).
+// A connection: messages with two bytes of size before each (RFC 1035, 4.2.2). It holds at most one
+// reply, and reads nothing while that waits.
 class Caller {
 public:
     explicit Caller(int fd) : fd_(fd) {}
-    ~Caller() { close(fd_); }
-    Caller(const Caller&) = delete;
-    Caller& operator=(const Caller&) = delete;
 
-    int fd() const { return fd_; }
+    pollfd poll_entry() const {
+        return {fd_.get(), static_cast<short>(output_.empty() ? POLLIN : POLLOUT), 0};
+    }
+    Instant idle_at() const { return idle_at_; }
 
-    // False: it has ended, talks no DNS, or does not read its replies.
+    // False: it has ended, or talks no DNS.
     bool serve(const std::string& names_file) {
-        char bytes[kQuerySizeMax];
-        const ssize_t received = recv(fd_, bytes, sizeof bytes, 0);
-        if (received <= 0) return received < 0 && errno == EAGAIN;
-        input_.append(bytes, static_cast<std::size_t>(received));
-        while (input_.size() >= 2) {
+        if (!(output_.empty() ? receive() : flush())) return false;
+        while (output_.empty() && input_.size() >= 2) {
             const std::size_t size =
                 static_cast<std::uint8_t>(input_[0]) * 256U + static_cast<std::uint8_t>(input_[1]);
             if (input_.size() < 2 + size) return size <= kQuerySizeMax;
-            if (!send_reply(answer_query(input_.substr(2, size), Transport::tcp, names_file)))
-                return false;
+            const std::string reply =
+                answer_query(input_.substr(2, size), Transport::tcp, names_file);
+            if (reply.empty()) return false;
             input_.erase(0, 2 + size);
+            // Only a whole query counts as activity (RFC 7766, 6.2.3).
+            idle_at_ = os::monotonic_now() + kIdleMax;
+            output_ = {static_cast<char>(reply.size() >> 8), static_cast<char>(reply.size())};
+            output_ += reply;
+            if (!flush()) return false;
         }
         return true;
     }
 
 private:
-    bool send_reply(const std::string& reply) const {
-        std::string bytes{static_cast<char>(reply.size() >> 8), static_cast<char>(reply.size())};
-        bytes += reply;
-        return !reply.empty() &&
-               send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
+    bool receive() {
+        char bytes[kQuerySizeMax];
+        const ssize_t received = recv(fd_.get(), bytes, sizeof bytes, 0);
+        if (received <= 0) return received < 0 && errno == EAGAIN;
+        input_.append(bytes, static_cast<std::size_t>(received));
+        return true;
     }
 
-    int fd_;
+    bool flush() {
+        const ssize_t sent = send(fd_.get(), output_.data(), output_.size(), MSG_NOSIGNAL);
+        if (sent < 0) return errno == EAGAIN;
+        output_.erase(0, static_cast<std::size_t>(sent));
+        return true;
+    }
+
+    os::FileDescriptor fd_;
     std::string input_;
+    std::string output_;
+    Instant idle_at_ = os::monotonic_now() + kIdleMax;
 };
+
+// For poll().
+int ms_until_one_is_idle(const std::list<Caller>& callers) {
+    if (callers.empty()) return -1;
+    const Duration left =
+        std::ranges::min_element(callers, {}, &Caller::idle_at)->idle_at() - os::monotonic_now();
+    return static_cast<int>(
+        std::chrono::ceil<std::chrono::milliseconds>(std::max(left, Duration{})).count());
+}
 
 void accept_caller(int listening, std::list<Caller>& callers) {
     const int fd = accept4(listening, nullptr, nullptr, SOCK_NONBLOCK);
@@ -100,11 +128,12 @@ void serve_dns(const std::vector<Endpoint>& addresses, const std::string& names_
     }
     for (std::list<Caller> callers;;) {
         std::vector<pollfd> entries = listening;
-        for (const Caller& caller : callers) entries.push_back({caller.fd(), POLLIN, 0});
-        poll(entries.data(), entries.size(), -1);
+        for (const Caller& caller : callers) entries.push_back(caller.poll_entry());
+        poll(entries.data(), entries.size(), ms_until_one_is_idle(callers));
         auto caller = callers.begin();
         for (std::size_t i = listening.size(); i < entries.size(); ++i) {
-            const bool stays = entries[i].revents == 0 || caller->serve(names_file);
+            const bool stays = (entries[i].revents == 0 || caller->serve(names_file)) &&
+                               os::monotonic_now() < caller->idle_at();
             caller = stays ? std::next(caller) : callers.erase(caller);
         }
         for (std::size_t i = 0; i < listening.size(); i += 2) {

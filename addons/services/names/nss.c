@@ -6,6 +6,7 @@
 #include <stdalign.h>
 #include <string.h>
 
+#include "addons/services/names/order.h"
 #include "addons/services/names/table.h"
 
 NSS_DECLARE_MODULE_FUNCTIONS(hearsay)
@@ -16,8 +17,14 @@ static enum nss_status find(const char* name, int family, struct NamedPlaces* pl
     if (places->count > 0) return NSS_STATUS_SUCCESS;
     *error = ENOENT;
     *host_error = result == kNameFound ? NO_DATA : HOST_NOT_FOUND;
-    return result == kNameFound || result == kNameUnknown ? NSS_STATUS_NOTFOUND
-                                                          : NSS_STATUS_UNAVAIL;
+    // Only NOTFOUND ends the search. With this, getaddrinfo() still returns EAI_AGAIN.
+    if (result == kNamesMissing) *host_error = TRY_AGAIN;
+    return result == kNameForeign ? NSS_STATUS_UNAVAIL : NSS_STATUS_NOTFOUND;
+}
+
+// Called once the whole list is known to fit: a retry for more room would favour short lists.
+static void spread_load(struct NamedPlaces* places) {
+    if (!places->is_for_all) choose_first_host(places, random_seed(), rank_in_getaddrinfo);
 }
 
 // Puts the name at the start of the buffer, and returns aligned room behind it. NULL: too small.
@@ -44,6 +51,7 @@ enum nss_status _nss_hearsay_gethostbyname4_r(const char* name, struct gaih_addr
     struct gaih_addrtuple* const tuples =
         room_behind(name, buffer, size, places.count * sizeof *tuples);
     if (tuples == NULL) return ask_for_more_room(error, host_error);
+    spread_load(&places);
     for (size_t i = 0; i < places.count; ++i) {
         tuples[i] = (struct gaih_addrtuple){.name = buffer, .family = places.at[i].family};
         memcpy(tuples[i].addr, places.at[i].address, sizeof tuples[i].addr);
@@ -68,6 +76,7 @@ enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, stru
     const size_t list_size = (places.count + 1) * sizeof(char*);
     char** const list = room_behind(name, buffer, size, list_size + places.count * each);
     if (list == NULL) return ask_for_more_room(error, host_error);
+    spread_load(&places);  // getaddrinfo() calls this for a single family
     for (size_t i = 0; i < places.count; ++i)
         list[i] = memcpy((char*)list + list_size + i * each, places.at[i].address, each);
     list[places.count] = NULL;
