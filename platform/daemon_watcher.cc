@@ -3,7 +3,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "base/installation.h"
 #include "client/json_scan.h"
@@ -17,10 +16,6 @@ constexpr Span kConnectPause{kReconnectMs};
 constexpr Span kPingPause = 250ms;
 constexpr Span kRefreshPause = 10s;  // for what no event tells, as this host's own addresses
 constexpr Span kOrderPause = 2s;
-// A daemon learns members and values from its first neighbour in a fraction of this.
-constexpr Span kYouth = 2s;
-// One that has none may have missed a beacon, of which one comes every five seconds.
-constexpr Span kYouthAlone = 6s;
 constexpr Span kCalm = 1s;
 constexpr int kRollCallSeconds = 5;  // by then a host that is dead has failed
 constexpr int kRollCallsMax = 3;     // one that lives and never answers must not stop all duties
@@ -137,9 +132,6 @@ void DaemonWatcher::handle_members(std::string_view reply) {
         return disconnect({HEARSAY_CLOSED, "hearsayd is leaving"});
     if (!epoch_) {
         epoch_ = number_at(self, "epoch");
-        const std::string age(client::json_member(self, "age"));
-        joined_at_ =
-            now_ - Span(static_cast<std::int64_t>(std::strtod(age.c_str(), nullptr) * 1000));
     } else if (epoch_ != number_at(self, "epoch")) {
         return disconnect({HEARSAY_CLOSED, "this host has joined a network anew"});
     } else if (!had_link && state_.has_link()) {
@@ -155,9 +147,7 @@ client::Error DaemonWatcher::trouble() const {
     return {failure_.code, failure_.text.c_str(), ""};
 }
 
-bool DaemonWatcher::is_young() const {
-    return !epoch_ || now_ - joined_at_ < (state_.has_link() ? kYouth : kYouthAlone);
-}
+bool DaemonWatcher::is_young() const { return !epoch_ || state_.is_young(now_); }
 
 bool DaemonWatcher::is_steady() const {
     const bool is_in_touch = state_.has_link() || !state_.has_other(HostState::alive);

@@ -99,7 +99,6 @@ private:
     Moment connect_at_;
     Moment refresh_at_;
     Moment heard_at_;
-    Moment joined_at_;
     Moment disturbed_at_;
     Span stall_{};
 

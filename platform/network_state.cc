@@ -1,6 +1,7 @@
 #include "platform/network_state.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "client/json_scan.h"
 #include "config/text/glob.h"
@@ -9,6 +10,11 @@
 
 namespace hearsay::platform {
 namespace {
+
+// A daemon learns members and values from its first neighbour in a fraction of this.
+constexpr Span kYouth = 2s;
+// One that has none may have missed a beacon, of which one comes every five seconds.
+constexpr Span kYouthAlone = 6s;
 
 // A state of a later version is neither known to be alive nor known to be gone.
 HostState host_state_of(const std::string& name) {
@@ -42,10 +48,15 @@ void NetworkState::take_members(std::string_view reply) {
     hosts_.clear();
     self_.clear();
     has_link_ = false;
+    const Moment now = moment_now();
     for (const std::string_view member : list_at(reply, "members")) {
         const std::string id = text_at(member, "id");
         hosts_[id] = {text_at(member, "short"), text_at(member, "name"), text_at(member, "label"),
                       host_state_of(text_at(member, "state")), texts_at(member, "addresses")};
+        hosts_[id].epoch = number_at(member, "epoch");
+        const std::string age(client::json_member(member, "age"));
+        hosts_[id].since =
+            now - Span(static_cast<std::int64_t>(std::strtod(age.c_str(), nullptr) * 1000));
         if (flag_at(member, "self")) self_ = id;
         if (flag_at(member, "linked")) has_link_ = true;
     }
@@ -89,6 +100,14 @@ bool NetworkState::has_other(HostState state) const {
     return std::ranges::any_of(hosts_, [&](const auto& each) {
         return each.first != self_ && each.second.state == state;
     });
+}
+
+bool NetworkState::is_young(Moment now) const {
+    return now - host(self_).since < (has_link_ ? kYouth : kYouthAlone);
+}
+
+bool NetworkState::may_lack_values_of(const Host& other, Moment now) const {
+    return is_young(now) || (other.state == HostState::alive && now - other.since < kYouth);
 }
 
 const std::vector<std::string>* NetworkState::roles_of(const std::string& id) const {

@@ -8,6 +8,7 @@
 
 #include "client/hearsay.hpp"
 #include "config/text/host_selector.h"
+#include "platform/clock.h"
 
 namespace hearsay::platform {
 
@@ -19,6 +20,8 @@ struct Host {
     std::string label;
     HostState state = HostState::alive;
     std::vector<std::string> addresses;
+    std::int64_t epoch = 0;  // grows with each start of its daemon
+    Moment since = {};       // of its state; for this host, when it started or joined
 
     bool is_gone() const { return state == HostState::failed || state == HostState::left; }
 };
@@ -54,6 +57,10 @@ public:
     const std::map<std::string, Host>& hosts() const { return hosts_; }
     bool has_link() const { return has_link_; }
     bool has_other(HostState state) const;
+    // The daemon is still finding the hosts that were there before it.
+    bool is_young(Moment now) const;
+    // Likewise, or that host has just arrived, and its values may follow.
+    bool may_lack_values_of(const Host& other, Moment now) const;
 
     // Null: unknown, as for a host that the daemon has yet to meet. An outsider has no roles.
     const std::vector<std::string>* roles_of(const std::string& id) const;

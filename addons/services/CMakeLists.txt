@@ -2,7 +2,8 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
 
 # What the command and the page need of it too.
-add_library(hearsay_services STATIC view/offers.cc)
+add_library(hearsay_services STATIC view/addresses.cc view/name_lines.cc view/offers.cc view/targets.cc)
+hearsay_unite(hearsay_services)
 target_compile_options(hearsay_services PRIVATE -O1)
 target_link_libraries(hearsay_services PUBLIC hearsay_platform)
 

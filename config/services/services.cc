@@ -20,11 +20,13 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 7> kServiceKeys{"name",    "port", "check",  "interval",
-                                                       "timeout", "user", "address"};
+constexpr std::array<std::string_view, 10> kServiceKeys{
+    "name", "port",    "check",    "interval", "timeout",
+    "user", "address", "protocol", "headers",  "credentials"};
 constexpr std::ptrdiff_t kDotsInServiceMax = 4096;  // as in load.cc: the library nests by them
 constexpr const char* kNameRule =
     "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
+constexpr const char* kNotUtf8 = "has letters that are not UTF-8; save the file as UTF-8";
 constexpr const char* kCheckForms =
     "expected \"http://localhost:8080/health\", \"tcp://localhost:5432\" or a command as a list, "
     "[\"/usr/bin/pg_isready\", \"-q\"]";
@@ -36,12 +38,13 @@ std::string take_url(std::string_view text, Service& service) {
     const std::string scheme = mark == text.npos ? "tcp" : small_letters(text.substr(0, mark));
     const std::string_view rest = mark == text.npos ? text : text.substr(mark + 3);
     const bool is_http = scheme == "http" || scheme == "https";
-    const std::string place =
-        small_letters(is_http ? rest.substr(0, rest.find_first_of("/?")) : rest);
+    std::string place = small_letters(is_http ? rest.substr(0, rest.find_first_of("/?")) : rest);
+    if (is_http) place.erase(0, place.rfind('@') + 1);  // user:password@
     const bool lacks_port = !is_http && (place.find(':') == place.npos || place.ends_with(']'));
     if ((!is_http && scheme != "tcp") || lacks_port || !parse_host_port(place)) return kCheckForms;
     if (place.substr(0, place.find(':')) != "localhost" && !parse_endpoint(place, 1))
-        return "a check looks at this host: write localhost, or one of its addresses";
+        return "a check looks at this host: write localhost, or one of its addresses; for a "
+               "virtual host, add headers = { Host = \"NAME\" }";
     if (rest.find(' ') != rest.npos) return "an address has no blanks; write %20";
     service.check_url = scheme + "://" + std::string(rest);
     return "";
@@ -55,14 +58,55 @@ std::string take_check(const Value& value, Service& service) {
     const auto is_foreign = [](const Value& each) {
         return each.text.find(kForeign) != std::string::npos;
     };
-    if (is_foreign(value) || std::ranges::any_of(value.items, is_foreign))
-        return "has letters that are not UTF-8; save the file as UTF-8";
+    if (is_foreign(value) || std::ranges::any_of(value.items, is_foreign)) return kNotUtf8;
     if (is_plain_text(value)) return take_url(trimmed(value.text), service);
     if (value.type != ValueType::list || value.items.empty() ||
         !std::ranges::all_of(value.items, is_plain_text))
         return kCheckForms;
     for (const Value& word : value.items) service.check_command.push_back(word.text);
     return "";
+}
+
+bool has_control_byte(std::string_view text) {
+    return std::ranges::any_of(text, [](unsigned char each) { return each < ' ' || each == 127; });
+}
+
+// A table, or a list of lines as curl takes them. A name is a token (RFC 9110, 5.6.2).
+std::string take_headers(const Value& value, Service& service) {
+    constexpr const char* kForm = "expected one line each, as { Host = \"shop.example.org\" }";
+    if (value.type != ValueType::table && value.type != ValueType::list) return kForm;
+    for (const Value& item : value.items) {
+        const std::string line =
+            value.type == ValueType::table ? item.name + ":" + item.text : item.text;
+        const std::size_t end = small_letters(line).find_first_not_of(
+            "abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~");
+        if (!is_plain_text(item) || end == 0 || end == line.npos || line[end] != ':') return kForm;
+        const std::string_view content = trimmed(std::string_view(line).substr(end + 1));
+        if (content.empty() || has_control_byte(content)) return kForm;
+        if (content.find(kForeign) != content.npos) return kNotUtf8;
+        service.headers.push_back(line.substr(0, end) + ": " + std::string(content));
+    }
+    return "";
+}
+
+std::string take_credentials(const Value& value, Service& service) {
+    if (!is_plain_text(value) || value.text.find(':') == std::string::npos ||
+        has_control_byte(value.text))
+        return "expected \"user:password\"; for a token, headers = { Authorization = \"Bearer "
+               "...\" }";
+    if (value.text.find(kForeign) != std::string::npos) return kNotUtf8;
+    service.credentials = value.text;
+    return "";
+}
+
+std::string take_protocol(const Value& value, Service& service) {
+    constexpr const char* kForm = "expected \"tcp\", \"udp\" or [\"tcp\", \"udp\"]";
+    for (const Value& item : value.type == ValueType::list ? value.items : std::vector{value}) {
+        const std::string word = small_letters(trimmed(item.text));
+        if (word != "tcp" && word != "udp") return kForm;
+        (word == "tcp" ? service.has_tcp : service.has_udp) = true;
+    }
+    return service.has_tcp || service.has_udp ? "" : kForm;
 }
 
 std::string take_port(const Value& value, Service& service) {
@@ -97,6 +141,9 @@ std::string take_service_key(std::string_view key, const Value& value, Service& 
     if (key == "interval") return take_time(value, service.interval);
     if (key == "timeout") return take_time(value, service.timeout);
     if (key == "address") return take_address(value, service);
+    if (key == "protocol") return take_protocol(value, service);
+    if (key == "headers") return take_headers(value, service);
+    if (key == "credentials") return take_credentials(value, service);
     if (key == "name") {
         service.name = small_letters(trimmed(value.text));
         return is_service_name(service.name) ? "" : kNameRule;
@@ -105,18 +152,17 @@ std::string take_service_key(std::string_view key, const Value& value, Service& 
         service.user = value.text;
         return is_plain_text(value) ? "" : "expected a string, found " + describe(value);
     }
-    return "unknown key; the file has name, port, check, interval, timeout, user, address, and no "
-           "[section]" +
+    return "unknown key; the file has name, port, check, interval, timeout, user, address, "
+           "protocol, headers, credentials, and no [section]" +
            did_you_mean(key, kServiceKeys);
 }
 
 // What is left out.
 std::string complete_service(const std::string& file, Service& service) {
     if (service.port == 0) return "port is missing: where the service listens, as port = 8080";
-    if (service.check_url.empty() && service.check_command.empty())
-        service.check_url =
-            "tcp://" + to_text(HostPort{service.address.empty() ? "localhost" : service.address,
-                                        service.port});
+    if ((!service.headers.empty() || !service.credentials.empty()) &&
+        !service.check_url.starts_with("http"))
+        return "headers and credentials need an HTTP check, as check = \"http://localhost:8080/\"";
     const std::string base = file.substr(file.rfind('/') + 1);
     if (service.name.empty()) service.name = small_letters(base.substr(0, base.rfind('.')));
     if (is_service_name(service.name)) return "";
@@ -132,11 +178,26 @@ std::string why_unusable(const FileText& file) {
            "chmod o-w " + file.name + "`";
 }
 
+bool has_secret(const Service& service) {
+    const std::string_view url = service.check_url;
+    const auto is_secret = [](const std::string& header) {
+        return small_letters(header).starts_with("authorization:");
+    };
+    return !service.credentials.empty() || std::ranges::any_of(service.headers, is_secret) ||
+           url.find('@') < url.find_first_of("/?", url.find("://") + 3);
+}
+
 ServiceFile read_service(const FileText& file, std::set<std::string>& told) {
     const std::string why = why_unusable(file);
     if (!why.empty()) return {file.name, {}, {{file.name, 0, 0, "", why}}};
     ServiceFile result = read_service_text(file.text, file.name);
     add_writer_doubts(file.name, told, result.doubts);
+    struct stat about {};
+    if (has_secret(result.service) && stat(file.name.c_str(), &about) == 0 &&
+        (about.st_mode & S_IROTH) != 0)
+        result.doubts.push_back({file.name, 0, 0, "",
+                                 "has credentials, and everybody may read it: `" + hint::sudo() +
+                                     "chmod o-r " + file.name + "`"});
     return result;
 }
 

@@ -18,13 +18,20 @@ struct Service {
     std::string name;
     std::uint16_t port = 0;
     std::string address;  // empty: those of the host
-    // One of the two. The address begins with http://, https:// or tcp://.
+    // Neither: whatever listens on the port.
+    bool has_tcp = false;
+    bool has_udp = false;
+    // At most one of the two. The address begins with http://, https:// or tcp://.
     std::string check_url;
     std::vector<std::string> check_command;
+    // For an HTTP check. They may be secrets: no message shows them.
+    std::vector<std::string> headers;  // "Name: value"
+    std::string credentials;           // "user:password"
     std::string user;  // empty: nobody
     Duration interval = std::chrono::seconds(5);
     Duration timeout = std::chrono::seconds(3);
 
+    bool has_default_check() const { return check_url.empty() && check_command.empty(); }
     bool operator==(const Service&) const = default;
 };
 

@@ -86,7 +86,11 @@ class Checks(Served):
                  "c": ("prot = 80", 'did you mean "port"'), "d": ("[service]\nport = 80", "no .section"),
                  "e": ('check = "pg_isready -q"', "a command as a list"), "f": ("interval = 5", '"5s"'),
                  "g": ('check = "http://web1.invalid/"', "write localhost"), "h_h": ("port = 80", "web-shop"),
-                 "j": ('name = "i"\nport = 80', "is taken by"), "k": ('address = "0.0.0.0"', "leave the line out")}
+                 "j": ('name = "i"\nport = 80', "is taken by"), "k": ('address = "0.0.0.0"', "leave the line out"),
+                 "l": ('protocol = "sctp"', '"udp"'), "m": ('credentials = "token"', "user:password"),
+                 "n": ('headers = ["A: b\\r\\nC: d"]', "one line each"),
+                 "o": ('port = 80\nheaders = { Host = "a" }', "need an HTTP check"),
+                 "p": ('check = "http://localhost@web1.invalid/"', "write localhost")}
         many = {f"z{number:03}": "port = 80" for number in range(200)}
         code, said = self.check_files({"i": "port = 80", **many, **{name: text for name, (text, _) in cases.items()}})
         self.assertEqual(code, 1)

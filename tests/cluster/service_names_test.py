@@ -131,8 +131,8 @@ class Names(Served):
         (etc / "systemd/resolved.conf").write_text("[Resolve]\nFallbackDNS=\n" + resolved_conf.format(a.address))
         libraries = next(UNPACKED.glob("usr/lib/*/systemd"), "") if RESOLVED.startswith(str(UNPACKED)) else ""
         a.start("env", f"LD_LIBRARY_PATH={libraries}", f"PATH={os.environ['PATH']}:{UNPACKED}/usr/bin",
-                "unshare", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", WITH_RESOLVED, etc, RESOLVED,
-                self.resolved_recipe(a))
+                "unshare", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", WITH_RESOLVED, etc,
+                RESOLVED, self.resolved_recipe(a))
         until(lambda: "the recipe has run" in a.said(), "the recipe")
         self.assert_nothing_is_cached(a, "127.0.0.53")
         self.assertEqual(dig(a, "+short", "other.test", at="127.0.0.53", port=53), "10.81.0.66\n")

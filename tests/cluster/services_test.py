@@ -2,6 +2,7 @@
 """A name leads to the hosts that are well, whatever befalls hosts and daemons."""
 import json
 import signal
+import threading
 import time
 
 from support.serving import Served, lines_of, main, until
@@ -50,6 +51,43 @@ class Services(Served):
         a.host.start()
         b.offer("later")
         until(lambda: self.assertEqual(a.leads("web"), {b.address}) or a.leads("later"), "news come again")
+
+    def test_the_only_instance_keeps_its_name_while_any_program_restarts(self):
+        machines = a, b = self.lan(2)
+        gate = self.lab.folder / "gate"
+        gate.touch()
+        b.offer("web", check=["sh", "-c", f"until [ -e {gate} ]; do sleep 0.1; done"])
+        checkers = {machine: machine.serve() for machine in machines}
+        for machine in machines:
+            machine.wait_for("web", b)
+        gaps, is_over = set(), threading.Event()
+
+        def look_for_gaps():
+            while not is_over.wait(0.01):
+                gaps.update(machine.name for machine in machines if machine.leads("web") != {b.address})
+
+        def wait_for_reason(why):
+            until(lambda: [offer["why"] for offer in a.listed("services") if offer["service"] == "web"] == [why], why)
+        threading.Thread(target=look_for_gaps).start()
+        self.addCleanup(is_over.set)
+        b.host.stop()
+        wait_for_reason("its host has left")
+        b.host.start()
+        wait_for_reason("")
+        gate.unlink()
+        checkers[b].kill()
+        wait_for_reason("hearsay-services does not run there")
+        checkers[a].kill()
+        for machine in machines:
+            checkers[machine].wait(30)
+            machine.serve()
+        wait_for_reason("not checked yet")
+        b.offer("later")
+        for machine in machines:
+            machine.wait_for("later", b)
+        gate.touch()
+        wait_for_reason("")
+        self.assertEqual(gaps, set())
 
     def test_a_rule_ends_a_false_claim_and_refuses_the_next(self):
         a, b = self.lan(2)

@@ -3,6 +3,7 @@
 
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
+#include "addons/services/view/targets.h"
 #include "base/insist.h"
 #include "client/json_scan.h"
 #include "config/text/escape.h"
@@ -45,7 +46,9 @@ void check_offers(const NetworkState& picture) {
     }
     // hearsay-web parses these, so one bad record must not cost the page.
     INSIST(nlohmann::json::accept(services_json(picture)));
-    INSIST(nlohmann::json::accept(targets_json(offers, "")));
+    TargetList targets;
+    targets.update(picture, std::nullopt, moment_now());
+    INSIST(nlohmann::json::accept(targets.json("")));
     INSIST(nlohmann::json::accept(duties_json(picture)));
 }
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Services and duties on the page, and as targets of Prometheus."""
 import json
+import os
 import pathlib
 import subprocess
 import unittest
+from unittest import mock
 
 from support.browser import Browser
 from support.prometheus import Prometheus
@@ -11,6 +13,13 @@ from support.viewed import Viewed
 from support.waiting import eventually
 
 MARKUP = "<img src=x onerror=\"document.title='taken'\">"
+
+
+def targets_at(web):
+    """Whether each is well, by service; None while the list is unknown."""
+    status, text, _ = web.get("/services")
+    return None if status == 503 else {
+        one["labels"]["__meta_hearsay_service"]: one["labels"]["__meta_hearsay_well"] for one in json.loads(text)}
 
 
 class Services(Viewed):
@@ -22,7 +31,7 @@ class Services(Viewed):
         web = self.web(a)
         self.offer(b, "metrics", port=web.port)
         self.offer(b, "other", port=web.port, why="ill")
-        eventually(lambda: len(json.loads(web.get("/services")[1])) == 2, "both as targets")
+        eventually(lambda: len(targets_at(web) or []) == 2, "both as targets")
         self.assertEqual([one["labels"]["__meta_hearsay_well"] for one in json.loads(web.get("/services/other")[1])],
                          ["false"])
         prometheus = Prometheus(pathlib.Path(self.folder), [], http_sd_configs=[{"url": web.url + "services/metrics"}],
@@ -31,6 +40,28 @@ class Services(Viewed):
         eventually(lambda: prometheus.query('up{host="beta"} == 1'), "a scrape", 90)
         a.stop()
         eventually(lambda: web.get("/services")[0] == 503, "no empty list without a daemon")
+
+    def test_a_host_that_shuts_down_stays_a_target_until_it_is_forgotten(self):
+        a, b = self.network_of("alpha", "beta")
+        self.enterContext(mock.patch.dict(os.environ, STATE_DIRECTORY=str(a.folder)))
+        web = self.web(a)
+        self.offer(b, "node", port=9100)
+        eventually(lambda: targets_at(web) == {"node": "true"}, "the target")
+        b.stop()
+        eventually(lambda: targets_at(web) != {"node": "true"}, "the news")
+        self.assertEqual(targets_at(web), {"node": "false"})
+        web.stop()
+        a.stop()
+        a.start()
+        web = self.web(a)
+        self.assertEqual(targets_at(web), {"node": "false"})
+        with mock.patch.dict(os.environ, STATE_DIRECTORY=""):
+            without_state = self.web(a)
+        self.assertIsNone(targets_at(without_state), "a daemon that has met nobody knows no targets")
+        eventually(lambda: a.call("status")["self"]["uptime"] > 7, "the daemon to stop waiting for neighbours")
+        self.assertEqual((targets_at(web), targets_at(without_state)), ({"node": "false"}, None))
+        self.assertEqual(a.command("forget", "beta").returncode, 0)
+        eventually(lambda: targets_at(web) == {}, "the target to go")
 
     def test_the_page_lists_them(self):
         a, b = self.network_of("alpha", "beta")

@@ -8,6 +8,7 @@
 #include "base/installation.h"
 #include "os/service_log.h"
 #include "os/service_main.h"
+#include "os/signals.h"
 
 namespace hearsay::services {
 namespace {
@@ -39,24 +40,48 @@ std::string state_folder(const Places& places) {
     return places.state.value_or(places.services ? "" : Installation::current().services_state());
 }
 
-// Any signal may end it: the daemon takes back what it held, and probes end with it.
-[[noreturn]] void serve(const Places& places) {
+std::vector<HealthReport::Problem> problems_of(const NamesFile& names, const Offering& offering) {
+    std::vector<HealthReport::Problem> problems = offering.problems();
+    if (!names.problem().empty())
+        problems.insert(problems.begin(),
+                        {"names", names.problem() + ", so service names are out of date here"});
+    return problems;
+}
+
+// Any signal may end it: the daemon takes back what it held, and probes end with it. On SIGTERM and
+// SIGINT it returns, so that the health does not count a crash.
+void serve(const Places& places, HealthReport& health) {
     const Installation& own = Installation::current();
+    os::Signals signals({SIGTERM}, {SIGINT});
     DaemonWatcher lookout(places.socket.value_or(""), {kServiceKeys});
     NamesFile names(places.names.value_or(own.names_file()), lookout);
     Offering offering(places.services.value_or(own.services_folder()), state_folder(places),
                       lookout);
-    for (std::string told;;) {
+    for (std::string told; !signals.take();) {
         alarm(kTurnSecondsMax);
         lookout.advance();
         tell_trouble(lookout, told);
         names.advance();
         offering.advance();
-        std::vector<pollfd> descriptors{{lookout.fd(), POLLIN, 0}};
+        health.set_problems(problems_of(names, offering));
+        health.advance();
+        std::vector<pollfd> descriptors{{lookout.fd(), POLLIN, 0}, {signals.fd(), POLLIN, 0}};
         offering.add_descriptors(descriptors);
         const Span wait =
             std::clamp(offering.next_deadline() - moment_now(), Span{}, DaemonWatcher::kTick);
         poll(descriptors.data(), descriptors.size(), static_cast<int>(wait.count()));
+    }
+}
+
+void serve_and_report(const Places& places) {
+    HealthReport health(places.socket.value_or(""), "services");
+    try {
+        serve(places, health);
+    } catch (const NamesFile::InUse&) {
+        throw;  // the health is that of the process that runs
+    } catch (const std::exception& error) {
+        health.fail(error.what());
+        throw;
     }
 }
 
@@ -66,7 +91,7 @@ int start(int count, char** words) {
         os::text_option("services", places.services), os::text_option("state", places.state),
         os::text_option("names", places.names), os::text_option("socket", places.socket)};
     return os::service_main({"hearsay-services", kUsage, options}, count, words,
-                            [&] { serve(places); });
+                            [&] { serve_and_report(places); });
 }
 
 }  // namespace

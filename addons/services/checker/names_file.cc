@@ -7,29 +7,15 @@
 
 #include <cerrno>
 #include <cstring>
+#include <fstream>
+#include <sstream>
 
 #include "addons/services/names/table.h"
-#include "addons/services/view/offers.h"
-#include "config/text/endpoint.h"
 #include "config/text/hint.h"
 #include "os/atomic_file.h"
 #include "os/service_log.h"
 
 namespace hearsay::services {
-namespace {
-
-std::string lines_for(const NetworkState& picture) {
-    std::string lines;
-    for (const Offer& offer : offers_in(picture)) {
-        if (!offer.why_not.empty()) continue;
-        for (const Endpoint& at : offer.addresses)
-            lines += offer.service + " " + offer.host.short_key + " " + config::address_text(at) +
-                     " " + std::to_string(at.port) + "\n";
-    }
-    return lines;
-}
-
-}  // namespace
 
 NamesFile::NamesFile(std::string path, DaemonWatcher& lookout)
     : path_(std::move(path)), lookout_(lookout) {
@@ -39,25 +25,43 @@ NamesFile::NamesFile(std::string path, DaemonWatcher& lookout)
     if (lock_ < 0)
         throw std::runtime_error("cannot write " + path_ + ": " + std::strerror(errno) +
                                  "; run it as root or with --user, or give another --names");
-    if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
+    if (flock(lock_, LOCK_EX | LOCK_NB) == 0) {
+        restore();
+        return;
+    }
     close(lock_);
-    throw std::runtime_error("it runs already: `" + config::hint::status("hearsay-services") + "`");
+    throw InUse("it runs already: `" + config::hint::status("hearsay-services") + "`");
 }
 
 NamesFile::~NamesFile() { close(lock_); }
 
+void NamesFile::restore() {
+    std::ifstream file(path_);
+    std::string head;
+    std::int64_t good_until = 0;
+    if (!(file >> head >> good_until) || head + " " != HEARSAY_NAMES_HEAD ||
+        good_until < moment_now().time_since_epoch() / 1s)
+        return;
+    std::ostringstream lines;
+    lines << file.rdbuf();
+    table_.restore(lines.str());
+}
+
 void NamesFile::advance() {
     if (!lookout_.is_answering() || lookout_.is_young()) return;
     const Moment now = moment_now();
-    if (lookout_.take_changed()) {
-        std::string lines = lines_for(lookout_.state());
+    if (lookout_.take_changed() || table_.has_grace()) {
+        std::string lines = table_.update(lookout_.state(), now);
         if (lines != lines_) renew_at_ = now;
         lines_ = std::move(lines);
     }
     if (now < renew_at_) return;
-    renew_at_ = now + kRenewPause;
-    if (const std::error_code error = write(now))
-        os::log_warning("cannot write " + path_ + ": " + error.message());
+    const std::error_code error = write(now);
+    renew_at_ = now + (error ? kRetryPause : kRenewPause);
+    if (error)
+        os::log_new_warning(problem_, "cannot write " + path_ + ": " + error.message());
+    else
+        problem_.clear();
 }
 
 std::error_code NamesFile::write(Moment now) const {

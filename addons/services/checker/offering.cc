@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "addons/services/checker/record.h"
 #include "addons/services/view/offers.h"
 #include "base/installation.h"
 #include "config/file_writers.h"
@@ -45,10 +46,12 @@ void Offering::advance() {
         folder_.save();
         read_at_ = now + kFolderPause;
     }
+    const Host& self = lookout_.state().host(lookout_.state().self());
     for (auto& [key, check] : checks_) {
+        if (lookout_.is_answering()) check.set_host_addresses(self.addresses);
         const std::int64_t before = check.since_ms();
         check.advance(moment_now());
-        if (check.since_ms() != before) lookout_.leave(key, value_for(check));
+        if (check.since_ms() != before) lookout_.leave(key, value_for(key, check));
     }
     if (now < tell_at_ || !lookout_.is_answering()) return;
     tell();
@@ -68,11 +71,9 @@ void Offering::update_checks() {
     for (const auto& [key, check] : before) os::log_info(check.service().name + ": withdrawn");
 }
 
-std::string Offering::value_for(const Check& check) const {
-    Fields fields = Fields().number("port", check.service().port);
-    if (!check.service().address.empty()) fields.text("address", check.service().address);
-    if (!check.why_not().empty()) fields.text("why", check.why_not());
-    return fields.number("since", check.since_ms()).text("run", run_).object();
+std::string Offering::value_for(const std::string& key, const Check& check) const {
+    const NetworkState& picture = lookout_.state();
+    return record_of(check, run_, picture.said_by(picture.self(), key));
 }
 
 void Offering::tell() {
@@ -88,7 +89,7 @@ void Offering::tell() {
         problem = folder_.problems()[0].file + " has a mistake; there: `" + config::hint::sudo() +
                   "hearsay config check`";
     for (const auto& [key, check] : checks_) {
-        lookout_.leave(key, value_for(check));
+        lookout_.leave(key, value_for(key, check));
         if (const std::string refusal = lookout_.refusal(key); !refusal.empty())
             problem = "cannot offer " + check.service().name + ": " + refusal;
     }
@@ -98,9 +99,27 @@ void Offering::tell() {
             lookout_.unset(kCheckerKey);
         return;
     }
-    lookout_.hold(
-        kCheckerKey,
-        Fields().text("run", run_).text("problem", problem.substr(0, kProblemMax)).object());
+    Fields checker = Fields().text("run", run_).number("epoch", picture.host(picture.self()).epoch);
+    lookout_.hold(kCheckerKey, checker.text("problem", problem.substr(0, kProblemMax)).object());
+}
+
+// Every local user can read these, so they quote no file.
+std::vector<HealthReport::Problem> Offering::problems() const {
+    std::vector<HealthReport::Problem> problems;
+    for (const config::Problem& problem : folder_.problems()) {
+        HealthReport::Problem broken{"config", problem.file + " has a mistake: `" +
+                                                   config::hint::sudo() + "hearsay config check`"};
+        if (problems.empty() || problems.back() != broken) problems.push_back(std::move(broken));
+    }
+    for (const auto& [key, check] : checks_) {
+        const std::string& name = check.service().name;
+        if (const std::string refusal = lookout_.refusal(key); !refusal.empty())
+            problems.push_back({"refused", ("cannot offer " + name).append(": ").append(refusal)});
+        else if (check.since_ms() != 0 && !check.why_not().empty())
+            problems.push_back({"unhealthy", "the service " + name + " is unhealthy (" +
+                                                 check.why_not() + "): `hearsay services`"});
+    }
+    return problems;
 }
 
 void Offering::add_descriptors(std::vector<pollfd>& descriptors) const {

@@ -3,6 +3,7 @@
 #include "addons/services/checker/check.h"
 #include "platform/config_folder.h"
 #include "platform/daemon_watcher.h"
+#include "platform/health_report.h"
 
 namespace hearsay::services {
 
@@ -18,11 +19,13 @@ public:
     void advance();
     void add_descriptors(std::vector<pollfd>& descriptors) const;
     Moment next_deadline() const;
+    // Broken files, refused records and failing checks.
+    std::vector<HealthReport::Problem> problems() const;
 
 private:
     void update_checks();
     void tell();
-    std::string value_for(const Check& check) const;
+    std::string value_for(const std::string& key, const Check& check) const;
 
     ConfigFolder folder_;
     DaemonWatcher& lookout_;

@@ -1,49 +1,73 @@
 #include "addons/services/checker/probe.h"
 
 #include <curl/curl.h>
-#include <ifaddrs.h>
-#include <netinet/in.h>
+#include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <cstdio>
+
+#include "addons/services/checker/listeners.h"
+#include "config/text/typed.h"
+#include "os/socket_address.h"
+#include "platform/clock.h"
 
 namespace hearsay::services {
 namespace {
+
+constexpr const char* kNothingListens = "nothing listens where its check looks";
+constexpr const char* kForeignAddress = "its check names an address that this host does not have";
 
 int fail(const std::string& why) {
     dprintf(STDERR_FILENO, "%s\n", why.c_str());
     return 1;
 }
 
-std::string_view bytes_of(const sockaddr* at) {
-    if (at != nullptr && at->sa_family == AF_INET)
-        return {reinterpret_cast<const char*>(at) + offsetof(sockaddr_in, sin_addr), 4};
-    if (at != nullptr && at->sa_family == AF_INET6)
-        return {reinterpret_cast<const char*>(at) + offsetof(sockaddr_in6, sin6_addr), 16};
-    return {};
-}
-
-bool is_of_this_host(const sockaddr* at) {
-    if (at->sa_family == AF_INET && bytes_of(at)[0] == IN_LOOPBACKNET) return true;
-    ifaddrs* first = nullptr;
-    if (getifaddrs(&first) != 0) return false;
-    const ifaddrs* own = first;
-    while (own != nullptr && bytes_of(own->ifa_addr) != bytes_of(at)) own = own->ifa_next;
-    const bool is_found = own != nullptr;
-    freeifaddrs(first);
-    return is_found;
-}
-
 // A file that was copied from another host would else say how that one is.
 curl_socket_t open_if_local(void* has_tried, curlsocktype, curl_sockaddr* at) {
-    if (!is_of_this_host(&at->addr)) return CURL_SOCKET_BAD;
+    if (!is_of_this_host(os::endpoint_of(&at->addr))) return CURL_SOCKET_BAD;
     *static_cast<bool*>(has_tried) = true;
     return socket(at->family, at->socktype, at->protocol);
 }
 
-std::size_t refuse_body(char*, std::size_t, std::size_t, void*) { return 0; }
+// It is read to its end: a server that hangs within it fails, and none sees a broken pipe.
+std::size_t discard_body(char*, std::size_t size, std::size_t count, void*) { return size * count; }
 
-int probe_url(const std::string& url) {
+std::string part_of(CURLU* url, CURLUPart part) {
+    char* text = nullptr;
+    curl_url_get(url, part, &text, 0);
+    return text == nullptr ? "" : text;
+}
+
+// TLS names its host by the URL (SNI), so the name goes there, and the connection stays where it
+// is.
+void use_virtual_host(CURL* curl, const std::string& url, const std::string& host) {
+    CURLU* const parts = curl_url();
+    if (curl_url_set(parts, CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return;
+    const std::string place = "::" + part_of(parts, CURLUPART_HOST) + ":";
+    const std::string name = host.substr(0, host.find(':'));
+    if (curl_url_set(parts, CURLUPART_HOST, name.c_str(), 0) != CURLUE_OK) return;
+    curl_easy_setopt(curl, CURLOPT_URL, part_of(parts, CURLUPART_URL).c_str());
+    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, curl_slist_append(nullptr, place.c_str()));
+}
+
+// What is allocated here ends with the process.
+void add_headers(CURL* curl, const config::Service& service) {
+    constexpr std::string_view kHost = "host: ";
+    curl_slist* headers = nullptr;
+    for (const std::string& header : service.headers) {
+        headers = curl_slist_append(headers, header.c_str());
+        if (config::small_letters(header).starts_with(kHost))
+            use_virtual_host(curl, service.check_url, header.substr(kHost.size()));
+    }
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    if (!service.credentials.empty())
+        curl_easy_setopt(curl, CURLOPT_USERPWD, service.credentials.c_str());
+}
+
+int probe_url(const config::Service& service) {
+    const std::string& url = service.check_url;
     const bool is_tcp = url.starts_with("tcp");
     bool has_tried = false;
     CURL* const curl = curl_easy_init();  // ends with the process
@@ -53,26 +77,70 @@ int probe_url(const std::string& url) {
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "hearsay-services");
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_if_local);
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &has_tried);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, refuse_body);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
+    add_headers(curl, service);
     // No certificate is made out to localhost, and the connection does not leave this host.
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     const CURLcode result = curl_easy_perform(curl);
-    if (result == CURLE_COULDNT_CONNECT)
-        return fail(has_tried ? "nothing listens where its check looks"
-                              : "its check names an address that this host does not have");
-    if (result != CURLE_OK && result != CURLE_WRITE_ERROR) return fail(curl_easy_strerror(result));
+    if (result == CURLE_COULDNT_CONNECT) return fail(has_tried ? kNothingListens : kForeignAddress);
     long status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    if (is_tcp || (status >= 200 && status < 400)) return 0;
-    return fail("HTTP status " + std::to_string(status));
+    if (status >= 400) return fail("HTTP status " + std::to_string(status));
+    if (result != CURLE_OK) return fail(curl_easy_strerror(result));
+    return is_tcp || status >= 200 ? 0 : fail("HTTP status " + std::to_string(status));
+}
+
+// The socket ends with the process. -1: it has failed already.
+int begin_connection(const Endpoint& at) {
+    const int family = at.is_ipv4() ? AF_INET : AF_INET6;
+    const os::SocketAddress address(at, family);
+    const int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    if (fd < 0) return -1;
+    return connect(fd, address.get(), address.size) == 0 || errno == EINPROGRESS ? fd : -1;
+}
+
+// All at once. When one has accepted, the others get `patience`: a firewall that drops one family
+// must not fail the other.
+int probe_addresses(const Addresses& targets, platform::Span patience) {
+    if (!targets.empty() && std::ranges::none_of(targets, is_of_this_host))
+        return fail(kForeignAddress);
+    std::vector<pollfd> pending;
+    pending.reserve(targets.size());
+    for (const Endpoint& at : targets)
+        pending.push_back({is_of_this_host(at) ? begin_connection(at) : -1, POLLOUT, 0});
+    const platform::Moment until = platform::moment_now() + patience;
+    std::string results(targets.size(), '-');
+    bool has_accepted = false;
+    while (std::ranges::any_of(pending, [](const pollfd& each) { return each.fd >= 0; })) {
+        const auto left = std::max(until - platform::moment_now(), platform::Span{}).count();
+        if (poll(pending.data(), pending.size(), has_accepted ? static_cast<int>(left) : -1) == 0)
+            break;
+        for (std::size_t i = 0; i < pending.size(); ++i) {
+            if (pending[i].revents == 0) continue;
+            int error = 0;
+            socklen_t size = sizeof error;
+            if (getsockopt(pending[i].fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0) {
+                results[i] = kAccepted;
+                has_accepted = true;
+            }
+            close(std::exchange(pending[i].fd, -1));
+        }
+    }
+    if (!has_accepted) return fail(kNothingListens);
+    dprintf(STDOUT_FILENO, "%s\n", results.c_str());
+    return 0;
 }
 
 }  // namespace
 
-os::ChildOptions probe_of(const config::Service& service, int output) {
+os::ChildOptions probe_of(const config::Service& service, const Addresses& targets, int output) {
     os::ChildOptions probe{os::Scope::session, service.check_command};
-    if (probe.words.empty()) probe.function = [url = service.check_url] { return probe_url(url); };
+    const auto patience = std::chrono::ceil<platform::Span>(service.timeout / 2);
+    if (service.has_default_check())
+        probe.function = [targets, patience] { return probe_addresses(targets, patience); };
+    else if (probe.words.empty())
+        probe.function = [service] { return probe_url(service); };
     probe.user = service.user.empty() && geteuid() == 0 ? "nobody" : service.user;
     probe.environment = {{"HEARSAY_SERVICE", service.name},
                          {"HEARSAY_PORT", std::to_string(service.port)}};

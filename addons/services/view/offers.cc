@@ -3,35 +3,62 @@
 #include <algorithm>
 
 #include "config/services/services.h"
-#include "config/text/endpoint.h"
 #include "config/text/timestamp.h"
 #include "platform/fields.h"
 
 namespace hearsay::services {
 namespace {
 
-// The first of each family: the daemon names first where it reaches a host, and behind that also
-// its bridges for containers. A link-local address leads nowhere without an interface.
-std::vector<Endpoint> addresses_among(const std::vector<std::string>& texts, std::uint16_t port) {
-    std::vector<Endpoint> chosen;
-    for (const std::string& text : texts) {
-        const auto at = config::parse_endpoint(text, port);
-        if (!at || !at->is_dialable() || at->is_link_local()) continue;
-        if (chosen.empty() || (chosen.size() == 1 && chosen[0].is_ipv4() != at->is_ipv4()))
-            chosen.push_back(at->with_port(port));
+constexpr Span kNoticeMax = 2h;  // the longest interval and timeout
+
+Addresses offered_addresses(const NetworkState& picture, const Offer& offer, const Said& said) {
+    const Addresses of_host = parse_addresses(offer.host.addresses, offer.port);
+    const std::vector<std::string> listens = texts_at(said.text, "listens");
+    if (listens.empty()) {
+        const std::string address = text_at(said.text, "address");
+        return first_of_each_family(address.empty() ? of_host
+                                                    : parse_addresses({address}, offer.port));
     }
-    return chosen;
+    Addresses served = served_addresses(of_host, parse_addresses(listens, offer.port));
+    // What both hosts have, as the bridge of Docker, leads back here.
+    const Addresses own = parse_addresses(picture.host(picture.self()).addresses, offer.port);
+    std::erase_if(served, [&](const Endpoint& at) {
+        return offer.host_id != picture.self() && !at.is_loopback() &&
+               std::ranges::count(own, at) > 0;
+    });
+    return first_of_each_family(served);
+}
+
+// After a power cut, what the checker held counts as held again when its host returns, until the
+// new daemon takes it back. Its epoch gives it away.
+bool is_checker_running(const NetworkState& picture, const Offer& offer, const Said& said) {
+    if (said.is_held) return true;
+    const std::string checker = picture.said_by(offer.host_id, kCheckerKey);
+    const std::int64_t epoch = number_at(checker, "epoch");
+    return text_at(checker, "run") == text_at(said.text, "run") &&
+           (epoch == 0 || epoch >= offer.host.epoch);
 }
 
 std::string why_not_offered(const NetworkState& picture, const Offer& offer, const Said& said) {
     if (!offer.is_allowed) return "a rule keeps this name for other roles: `hearsay network rules`";
     if (offer.host.state == HostState::failed) return "its host has failed";
     if (offer.host.state == HostState::left) return "its host has left";
-    const std::string checker = text_at(picture.said_by(offer.host_id, kCheckerKey), "run");
-    if (!said.is_held && checker != text_at(said.text, "run"))
-        return "hearsay-services does not run there";
-    if (offer.addresses.empty()) return "its host has no address but link-local ones";
-    return text_at(said.text, "why");
+    if (!is_checker_running(picture, offer, said)) return "hearsay-services does not run there";
+    const std::string why = text_at(said.text, "why");
+    if (!why.empty() || !offer.addresses.empty()) return why;
+    return list_at(said.text, "listens").empty() || offer.host.addresses.empty()
+               ? "its host has no address but link-local ones"
+               : "it listens on no address that this host can reach";
+}
+
+void note_unknown(const NetworkState& picture, const Said& said, Offer& offer) {
+    if (!offer.is_allowed || offer.host.state == HostState::failed) return;
+    const std::string why = text_at(said.text, "why");
+    const bool is_stopped =
+        offer.host.state == HostState::left || !is_checker_running(picture, offer, said);
+    offer.is_unknown = why == kNotChecked || (why.empty() && is_stopped);
+    if (why == kNotChecked && !is_stopped)
+        offer.first_check_max = std::min(Span(number_at(said.text, "notice")), kNoticeMax);
 }
 
 std::optional<Offer> read_offer(const NetworkState& picture, const std::string& key,
@@ -47,13 +74,15 @@ std::optional<Offer> read_offer(const NetworkState& picture, const std::string& 
     if (offer.host.short_key.empty() || !config::is_service_name(offer.service))
         return std::nullopt;
     offer.port = static_cast<std::uint16_t>(port);
-    const std::string address = text_at(said.text, "address");
-    offer.addresses =
-        addresses_among(address.empty() ? offer.host.addresses : std::vector{address}, offer.port);
+    offer.addresses = offered_addresses(picture, offer, said);
+    const std::vector<std::string> protocols = texts_at(said.text, "protocols");
+    offer.has_udp = std::ranges::count(protocols, "udp") > 0;
+    offer.has_tcp = !offer.has_udp || std::ranges::count(protocols, "tcp") > 0;
     const std::int64_t since = number_at(said.text, "since");
     offer.since = since == 0 ? said.since : config::time_text(since);
     offer.is_allowed = picture.allows(id, key);
     offer.why_not = why_not_offered(picture, offer, said);
+    note_unknown(picture, said, offer);
     return offer;
 }
 
@@ -68,12 +97,15 @@ void pass_over_suspects(std::vector<Offer>& offers) {
 }
 
 std::string offer_json(const Offer& offer) {
-    std::vector<std::string> addresses;
-    for (const Endpoint& at : offer.addresses) addresses.push_back(config::address_text(at));
+    const std::vector<std::string> addresses = address_texts(offer.addresses);
+    std::vector<std::string> protocols;
+    if (offer.has_tcp) protocols.emplace_back("tcp");
+    if (offer.has_udp) protocols.emplace_back("udp");
     Fields fields;
     fields.text("service", offer.service).text("host", offer.host_id);
     fields.text("name", offer.host.name).text("label", offer.host.label);
     fields.texts("addresses", addresses).number("port", offer.port).text("since", offer.since);
+    fields.texts("protocols", protocols);
     return fields.flag("well", offer.why_not.empty()).text("why", offer.why_not).object();
 }
 
@@ -108,26 +140,6 @@ std::string services_json(const NetworkState& picture) {
         .json("services", json_list(offers))
         .json("problems", json_list(problems))
         .object();
-}
-
-std::string targets_json(const std::vector<Offer>& offers, std::string_view service) {
-    std::vector<std::string> groups;
-    for (const Offer& offer : offers) {
-        if (!service.empty() && offer.service != service) continue;
-        if (!offer.is_allowed || offer.addresses.empty() || offer.host.state == HostState::left)
-            continue;
-        // Of two, the same each time: a target that changes begins new series.
-        const Endpoint at = std::ranges::min(offer.addresses);
-        Fields labels;
-        labels.text("__meta_hearsay_service", offer.service);
-        labels.text("__meta_hearsay_host", offer.host.label);
-        labels.text("__meta_hearsay_well", offer.why_not.empty() ? "true" : "false");
-        groups.push_back(Fields()
-                             .texts("targets", {config::to_text(at)})
-                             .json("labels", labels.object())
-                             .object());
-    }
-    return json_list(groups);
 }
 
 }  // namespace hearsay::services

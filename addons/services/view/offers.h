@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "base/endpoint.h"
+#include "addons/services/view/addresses.h"
 #include "platform/network_state.h"
 
 // Who offers which service. docs/API.md has the values that say it.
@@ -13,6 +13,8 @@ using namespace platform;
 inline constexpr std::string_view kServicePrefix = "service/";
 inline constexpr const char* kCheckerKey = "services";
 inline constexpr const char* kServiceKeys = "service*";  // both
+// The `why` of a record until the first check of a new process has ended.
+inline constexpr const char* kNotChecked = "not checked yet";
 
 struct Offer {
     std::string service;
@@ -23,6 +25,12 @@ struct Offer {
     std::string since;    // when its check last changed its mind
     std::string why_not;  // empty: the name leads there
     bool is_allowed = true;
+    bool has_tcp = true;
+    bool has_udp = false;
+    // It is out only because a program there has stopped or just started: nothing says that it
+    // fails.
+    bool is_unknown = false;
+    Span first_check_max{};  // how long that may take; zero unless it is under way
 };
 
 // By service, then by the host's label.
@@ -30,8 +38,5 @@ std::vector<Offer> offers_in(const NetworkState& picture);
 
 // {"services": [...], "problems": [...]}, as `hearsay services --json` prints it.
 std::string services_json(const NetworkState& picture);
-// For the HTTP service discovery of Prometheus; `service` empty: all. Those that are not well stay
-// targets, or no alarm could ring for them.
-std::string targets_json(const std::vector<Offer>& offers, std::string_view service);
 
 }  // namespace hearsay::services

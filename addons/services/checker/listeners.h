@@ -1,0 +1,29 @@
+#pragma once
+
+#include <string>
+
+#include "addons/services/view/addresses.h"
+#include "config/services/services.h"
+
+// Where a service listens, by the kernel's table of sockets (sock_diag(7)). Trying each address
+// would be simpler, but servers log a connection that says nothing, and MySQL blocks its sender.
+namespace hearsay::services {
+
+struct Listeners {
+    // A socket on :: that also takes IPv4 stands for 0.0.0.0 too. Empty: unknown, as for a port
+    // that the firewall forwards to a container.
+    Addresses bound;
+    bool has_tcp = true;
+    bool has_udp = false;
+};
+
+Listeners listeners_of(const config::Service& service);
+
+// Why other hosts cannot reach the service at the addresses of this host, or at the one in its
+// file. Empty: they can, or that is unknown.
+std::string why_unreachable(const config::Service& service, const Addresses& bound,
+                            const Addresses& of_host);
+
+bool is_of_this_host(const Endpoint& at);
+
+}  // namespace hearsay::services
