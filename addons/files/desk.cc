@@ -28,15 +28,21 @@ Shape receive_copy(Line& line, Store& store, const std::string& name, const Plac
             const std::uint64_t offset = parcel.u64();
             draft.add(offset, parcel.rest());
         }
-        store.reserve(name, draft.room());
+        store.reserve(name, draft.room(), draft.room());
     }
 }
 
 Json words_for(const Store& store, Offer offer) {
     const auto before = store.offer_for(offer.name, [](const Offer&) { return true; });
-    offer.version = std::max(os::unix_ms(), before ? before->version + 1 : 0);
+    offer.is_local = offer.is_local && before;
+    offer.version = offer.is_local ? before->version
+                                   : std::max(os::unix_ms(), before ? before->version + 1 : 0);
     Json words;
     words["offer"] = offer.payload();
+    // A removal outlives a share, and has to reach hosts that return after that has expired.
+    words["standing"] = store.own_offers([&](const Offer& earlier) {
+        return earlier.name == offer.name && (earlier.shape || !offer.shape);
+    });
     words["replaces"] = Json();
     if (before && before->shape)
         words["replaces"] = {{"message", before->envelope.id},
@@ -72,6 +78,7 @@ void refuse_unsealing(const Store& store, const std::string& name) {
 
 // Even a removal on this host alone is a message that all members relay.
 Json removal_words(const Store& store, Offer offer, const Json& request) {
+    offer.is_local = !request.value("everywhere", true);
     if (auto hosts = store.sealed_hosts(offer.name); !hosts.empty()) {
         const std::string own_key = request.at("host");
         if (!request.at("everywhere").get<bool>()) hosts.clear();
@@ -89,6 +96,7 @@ Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets
     const std::string op = request.at("op");
     if (op == "list") {
         const bool reads_sealed = caller.owns_store() || caller.is_in(store.reader_group());
+        store.inspect(Store::Depth::quick);
         Json list =
             store.list([&](const Offer& offer) { return reads_sealed || !offer.is_sealed(); });
         list["bytes_sent"] = feeder.bytes_sent();

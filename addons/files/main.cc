@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 
 #include <filesystem>
+#include <thread>
 
 #include "addons/files/service.h"
 #include "base/installation.h"
@@ -34,19 +35,26 @@ config::Config wait_for_config(const std::string& socket) {
 }
 
 [[noreturn]] void run_service(const std::string& socket, char** words) {
-    os::on_signals({SIGTERM, SIGINT}, [](int) { _exit(0); });
+    os::Signals signals({SIGTERM, SIGINT});
     umask(022);
     mallopt(M_ARENA_MAX, 1);  // else each thread keeps what it has freed
+    Health health(socket);
+    std::thread([&] {
+        signals.wait();
+        health.stop();
+        _exit(0);
+    }).detach();
     std::optional<Service> service;
     try {
         std::error_code told_by_store;
         if (const Installation& own = Installation::current(); own.is_of_user)
             std::filesystem::create_directories(own.data, told_by_store);
-        service.emplace(socket, wait_for_config(socket)).run();
+        service.emplace(socket, wait_for_config(socket), health).run();
         os::log_info("its folder, port or addresses have changed: starting anew");
         execvp(words[0], words);
         fail("cannot start anew");
     } catch (const std::exception& error) {
+        health.fail(error.what());
         _exit(os::report_failure("hearsay-files", error));  // detached threads still use `service`
     }
 }

@@ -15,11 +15,18 @@ namespace {
 
 bool is_sealed(const hearsay_item& item) { return platform::flag_at(item.line, "sealed"); }
 
+// Throws what ended its last run.
+bool is_free(std::future<void>& chore) {
+    if (chore.valid() && chore.wait_for(0s) == std::future_status::ready) chore.get();
+    return !chore.valid();
+}
+
 }  // namespace
 
-Service::Service(std::string socket, const config::Config& config)
+Service::Service(std::string socket, const config::Config& config, Health& health)
     : socket_(std::move(socket)),
       first_config_(config),
+      health_(health),
       store_(config.files.folder, config.files.room),
       feeder_(store_, cable_),
       fetches_(store_, cable_, [this] { daemon_.interrupt(); }),
@@ -83,7 +90,7 @@ void Service::connect() try {
 
 bool Service::turn() {
     int wait_ms = fetches_.is_idle() && questions_.empty() ? 1000 : 100;
-    for (std::size_t count = 0; count < Store::kSharesMax / 2; ++count) {
+    for (std::size_t count = 0; count < kSharesMax / 2; ++count) {
         const auto item = daemon_.next(std::exchange(wait_ms, 0));
         if (!item) break;
         hear(*item);
@@ -107,9 +114,8 @@ bool Service::turn() {
     } catch (const std::runtime_error& error) {
         complain(std::string("cannot tell handlers: ") + error.what());
     }
-    if (!emptying_.valid() || emptying_.wait_for(0s) == std::future_status::ready)
-        if (store_.has_trash())
-            emptying_ = std::async(std::launch::async, [this] { store_.empty_trash(); });
+    start_chores();
+    report_health();
     return config.files.folder == first_config_.files.folder &&
            config.files.port == first_config_.files.port &&
            config.listen.addresses == first_config_.listen.addresses;
@@ -122,7 +128,28 @@ Store::Terms Service::terms() const {
             [&view](const Offer& offer) { return view.is_offered(offer); },
             [&view](const Offer& offer) { return view.refusal(offer); },
             [&view](const Offer& offer) { return view.is_undecided(offer); },
-            view.readers()};
+            view.readers(),
+            [&view](const Offer& offer) { return view.has_expired(offer); }};
+}
+
+// What may take minutes.
+void Service::start_chores() try {
+    if (is_free(emptying_) && store_.work_folder().is_emptying_due())
+        emptying_ = std::async(std::launch::async, [this] { store_.work_folder().empty_trash(); });
+    if (is_free(inspecting_) && store_.is_inspection_due())
+        inspecting_ = std::async(std::launch::async, [this] {
+            store_.inspect(Store::Depth::thorough);
+            daemon_.interrupt();  // a sender may be waiting for the verdict
+        });
+} catch (const std::exception& error) {
+    complain(std::string("cannot delete or check files: ") + error.what());
+}
+
+void Service::report_health() {
+    std::vector<platform::HealthReport::Problem> problems;
+    for (HealthProblem& each : store_.problems())
+        problems.push_back({std::move(each.code), std::move(each.text)});
+    health_.report(std::move(problems));
 }
 
 void Service::land(const Store::Wanted& whole) try {
@@ -171,6 +198,9 @@ void Service::hear_offer(const hearsay_item& item, const Json& payload) {
     if (offer.is_sealed() != is_sealed(item) || !offer.is_visible_to(view_->own_key()))
         return complain("refused an offer from " + offer.sender_text() +
                         ": it is not sealed as it claims to be");
+    const std::vector<std::string> to = platform::texts_at(item.line, "to");
+    if (!offer.is_sealed() && (to.empty() || item.publisher == view_->own_key()))
+        offer.envelope.to.emplace(to.begin(), to.end());
     store_.hear(offer);
 }
 
@@ -206,17 +236,24 @@ Json Service::progress(const Question& question) const {
     Json answer;
     if (question.is_sealed) answer["sealed"] = true;  // which an older service does not say
     try {
+        // Before a share: its version has to be above this one, whatever the sender's clock says.
+        if (about.contains("name") && !about.contains("message"))
+            if (const auto newest = store_.offer_for(landing_name(about.at("name")), is_visible))
+                answer["version"] = newest->version;
         const Json shown = store_.shown(about.at("message"), is_visible);
         if (shown.is_null()) {
             const auto newest = store_.offer_for(about.at("name"), is_visible);
             const bool is_replaced = newest && newest->version >= about.at("version");
             answer["state"] = is_replaced ? "replaced" : "unheard";
         } else {
-            for (const char* const key : {"state", "bytes_here", "problem", "found_nothing"})
+            for (const char* const key :
+                 {"state", "bytes_here", "problem", "found_nothing", "unchanged"})
                 if (shown.contains(key)) answer[key] = shown.at(key);
         }
     } catch (const Json::exception&) {
         answer["state"] = "ready";  // it is about no offer
+    } catch (const Trouble&) {
+        answer["state"] = "ready";  // or about a name that none can have
     }
     return answer;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "addons/files/desk_access.h"
+#include "addons/files/health.h"
 #include "addons/files/transfer/feeder.h"
 #include "addons/files/transfer/fetches.h"
 #include "addons/files/view.h"
@@ -13,7 +14,7 @@ namespace hearsay::files {
 // is never destroyed, and its threads are never joined.
 class Service {
 public:
-    Service(std::string socket, const config::Config& config);
+    Service(std::string socket, const config::Config& config, Health& health);
 
     // Returns when the configuration asks for a new start.
     void run();
@@ -46,12 +47,15 @@ private:
     void look();
     Store::Terms terms() const;
     void land(const Store::Wanted& whole);
+    void start_chores();
+    void report_health();
     void answer_questions();
     Json progress(const Question& question) const;
     void complain(const std::string& problem);
 
     const std::string socket_;
     const config::Config first_config_;
+    Health& health_;
     client::Client daemon_;
     Store store_;
     Tickets tickets_;
@@ -64,6 +68,7 @@ private:
     Clock::time_point next_check_;
     std::vector<Question> questions_;
     std::future<void> emptying_;
+    std::future<void> inspecting_;
     std::string senders_warning_;  // that was logged last
     std::string readers_warning_;
     std::string complaint_;

@@ -53,8 +53,16 @@ bool View::is_outdated(client::Client& daemon) const {
 }
 
 bool View::is_offered(const Offer& offer) const {
-    return os::unix_ms() < offer.until_ms() &&
+    return now_ms_at(offer.envelope.publisher) < offer.until_ms() &&
            (offer.envelope.lifetime <= kKeptAbove || kept_.contains(offer.envelope.id));
+}
+
+// The daemon drops a kept message when it has expired by its own clock or by its neighbours'.
+bool View::has_expired(const Offer& offer) const {
+    constexpr std::uint64_t kSlackMs = 1000;  // offsets are estimates
+    const std::uint64_t latest_ms =
+        std::max({os::unix_ms(), now_ms_at(""), now_ms_at(offer.envelope.publisher)});
+    return kept_.contains(offer.envelope.id) || latest_ms + kSlackMs >= offer.message_until_ms();
 }
 
 // Not by name: a host calls itself what it likes.
@@ -89,14 +97,38 @@ std::string View::senders_warning() const {
     return text;
 }
 
+void View::read_clocks(const Json& links) {
+    std::vector<std::int64_t> all;
+    for (const Json& link : links) {
+        if (!link.contains("clock_offset") || !link.at("clock_offset").is_number()) continue;
+        all.push_back(static_cast<std::int64_t>(link.at("clock_offset").get<double>() * 1000));
+        clock_offsets_ms_[link.at("id")] = all.back();
+    }
+    std::ranges::sort(all);
+    if (!all.empty()) median_offset_ms_ = all[all.size() / 2];
+    clock_offsets_ms_[own_key_] = 0;
+}
+
+std::uint64_t View::now_ms_at(const std::string& host) const {
+    const auto found = clock_offsets_ms_.find(host);
+    const std::int64_t offset_ms =
+        found == clock_offsets_ms_.end() ? median_offset_ms_ : found->second;
+    return os::unix_ms() + static_cast<std::uint64_t>(offset_ms);
+}
+
 void View::read_peers(client::Client& daemon) {
     const Json links = ask_daemon(daemon, "links");
+    read_clocks(links.at("links"));
     std::map<std::string, Peer> alive;
     for (const auto& [key, host] : network_.hosts()) {
         if (host.is_gone() || network_.is_outsider(key)) continue;
         Peer& peer = alive[key] = {key, host.label, {}};
-        for (const Json& link : links.at("links"))  // first what is known to lead there
-            if (link.at("id") == key) add_address(peer, link.at("address"));
+        for (const Json& link : links.at("links")) {  // first what is known to lead there
+            if (link.at("id") != key) continue;
+            add_address(peer, link.at("address"));
+            peer.is_linked = !peer.addresses.empty();
+            peer.is_behind_nat = peer.is_linked && link.value("behind_nat", false);
+        }
         for (const std::string& address : host.addresses) add_address(peer, address);
     }
     const Json values =

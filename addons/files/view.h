@@ -29,6 +29,8 @@ public:
     const Peers::All& peers() const { return peers_; }
 
     bool is_offered(const Offer& offer) const;
+    // Of one that is not offered: its time is over, and it was not withdrawn before.
+    bool has_expired(const Offer& offer) const;
     // Why files of its publisher are not taken; empty: they are.
     std::string refusal(const Offer& offer) const;
     // Of one with a refusal: its publisher's roles or standing are not known yet.
@@ -39,6 +41,9 @@ public:
 
 private:
     void read_peers(client::Client& daemon);
+    void read_clocks(const Json& links);
+    // By that host's clock if it is a neighbour, else by that of most neighbours.
+    std::uint64_t now_ms_at(const std::string& host) const;
 
     std::string terms_text_;
     config::Config config_;
@@ -50,6 +55,8 @@ private:
     // Until then the daemon has only the decisions from before its start.
     bool has_compared_ = true;
     std::set<std::string> kept_;  // ids of messages
+    std::map<std::string, std::int64_t> clock_offsets_ms_;  // theirs minus ours, by key
+    std::int64_t median_offset_ms_ = 0;
 };
 
 }  // namespace hearsay::files

@@ -59,7 +59,12 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
                 amount_in(payload, "version"), std::nullopt,
                 payload.value("draft", ""),    payload.value("held_for", "")};
     if (format == kSealedFormat) offer.seal_for(payload.at("recipients"));
-    if (payload.value("remove", false)) return offer;
+    if (payload.value("remove", false)) {
+        offer.is_local = payload.value("local", false);
+        return offer;
+    }
+    offer.is_forced = payload.value("force", false);
+    if (payload.contains("lifetime_ms")) offer.lifetime_ms = amount_in(payload, "lifetime_ms");
     if (offer.is_sealed()) offer.salt = hash_in(payload.at("salt"));
     offer.shape =
         Shape{hash_in(payload.at("root")), amount_in(payload, "size"), amount_in(payload, "stored"),
@@ -76,6 +81,7 @@ Json Offer::payload() const {
     if (is_sealed()) json["recipients"] = recipients;
     if (!shape) {
         json["remove"] = true;
+        if (is_local) json["local"] = true;
         return json;
     }
     json["root"] = hex_of(shape->root);
@@ -86,6 +92,8 @@ Json Offer::payload() const {
     json["draft"] = draft;
     json["held_for"] = held_for;
     if (is_sealed()) json["salt"] = hex_of(salt);
+    if (is_forced) json["force"] = true;
+    if (lifetime_ms != 0) json["lifetime_ms"] = lifetime_ms;
     return json;
 }
 
@@ -106,6 +114,27 @@ bool Offer::is_visible_with(const Offer& other) const {
     const auto sees_this = [&](const std::string& host) { return is_visible_to(host); };
     return !is_sealed() ||
            (other.is_sealed() && std::ranges::all_of(other.recipients_and_sender(), sees_this));
+}
+
+bool Offer::has_content_of(const Offer& other) const {
+    const auto numbers = [](const Shape& of) {
+        return std::tie(of.root, of.size, of.stored, of.entries, of.listing_size);
+    };
+    return shape && other.shape && numbers(*shape) == numbers(*other.shape) && name == other.name &&
+           is_sealed() == other.is_sealed();
+}
+
+// A sender that could not read a sealed file must not learn that it has guessed the content.
+bool Offer::repeats(const Offer& older) const {
+    return !is_forced && has_content_of(older) && older.is_visible_to(envelope.publisher);
+}
+
+bool Offer::reaches_all_of(const Offer& other) const {
+    if (is_sealed()) return other.is_sealed() && covers(recipients, other.recipients);
+    // What is not known may be for all hosts.
+    return envelope.to &&
+           covers(*envelope.to,
+                  other.is_sealed() ? other.recipients : other.envelope.to.value_or(Selection()));
 }
 
 std::set<std::string> Offer::recipients_and_sender() const {
@@ -130,7 +159,8 @@ std::string Offer::sender_text() const {
 }
 
 bool Offer::is_newer_than(const Offer& other) const {
-    return std::tie(version, envelope.id) > std::tie(other.version, other.envelope.id);
+    return std::tie(version, is_local, envelope.id) >
+           std::tie(other.version, other.is_local, other.envelope.id);
 }
 
 std::uint64_t Offer::created_ms() const {
@@ -138,6 +168,11 @@ std::uint64_t Offer::created_ms() const {
 }
 
 std::uint64_t Offer::until_ms() const {
+    return lifetime_ms == 0 ? message_until_ms()
+                            : std::min(message_until_ms(), created_ms() + lifetime_ms);
+}
+
+std::uint64_t Offer::message_until_ms() const {
     return created_ms() + static_cast<std::uint64_t>(envelope.lifetime * 1000);
 }
 

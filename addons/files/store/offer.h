@@ -3,6 +3,7 @@
 #include <optional>
 #include <set>
 
+#include "addons/files/local/audience.h"
 #include "addons/files/store/shape.h"
 #include "platform/json.h"
 
@@ -12,7 +13,6 @@ inline constexpr std::size_t kShortKeySize = 16;  // as `hearsay members` shows 
 
 // What is no UTF-8 is replaced.
 std::string line_for(const Json& json);
-// Milliseconds since 1970.
 
 // Under which a file lands: composed (NFC), so that two which look the same are. Throws Trouble if
 // it could lead elsewhere or break a line.
@@ -37,6 +37,8 @@ struct Offer {
         std::string created;
         double lifetime = 0;  // seconds
         std::string user{};   // who sent it, as that host claims; for logs only
+        // None: not known. Of another host's offer only "all hosts" is kept, to bound the memory.
+        std::optional<Selection> to{};
     };
 
     Envelope envelope;
@@ -51,6 +53,14 @@ struct Offer {
     // Of a sealed offer, else empty: the keys of the hosts that it is for, and a random secret.
     std::set<std::string> recipients{};
     Hash salt{};
+    // Hosts that have this content write it anew, and run their handlers.
+    bool is_forced = false;
+    // A removal on one host. It has the version of what it removes and wins the tie, so that this
+    // host's clock cannot make it outrank a later share.
+    bool is_local = false;
+    // Not 0 if it ends before its message does: only a kept message can be withdrawn, and that
+    // lives for more than an hour.
+    std::uint64_t lifetime_ms = 0;
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);
@@ -63,6 +73,12 @@ struct Offer {
     bool is_visible_to(const std::string& host) const;
     // Whether every host that may learn of `other` may learn of this one.
     bool is_visible_with(const Offer& other) const;
+    // The same name and content, and both sealed or neither.
+    bool has_content_of(const Offer& other) const;
+    // Whether a host that has `older` has nothing to do for this one.
+    bool repeats(const Offer& older) const;
+    // False if that is not certain.
+    bool reaches_all_of(const Offer& other) const;
     // Precondition of both: is_sealed(), and for the second a shape.
     std::set<std::string> recipients_and_sender() const;
     Hash transfer_id() const;
@@ -70,8 +86,10 @@ struct Offer {
     // "alpha (key ..., user ann)", for the log.
     std::string sender_text() const;
     bool is_newer_than(const Offer& other) const;
+    // Milliseconds since 1970, by its publisher's clock.
     std::uint64_t created_ms() const;
     std::uint64_t until_ms() const;
+    std::uint64_t message_until_ms() const;
 };
 
 }  // namespace hearsay::files

@@ -30,6 +30,8 @@ void SealedNames::add(const std::string& name, const std::set<std::string>& host
     all.insert(hosts.begin(), hosts.end());
     if (all.size() == known) return;
     if (mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) fail("cannot make " + folder_);
+    if (const auto error = os::sync_folder_of(folder_))
+        fail("cannot write " + folder_, error.value());
     if (known == 0) make_room();
     std::string text;
     for (const std::string& host : all) text += host + "\n";

@@ -1,6 +1,7 @@
 #include "addons/files/store/share.h"
 
-#include <fstream>
+#include <fcntl.h>
+#include <sys/stat.h>
 
 #include "config/text/timestamp.h"
 #include "os/atomic_file.h"
@@ -25,28 +26,86 @@ Json facts_of(const Share& share) {
     return json;
 }
 
+// The text, and when it was written.
+std::pair<Bytes, std::uint64_t> read_record(const std::string& path) {
+    constexpr off_t kRecordSizeMax = 1 << 20;  // far above a sealed offer's
+    struct stat status {};
+    if (lstat(path.c_str(), &status) != 0) {
+        if (errno == ENOENT || errno == ENOTDIR) throw Share::NoRecord("");
+        fail("cannot read " + path);
+    }
+    Bytes text(static_cast<std::size_t>(std::min(status.st_size, kRecordSizeMax)));
+    read_at(open_file(path, O_RDONLY), 0, text);
+    return {std::move(text), modified_ms_of(status)};
+}
+
 }  // namespace
 
 Json Share::shown() const {
     Json json = facts_of(*this);
     if (stage == Stage::coming && !problem.empty()) json["state"] = "stuck";
+    if (is_changed) json["state"] = "changed";
+    if (is_unverified || needs_repair) json["state"] = "coming";
     if (permission == Permission::unknown) json["state"] = "waiting";
     json["until"] =
         is_offered ? Json(config::time_text(static_cast<std::int64_t>(offer.until_ms()))) : Json();
     json["bytes"] = offer.shape ? offer.shape->size : 0;
     json["bytes_here"] = pieces ? pieces->bytes_here() : 0;
     json["path"] = stage == Stage::whole && !is_held ? Json(places.name) : Json();
-    json["problem"] = problem;
+    json["problem"] = problem.empty() ? damage : problem;
+    if (is_unchanged) json["unchanged"] = true;
     if (found_nothing) json["found_nothing"] = true;
     return json;
 }
 
+std::string Share::title() const {
+    return offer.is_sealed()
+               ? (offer.shape ? "sealed share " : "sealed removal ") + offer.envelope.id
+               : (offer.shape ? "share " : "removal of ") + offer.name;
+}
+
 void Share::log(const std::string& what) const {
-    // Logs are forwarded to other hosts, so a sealed share is called by its message.
-    const std::string title =
-        offer.is_sealed() ? (offer.shape ? "sealed share " : "sealed removal ") + offer.envelope.id
-                          : (offer.shape ? "share " : "removal of ") + offer.name;
-    os::log_info(title + " from " + offer.sender_text() + ": " + what);
+    os::log_info(title() + " from " + offer.sender_text() + ": " + what);
+}
+
+// A problem may quote the name, a path inside it or its size.
+void Share::log_problem(const std::string& text) const {
+    this->log((stage == Stage::heard ? "refused: " : "") +
+              (offer.is_sealed() ? "`hearsay files` shows the problem" : text));
+}
+
+void Share::note_problem(const std::string& text) {
+    if (problem.empty() && !text.empty()) log_problem(text);
+    problem = text;
+}
+
+void Share::set_pieces(Pieces::Found found) {
+    if (pieces) pieces->abandon();
+    pieces = std::make_shared<Pieces>(places, offer.shape.value(), found);
+    forget_inspection();
+}
+
+void Share::hold() {
+    offer.held_for = offer.envelope.id;
+    is_held = true;
+    owns_name = false;
+}
+
+Inspection Share::inspect(bool may_hash) const {
+    using Outcome = Inspection::Outcome;
+    const Landed version{places, pieces->shape()};
+    Inspection found = inspect_entries(version, sound_ms);
+    if (found.outcome != Outcome::unsure) return found;
+    if (is_changed && found.modified_ms == changed_ms)
+        found.outcome = Outcome::changed;
+    else if (may_hash)
+        found.outcome = has_its_hashes(version) ? Outcome::intact : Outcome::changed;
+    return found;
+}
+
+void Share::forget_inspection() {
+    is_unchanged = is_unverified = must_match = needs_repair = is_changed = false;
+    damage.clear();
 }
 
 void Share::save() const {
@@ -54,6 +113,8 @@ void Share::save() const {
     json["lifetime"] = offer.envelope.lifetime;
     json["owns_name"] = owns_name;
     json["notice"] = notice;
+    json["landed_ms"] = landed_ms;
+    json["sound_ms"] = sound_ms;
     json["offer"] = offer.payload();
     const std::string record = places.record();
     if (const auto error = os::replace_file(record, line_for(json), 0644, os::Durability::synced))
@@ -63,25 +124,32 @@ void Share::save() const {
 Share Share::load(const std::string& work, const std::string& folder) {
     Share share;
     share.places.work = work;
-    std::string line;
-    std::getline(std::ifstream(share.places.record()), line);
-    const Json json = Json::parse(line);
-    share.offer = Offer::read({json.at("message"), json.at("publisher"), json.at("label"),
-                               json.at("created"), json.at("lifetime"), json.value("user", "")},
-                              json.at("offer"));
-    share.places.name = folder + "/" + share.offer.name;
-    share.places.is_private = share.offer.is_sealed();
-    share.is_held = json.at("held");
-    share.owns_name = json.at("owns_name");
-    share.notice = json.at("notice");
-    share.stage = Stage::removed;
-    if (json.at("state") == "removed") return share;
-    share.stage = json.at("state") == "whole" ? Stage::whole : Stage::coming;
-    const auto found = share.stage == Stage::coming ? Pieces::Found::nothing
-                       : share.is_held              ? Pieces::Found::in_part
-                                                    : Pieces::Found::under_name;
-    share.pieces = std::make_shared<Pieces>(share.places, share.offer.shape.value(), found);
-    return share;
+    const auto [text, written_ms] = read_record(share.places.record());
+    try {
+        const Json json = Json::parse(std::string(text_of(text)));
+        share.offer = Offer::read({json.at("message"), json.at("publisher"), json.at("label"),
+                                   json.at("created"), json.at("lifetime"), json.value("user", "")},
+                                  json.at("offer"));
+        share.places.name = folder + "/" + share.offer.name;
+        share.places.is_private = share.offer.is_sealed();
+        share.is_held = json.at("held");
+        share.owns_name = json.at("owns_name");
+        share.notice = json.at("notice");
+        share.landed_ms = json.value("landed_ms", std::uint64_t{0});
+        share.sound_ms = json.value("sound_ms", written_ms);
+        share.stage = Stage::removed;
+        if (json.at("state") == "removed") return share;
+        share.stage = json.at("state") == "whole" ? Stage::whole : Stage::coming;
+        share.set_pieces(share.stage == Stage::coming ? Pieces::Found::nothing
+                         : share.is_held              ? Pieces::Found::in_part
+                                                      : Pieces::Found::under_name);
+        return share;
+    } catch (const std::bad_alloc&) {
+        throw;
+    } catch (const std::exception&) {
+        // Not the parser's words: they may quote a sealed name.
+        throw NoRecord("its record is damaged, or of a later version of hearsay");
+    }
 }
 
 }  // namespace hearsay::files

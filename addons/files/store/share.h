@@ -1,12 +1,17 @@
 #pragma once
 
+#include <list>
 #include <memory>
 
+#include "addons/files/store/landed.h"
 #include "addons/files/store/offer.h"
 #include "addons/files/store/pieces.h"
 #include "addons/files/store/read_access.h"
 
 namespace hearsay::files {
+
+// Of those that are taken, and again of those that are not; about 1 KiB each.
+inline constexpr std::size_t kSharesMax = 1024;
 
 // An offer, and what has become of it on this host.
 struct Share {
@@ -20,12 +25,19 @@ struct Share {
     // Whether files.senders allows its sender, as last checked.
     enum class Permission { granted, refused, unknown };
 
+    // Of a draft, which has none (and no text), or one that this version does not understand.
+    struct NoRecord : Trouble {
+        using Trouble::Trouble;
+    };
+
     Offer offer;
     Places places;
     Stage stage = Stage::heard;
     bool is_held = false;    // for others, by its publisher: it never lands
     bool owns_name = false;  // what stands under the name was put there by this service
     std::string notice;      // the message that has told handlers
+    std::uint64_t landed_ms = 0;  // when its content got the name; 0: under an older release
+    std::uint64_t sound_ms = 0;   // files that were not modified later are as they were received
 
     // Not saved.
     std::shared_ptr<Pieces> pieces;
@@ -35,17 +47,48 @@ struct Share {
     std::optional<ReaderGroup> readers;  // that a sealed one under its name was last given to
     bool is_offered = true;
     Clock::time_point offered_at = Clock::now();  // when last
+    Clock::time_point retry_at;                   // of one that could not be taken
+    bool is_unchanged = false;                    // its content was here already
+
+    // A transfer that is under way when the offer expires goes on for as long as it moves.
+    bool is_finishing = false;
+    std::uint64_t progress = 0;
+    Clock::time_point active_until;
+
+    // Of one that has landed: what inspections have found.
+    Clock::time_point inspect_at;
+    bool is_unverified = false;  // it is not shown as whole until the next one
+    bool must_match = false;     // it was shared again, so edits are undone
+    bool needs_repair = false;
+    bool is_changed = false;
+    std::uint64_t changed_ms = 0;  // when it was last modified, if so
+    std::string damage;
 
     // Of shares with one slot only the newest is wanted.
     std::string slot() const { return is_held ? offer.name + "/" + offer.held_for : offer.name; }
     // As `hearsay files --json` has it.
     Json shown() const;
+    // For logs and the health, which other hosts and users read: a sealed one by its message.
+    std::string title() const;
     void log(const std::string& what) const;
+    void log_problem(const std::string& text) const;
+    // Logs it if there was none.
+    void note_problem(const std::string& text);
+
+    // Abandons those that it has.
+    void set_pieces(Pieces::Found found);
+    // From now on it is only kept for other hosts.
+    void hold();
+    // Of what has its name. Only with `may_hash` is the outcome never `unsure`. Throws Trouble.
+    Inspection inspect(bool may_hash) const;
+    void forget_inspection();
 
     // addons/handlers/whole_file.cc reads that record too.
     void save() const;
-    // Throws if there is no record in `work` that can be read.
+    // Throws NoRecord, or another Trouble if the system does not give the record now.
     static Share load(const std::string& work, const std::string& folder);
 };
+
+using Shares = std::list<Share>;  // newest first
 
 }  // namespace hearsay::files

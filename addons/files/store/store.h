@@ -1,22 +1,17 @@
 #pragma once
 
-#include <list>
-#include <map>
-
-#include "addons/files/store/sealed_names.h"
-#include "addons/files/store/share.h"
-#include "os/clock.h"
+#include "addons/files/store/catalog.h"
+#include "addons/files/store/landed.h"
+#include "addons/files/store/replaced_offers.h"
+#include "addons/files/store/space.h"
 
 namespace hearsay::files {
 
-// files.folder: which offers are taken, which is the newest of a name, what room is left. Under a
-// name stands a whole version or nothing, whenever the power fails, and what somebody else has put
-// there is never touched. Any thread may call it.
+// files.folder: which offers are taken, and which is the newest of a name. Under a name stands a
+// whole version or nothing, whenever the power fails, and what somebody else has put there is never
+// touched. Any thread may call it.
 class Store {
 public:
-    // Of those that are taken, and again of those that are not; about 1 KiB each.
-    static constexpr std::size_t kSharesMax = 1024;
-
     struct Terms {
         std::string own_key;
         std::uint64_t room = 0;
@@ -25,6 +20,8 @@ public:
         // Of one with a refusal: it may turn out to be allowed, so what has come is kept.
         std::function<bool(const Offer&)> is_undecided{};
         ReaderGroup readers{};
+        // Of one that is not offered: it was not withdrawn, so a transfer under way may finish.
+        std::function<bool(const Offer&)> has_expired{};
     };
     struct Wanted {
         std::string id;
@@ -32,7 +29,11 @@ public:
         std::shared_ptr<Pieces> pieces;
         std::optional<Audience> audience;  // of a sealed one
     };
-    using Filter = std::function<bool(const Offer&)>;
+    using Filter = OfferFilter;
+    enum class Depth {
+        quick,    // sizes and times, of the smaller shares
+        thorough  // of those that are due, with their hashes if need be; may take long
+    };
 
     Store(std::string folder, std::uint64_t room);
 
@@ -44,9 +45,10 @@ public:
     void set_problem(const std::string& id, const std::string& problem);
     // Calls `tell` with the number of each that has landed, until it has returned a message's id.
     void tell_landed(const std::function<std::string(const std::string&)>& tell);
-    // Deletes what was dropped, which may take long and holds up nobody.
-    void empty_trash();
-    bool has_trash() const { return has_trash_; }
+    // Finds out whether what has landed is still whole. Holds up nobody.
+    void inspect(Depth depth);
+    bool is_inspection_due() const;
+    WorkFolder& work_folder() { return work_; }
 
     // By its root, or the transfer id of a sealed share. Null: nothing is here of it that `host`
     // may have.
@@ -57,54 +59,54 @@ public:
     Json shown(const std::string& id, const Filter& is_visible) const;
     // The newest that was taken.
     std::optional<Offer> offer_for(const std::string& name, const Filter& is_visible) const;
+    // The message ids of this host's offers that still stand.
+    std::vector<std::string> own_offers(const Filter& is_wanted) const;
     // Whether the last that was taken for that name is a sealed share.
     bool is_sealed(const std::string& name) const;
     // The hosts that may have a sealed file of that name. Empty: the name is no secret.
     std::set<std::string> sealed_hosts(const std::string& name) const;
     std::optional<gid_t> reader_group() const;
+    std::vector<HealthProblem> problems() const;
 
     // Gives `offer` a draft, which becomes the copy when the offer is heard.
     Places begin_draft(Offer& offer);
-    void reserve(const std::string& draft, std::uint64_t room);
+    void reserve(const std::string& draft, std::uint64_t room, std::uint64_t written = 0);
     void end_draft(const std::string& draft, Clock::duration after);
 
 private:
-    struct Reservation {
-        std::uint64_t room = 0;
-        Clock::time_point until = Clock::time_point::max();
-        Hash salt{};  // only the offer that a sealed draft was made for has it
-    };
-
+    bool is_own(const Share& share) const { return share.offer.envelope.publisher == own_key_; }
+    void follow_offer(Share& share, const Terms& terms);
     bool is_spent(const Share& share) const;
     bool check_permission(Share& share, const Terms& terms);
     void look_after(Share& share, const Terms& terms);
+    void repair(Share& share);
     void update_readers(Share& share);
-    bool may_reuse_name(const Share& share) const;
-    void note_name(const Offer& offer);
-    void retire_owners(const Share& successor);
-    void take(Share& share, bool is_own);
-    void remove_older(const Share& removal);
+    void allow_reuse(const Share& share) const;
+    void note_inspection(Share& share, const Inspection& found, const std::string& failure);
+
+    void take(Share& share);
+    void take_removal(Share& removal);
+    void adopt(Share& share, Share& same);
+    void put_under_name(Share& share);
+    void retire(Share& older, bool is_needed);
+    bool is_needed_by_others(const Share& share) const;
     void forget_content(Share& share);
     void drop(Share& share);
-    void note_problem(Share& share, const std::string& problem);
-    void need_name(const std::string& name) const;
+
+    std::vector<Share*> owners_of(const std::string& name);
+    void need_name(const std::string& name);
     void need_readers() const;
-    void need_room(std::uint64_t room, std::uint64_t freed) const;
-    std::uint64_t used() const;
-    void discard(const std::string& path);
 
     const std::string folder_;
-    const std::string work_;
-    FileDescriptor lock_;
-    std::atomic<bool> has_trash_ = true;
+    WorkFolder work_;
 
     mutable std::mutex mutex_;
-    std::list<Share> shares_;  // newest first
-    std::map<std::string, Reservation> drafts_;
+    Shares shares_;
+    Space space_;
+    ReplacedOffers replaced_;
     SealedNames sealed_names_;
     ReaderGroup readers_;
-    std::uint64_t room_;
-    std::uint64_t serial_ = os::unix_ms() * 1000;  // for names that no earlier run has used
+    std::string own_key_;
 };
 
 }  // namespace hearsay::files

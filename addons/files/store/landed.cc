@@ -1,0 +1,146 @@
+#include "addons/files/store/landed.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+
+#include "base/installation.h"
+#include "config/text/escape.h"
+
+namespace hearsay::files {
+namespace {
+
+void for_each_entry(const Landed& version, const std::function<void(const Entry&)>& visit) {
+    const FileDescriptor index = open_file(version.places.index(), O_RDONLY);
+    const std::uint64_t end = version.shape.offset_of_listing() + version.shape.listing_size;
+    ListingCheck check;  // a damaged index must not lead outside the top
+    Bytes block;
+    for (std::uint64_t offset = version.shape.offset_of_listing(); offset < end;) {
+        block.resize(static_cast<std::size_t>(std::min<std::uint64_t>(end - offset, kPieceSize)));
+        read_at(index, offset, block);
+        // An entry may be cut off at the end of any block but the last.
+        const std::size_t spared = offset + block.size() < end ? Entry::kWrittenSizeMax : 0;
+        ByteView rest = block;
+        while (rest.size() > spared) {
+            ByteReader reader(rest);
+            const Entry entry = Entry::read(reader);
+            check.add(entry);
+            visit(entry);
+            rest = reader.rest();
+        }
+        offset += block.size() - rest.size();
+    }
+}
+
+// A link in the place of a file is not ours, and neither is a file in the place of a directory.
+std::uint64_t fingerprint(const std::string& path, std::filesystem::file_type type) {
+    const std::string text = std::to_string(static_cast<int>(type)) + " " + path;
+    const Hash hash = hash_of(bytes_of(text));
+    return ByteReader(hash.view()).u64();
+}
+
+std::vector<std::uint64_t> fingerprints_of(const std::vector<Landed>& versions) {
+    using Type = std::filesystem::file_type;
+    std::vector<std::uint64_t> all;
+    for (const Landed& version : versions)
+        for_each_entry(version, [&](const Entry& entry) {
+            const Type other = entry.kind == Entry::Kind::link ? Type::symlink : Type::directory;
+            all.push_back(fingerprint(entry.path, entry.has_bytes() ? Type::regular : other));
+        });
+    std::ranges::sort(all);
+    return all;
+}
+
+bool has_kind_of(const Entry& entry, const struct stat& status) {
+    if (entry.has_bytes()) return S_ISREG(status.st_mode);
+    return entry.kind == Entry::Kind::link ? S_ISLNK(status.st_mode) : S_ISDIR(status.st_mode);
+}
+
+bool has_target_of(const Entry& link, const std::string& path) {
+    std::error_code error;
+    const std::filesystem::path target = std::filesystem::read_symlink(path, error);
+    if (error) fail("cannot read " + path, error.value());
+    return target.native() == link.target;
+}
+
+}  // namespace
+
+std::uint64_t modified_ms_of(const struct stat& status) {
+    const std::int64_t seconds = std::max<std::int64_t>(status.st_mtim.tv_sec, 0);
+    return static_cast<std::uint64_t>(seconds * 1000 + status.st_mtim.tv_nsec / 1'000'000);
+}
+
+void require_writable(const std::string& directory, const std::string& top) {
+    if (faccessat(AT_FDCWD, directory.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) == 0) return;
+    if (errno != EACCES) fail("cannot write to " + directory);
+    const std::string user = Installation::current().is_of_user ? "$USER" : "_hearsay-files";
+    throw Trouble("hearsay-files may not write to " + directory + ": sudo chown -R " + user + " " +
+                  config::shell_word(top) + " && sudo chmod -R u+rwX " + config::shell_word(top));
+}
+
+void require_replaceable(const std::string& top, const std::vector<Landed>& versions) try {
+    namespace fs = std::filesystem;
+    if (!is_there(top)) return;
+    const auto is_single = [](const Landed& version) { return version.shape.entries == 1; };
+    // So that a file whose index is damaged can be replaced.
+    if (std::ranges::any_of(versions, is_single) && fs::is_regular_file(fs::symlink_status(top)))
+        return;
+    std::vector<std::uint64_t> ours;
+    try {
+        ours = fingerprints_of(versions);
+    } catch (const Trouble& trouble) {
+        throw Trouble("cannot tell what in " + top + " was put there by hearsay (" +
+                      trouble.what() + "): move it away");
+    }
+    const auto require_ours = [&](const std::string& path) {
+        const fs::file_type type = fs::symlink_status(path).type();
+        if (type == fs::file_type::not_found) return false;
+        if (!std::ranges::binary_search(ours, fingerprint(path.substr(top.size()), type)))
+            throw Trouble(path + " was not put there by hearsay: move it away");
+        if (type == fs::file_type::directory) require_writable(path, top);
+        return type == fs::file_type::directory;
+    };
+    if (!require_ours(top)) return;
+    for (const auto& entry : fs::recursive_directory_iterator(top)) require_ours(entry.path());
+} catch (const std::filesystem::filesystem_error& error) {
+    fail("cannot read " + top, error.code().value());
+}
+
+Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms) {
+    using Outcome = Inspection::Outcome;
+    bool has_gap = false;
+    bool has_edit = false;
+    std::uint64_t modified_ms = 0;
+    for_each_entry(version, [&](const Entry& entry) {
+        const std::string path = version.places.name + entry.path;
+        struct stat status {};
+        if (lstat(path.c_str(), &status) != 0) {
+            if (errno != ENOENT && errno != ENOTDIR) fail("cannot read " + path);
+            has_gap = true;
+        } else if (!has_kind_of(entry, status)) {
+            has_edit = true;
+        } else if (entry.kind == Entry::Kind::link) {
+            has_edit |= !has_target_of(entry, path);
+        } else if (entry.has_bytes() && status.st_size == 0) {
+            has_gap |= entry.size != 0;
+        } else if (entry.has_bytes()) {
+            has_edit |= std::cmp_not_equal(status.st_size, entry.size);
+            modified_ms = std::max(modified_ms, modified_ms_of(status));
+        }
+    });
+    const bool is_modified = modified_ms > sound_ms;
+    if (has_edit || (has_gap && is_modified)) return {Outcome::changed, modified_ms};
+    if (has_gap) return {Outcome::incomplete, modified_ms};
+    return {is_modified ? Outcome::unsure : Outcome::intact, modified_ms};
+}
+
+bool has_its_hashes(const Landed& version) {
+    // Not the share's own pieces: to mark those as damaged starts a repair.
+    Pieces pieces(version.places, version.shape, Pieces::Found::under_name);
+    for (Piece piece = 0; piece < version.shape.count(); ++piece)
+        if (!pieces.check(piece)) return false;
+    return true;
+}
+
+}  // namespace hearsay::files

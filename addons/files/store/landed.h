@@ -1,0 +1,47 @@
+#pragma once
+
+#include <sys/stat.h>
+
+#include <vector>
+
+#include "addons/files/store/pieces.h"
+
+// Compares what stands under a name in files.folder with the listing of the share that put it
+// there. Other programs can add to it, change it, or take it away from the service's user.
+namespace hearsay::files {
+
+// Milliseconds since 1970.
+std::uint64_t modified_ms_of(const struct stat& status);
+
+// A version as it was received. Its listing is in `places.index()`.
+struct Landed {
+    Places places;
+    Shape shape;
+};
+
+// Throws Trouble, with the fix for all of `top`, unless the service can add and delete entries in
+// `directory`.
+void require_writable(const std::string& directory, const std::string& top);
+
+// Throws Trouble with the fix unless all at `top` belongs to one of `versions` and can be deleted.
+// Takes 8 bytes of memory for each entry of theirs.
+void require_replaceable(const std::string& top, const std::vector<Landed>& versions);
+
+struct Inspection {
+    enum class Outcome {
+        intact,
+        incomplete,  // entries are missing or empty, and a repair would overwrite nothing else
+        changed,
+        unsure,  // only the hashes can tell
+    };
+    Outcome outcome = Outcome::intact;
+    std::uint64_t modified_ms = 0;  // the latest of its files
+};
+
+// Looks at kinds, sizes and times. Files that were not modified after `sound_ms` count as
+// unchanged. Throws Trouble if it cannot tell.
+Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms);
+// Reads all of it.
+bool has_its_hashes(const Landed& version);
+
+}  // namespace hearsay::files
