@@ -12,8 +12,10 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/files_desk.h"
 #include "cli/shared/recipients.h"
+#include "cli/shared/selection.h"
 #include "cli/shared/sending.h"
 #include "cli/verbs.h"
+#include "client/handle.h"
 #include "client/json_scan.h"
 #include "platform/connection.h"
 
@@ -21,6 +23,7 @@ namespace hearsay::client {
 namespace {
 
 constexpr Milliseconds kOfferLifetimeMax = std::chrono::days(30);
+constexpr std::size_t kWordsAskedMax = 16;
 
 struct ShareOptions {
     std::string path;
@@ -28,6 +31,8 @@ struct ShareOptions {
     std::vector<std::string> to;
     std::string lifetime = "7d";
     bool is_sealed = false;
+    bool is_forced = false;
+    bool is_dry_run = false;
     bool is_detached = false;
     bool is_json = false;
 };
@@ -64,29 +69,6 @@ std::string last_name_in(const std::string& path) {
 
 bool is_sealed(const Json& offer) { return offer.contains("recipients"); }
 
-// The id of the message.
-std::string publish_offer(Visit& visit, const Json& offer, const std::vector<std::string>& to,
-                          Milliseconds lifetime) {
-    Client& client = visit.client();
-    const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime.count()), 0};
-    if (is_sealed(offer))
-        return client.publish_sealed(to, files::kOffersTopic, offer.dump(), options);
-    return to.empty() ? client.publish(files::kOffersTopic, offer.dump(), options)
-                      : client.publish_to(to, files::kOffersTopic, offer.dump(), options);
-}
-
-// Else a file that is shared every hour would use up what this host may have kept.
-void withdraw_replaced(Visit& visit, const Json& old_id, const Json& new_id) {
-    const Json old = visit.ask("kept", {{"message", old_id}}).at("kept");
-    const Json fresh = visit.ask("kept", {{"message", new_id}}).at("kept");
-    if (old.empty() || fresh.empty() || old[0].at("publisher") != fresh[0].at("publisher")) return;
-    const auto hosts = [](const Json& kept) { return kept.at("to").get<std::set<std::string>>(); };
-    const bool covers_sealed =
-        old[0].value("sealed", false) && std::ranges::includes(hosts(fresh[0]), hosts(old[0]));
-    if (fresh[0].at("to").empty() || fresh[0].at("to") == old[0].at("to") || covers_sealed)
-        visit.ask("withdraw", {{"message", old_id}});
-}
-
 Json hand_over(FilesDesk& desk, const files::Original& original, bool is_json) {
     LiveLines live(!is_json);
     try {
@@ -119,10 +101,27 @@ bool await_arrival(Visit& visit, Arrival& arrival, bool is_json) {
     return arrival.is_complete();
 }
 
+// By --where or --except. It is sent to a list of its hosts, so that the sender can be added, whose
+// service has to hear of the offer.
+bool is_narrowed(const std::vector<std::string>& words) {
+    const auto narrows = [](const std::string& word) {
+        return word.starts_with('&') || word.starts_with('!');
+    };
+    return std::ranges::any_of(words, narrows);
+}
+
+std::vector<std::string> words_for_hosts(const Json& selected) {
+    std::vector<std::string> words;
+    for (const Json& host : selected.at("hosts")) words.push_back(host.at("word"));
+    if (words.empty()) throw Stop{kExitRefused, "no host is selected"};
+    return words;
+}
+
 void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime) {
     const files::Original original(options.path);
-    FilesDesk desk(visit.client());
-    const std::string own_key = visit.ask("key").at("node");
+    if (!options.is_sealed) warn_if_private(options.path);
+    const std::string name =
+        typed_file_name(options.name.empty() ? last_name_in(options.path) : options.name);
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     if (recipients.size() > files::kRecipientsMax)
@@ -132,35 +131,54 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                                      ": share it once for each part of them"};
     std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
     if (options.is_sealed) std::ranges::sort(to);
-    Arrival arrival = options.is_sealed ? Arrival(visit, recipients) : Arrival(visit, to);
+    if (options.is_dry_run) return print_selection(visit, to, options.is_json, true);
+    FilesDesk desk(visit.client());
+    const std::string own_key = visit.ask("key").at("node");
+    // Words are asked one by one if an offline host is among them, which only suits a few.
+    const Json selected = is_narrowed(to) || (!options.is_sealed && to.size() > kWordsAskedMax)
+                              ? select_hosts(visit, to, true)
+                              : Json();
+    if (is_narrowed(to)) to = words_for_hosts(selected);
+    Arrival arrival = options.is_sealed    ? Arrival(visit, recipients)
+                      : selected.is_null() ? Arrival(visit, to)
+                                           : Arrival::of_selected(visit, selected);
     arrival.look();
     const bool is_held = options.is_sealed ? std::ranges::count(to, own_key) == 0
                                            : !to.empty() && !arrival.is_meant(own_key);
 
     // An operation of its own: an older service would ignore a flag, and store the copy open.
-    const Json begun =
-        desk.ask({{"op", options.is_sealed ? "share.sealed" : "share"},
-                  {"name", typed_file_name(options.name.empty() ? last_name_in(options.path)
-                                                                : options.name)},
-                  {"room", original.room()},
-                  {"held", is_held},
-                  {"to", to},
-                  {"ticket", desk_ticket(visit.client(), own_key)}});
+    const Json begun = desk.ask({{"op", options.is_sealed ? "share.sealed" : "share"},
+                                 {"name", name},
+                                 {"room", original.room()},
+                                 {"held", is_held},
+                                 {"to", to},
+                                 {"ticket", desk_ticket(visit.client(), own_key)}});
     if (!begun.empty())
         throw Stop{
             kExitRefused,
             "hearsay-files of this host is too old for sealed files: upgrade and restart it"};
+    // Not before: the service may refuse to let a sealed name be sent in plain text.
+    const std::vector<std::uint64_t> versions = arrival.ask_versions(name);
     const Json words = hand_over(desk, original, options.is_json);
+    Json offer = words.at("offer");
+    raise_version(visit, offer, versions);
+    if (options.is_forced) offer["force"] = true;
     if (is_held) to.push_back(own_key);  // its own service has to hear of it
-    std::string message;
+    // The daemon takes the own key for a second word, and would warn of what is refused below.
+    if (options.to.size() == 1)
+        visit.client().get()->on_warning = [](const std::string& text) {
+            if (!text.starts_with("no host matches ")) warn_once(text);
+        };
+    PublishedOffer published;
     try {
-        message = publish_offer(visit, words.at("offer"), to, lifetime);
+        published = publish_offer(visit, offer, to, lifetime);
     } catch (const Error& error) {
         if (error.code() == HEARSAY_REFUSED) desk.line().send(Bytes{files::Line::kNotPublished});
         throw;
     }
+    arrival.follow(offer, published);
+    withdraw_replaced(visit, words, published.message);
     if (const Json& old = words.at("replaces"); !old.is_null()) {
-        withdraw_replaced(visit, old.at("message"), message);
         if (old.value("publisher", "") != own_key)
             std::fprintf(stderr, "hearsay: it takes the place of the one from %s\n",
                          label_of(old).c_str());
@@ -171,11 +189,11 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                 shell_word(words.at("offer").at("name").get<std::string>()));
     }
 
-    arrival.follow(words.at("offer"), message);
     if (arrival.is_for_nobody())
         throw Stop{kExitRefused,
                    "no host is meant by " + all_of(options.to) +
-                       "; one that comes gets it, unless you type: hearsay withdraw " + message};
+                       "; one that comes gets it, unless you type: hearsay withdraw " +
+                       published.message};
     if (!options.is_detached) {
         if (!await_arrival(visit, arrival, options.is_json)) throw Stop{kExitRefused, ""};
         return;
@@ -199,7 +217,7 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
                                  {"host", own_key},
                                  {"everywhere", options.is_everywhere},
                                  {"ticket", desk_ticket(visit.client(), own_key)}});
-    const Json& offer = words.at("offer");
+    Json offer = words.at("offer");
     const Json& old = words.at("replaces");
     if (old.is_null() && !options.is_everywhere) throw unknown;
     if (old.is_null() && !is_sealed(offer))
@@ -212,11 +230,12 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
         is_sealed(offer) ? remaining_recipients(visit, offer.at("recipients")) : Recipients();
     std::vector<std::string> to = keys_of(recipients);
     if (!options.is_everywhere) to = {own_key};
-    const std::string message = publish_offer(
-        visit, offer, to, options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
-    if (!old.is_null()) withdraw_replaced(visit, old.at("message"), message);
     Arrival arrival = is_sealed(offer) ? Arrival(visit, recipients) : Arrival(visit, to);
-    arrival.follow(offer, message);
+    if (options.is_everywhere) raise_version(visit, offer, arrival.ask_versions(offer.at("name")));
+    const PublishedOffer published = publish_offer(
+        visit, offer, to, options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
+    arrival.follow(offer, published);
+    withdraw_replaced(visit, words, published.message);
     return await_arrival(visit, arrival, options.is_json);
 }
 
@@ -227,7 +246,7 @@ std::string local_minute(const Json& time) {
 std::string how_far(const Json& file) {
     const std::string state = file.at("state");
     if (state == "refused") return "not taken";
-    if (state == "waiting") return state;
+    if (state == "waiting" || state == "changed") return state;
     if (state == "whole") return file.value("held", false) ? "held for others" : state;
     const double part = file.value("bytes_here", 0.0) / std::max(1.0, file.value("bytes", 0.0));
     return (state == "stuck" ? "stuck at " : "") + std::to_string(static_cast<int>(part * 100)) +
@@ -249,6 +268,7 @@ void list_files(Visit& visit, const Globals& globals, bool is_json) {
                   problem.empty() ? Color::none : Color::red, 3);
         if (!problem.empty()) problems += name + ": " + problem + "\n";
     }
+    if (list.contains("problem")) problems += printable(list.value("problem", "")) + "\n";
     if (const int hidden = list.value("hidden", 0); hidden > 0)
         problems += std::to_string(hidden) +
                     (hidden == 1 ? " sealed file is" : " sealed files are") +
@@ -264,10 +284,13 @@ void add_share(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand("share", "Send a file or directory to all hosts, or some");
     verb.add_option("FILE", options->path, "The file or directory")->required();
     add_to_option(verb, options->to);
+    add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_duration(verb, "--lifetime", options->lifetime,
                  "How long offline hosts can still fetch it (7d)");
     verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
+    verb.add_flag("--force", options->is_forced,
+                  "Hosts that have this content write it again and run their handlers");
     verb.add_flag("--no-wait", options->is_detached, "End as soon as it is on its way");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {

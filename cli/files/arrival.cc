@@ -27,7 +27,20 @@ std::string bar_for(std::uint64_t part, std::uint64_t all) {
 
 }  // namespace
 
-Arrival::Arrival(Visit& visit, const Recipients& recipients) : visit_(visit), is_sealed_(true) {
+Arrival Arrival::of_selected(Visit& visit, const Json& selected) {
+    Arrival arrival(visit, std::vector<std::string>());
+    arrival.is_listed_ = true;
+    for (const Json& host : selected.at("hosts")) {
+        if (host.at("state") == "alive" || host.at("state") == "suspect")
+            arrival.to_.push_back(host.at("id"));
+        else if (!host.value("too_old", false))
+            arrival.away_.push_back(host.at("label"));
+    }
+    return arrival;
+}
+
+Arrival::Arrival(Visit& visit, const Recipients& recipients)
+    : visit_(visit), is_listed_(true), is_sealed_(true) {
     for (const Recipient& host : recipients) {
         if (host.is_too_old)
             too_old_.push_back(host.label);
@@ -38,16 +51,24 @@ Arrival::Arrival(Visit& visit, const Recipients& recipients) : visit_(visit), is
     }
 }
 
-void Arrival::follow(const Json& offer, const std::string& message) {
+std::vector<std::uint64_t> Arrival::ask_versions(const std::string& name) {
+    about_["name"] = name;
+    look();
+    return std::exchange(versions_, {});
+}
+
+void Arrival::follow(const Json& offer, const PublishedOffer& published) {
+    published_ = published;
     about_["name"] = offer.at("name");
-    about_["message"] = message;
+    about_["message"] = published.message;
     about_["version"] = offer.at("version");
     size_ = offer.value("size", std::uint64_t{0});
     is_removal_ = offer.value("remove", false);
     if (is_sealed_) return;
     too_old_ = reach_of(visit_.client()).too_old;
     std::istringstream away(visit_.client().away());
-    for (std::string label; std::getline(away >> std::ws, label, ',');) away_.push_back(label);
+    for (std::string label; std::getline(away >> std::ws, label, ',');)
+        if (std::ranges::count(away_, label) == 0) away_.push_back(label);
 }
 
 // False: one of them is no member, as a host that has been off for long.
@@ -60,7 +81,9 @@ bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string
             client.ask(files::kOffersTopic, about_.dump(), to, 5000);
     } catch (const Error& error) {
         if (error.name() == "no_such_member" || error.name() == "bad_recipient") return false;
-        if (about_.empty() || (error.code() != HEARSAY_CLOSED && error.name() != "leaving")) throw;
+        if (!about_.contains("message") ||
+            (error.code() != HEARSAY_CLOSED && error.name() != "leaving"))
+            throw;
         return true;  // the next daemon is asked
     }
     for (auto item = client.next(); item && item->kind != HEARSAY_ASKED; item = client.next()) {
@@ -72,9 +95,9 @@ bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string
 }
 
 void Arrival::look() {
-    if (is_sealed_ && to_.empty()) return;
+    if (is_listed_ && to_.empty()) return;
     // A recipient that cannot be asked must not pass for one that has the file.
-    const bool must_answer = is_sealed_ && !about_.empty();
+    const bool must_answer = is_listed_ && about_.contains("message");
     std::map<std::string, Host> unasked = hosts_;
     if (!ask_hosts(to_, unasked))
         for (const std::string& word : to_)
@@ -82,10 +105,31 @@ void Arrival::look() {
                 hosts_[word] = {word, "silent", 0, "", Clock::now()};
     // A daemon that was restarted has yet to meet them; else they are banned or no longer meant.
     for (const auto& [key, host] : unasked) {
-        if (verdict(host) == Verdict::failed && !is_sealed_)
+        if (verdict(host) == Verdict::failed && !is_listed_)
             hosts_.erase(key);
         else if (verdict(host) == Verdict::pending && host.state != "silent")
             hosts_[key] = {host.label, "silent", host.bytes, "", Clock::now()};
+    }
+    find_out_if_ended();
+}
+
+// To a host, an offer that has ended is one that it has not heard of.
+void Arrival::find_out_if_ended() {
+    const auto is_unheard = [](const auto& each) { return each.second.state == "unheard"; };
+    if (is_removal_ || !why_ended_.empty() || std::ranges::none_of(hosts_, is_unheard)) return;
+    if (Clock::now() >= published_.ends_at) {
+        why_ended_ =
+            "the offer expired before its transfer began, or while it was stalled: share it again "
+            "with a longer --lifetime";
+    } else if (published_.is_kept) {
+        try {
+            const std::string request =
+                Json{{"op", "kept"}, {"message", published_.message}}.dump();
+            if (Json::parse(visit_.client().request(request)).at("kept").empty())
+                why_ended_ = "the offer was withdrawn";
+        } catch (const Error& error) {
+            if (error.code() != HEARSAY_CLOSED) throw;  // the next daemon is asked
+        }
     }
 }
 
@@ -107,6 +151,8 @@ void Arrival::note(const hearsay_item& answer) {
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
             host.found_nothing = said.value("found_nothing", false);
+            host.is_unchanged = state == "whole" && said.value("unchanged", false);
+            if (said.contains("version")) versions_.push_back(said.at("version"));
         } catch (const Json::exception&) {
             state = "no_service";  // some other program answers there
         }
@@ -117,6 +163,7 @@ void Arrival::note(const hearsay_item& answer) {
 
 std::string Arrival::words_for(const Host& host) const {
     if (is_sealed_ && host.state == "too_old") return kTooOldForSealed;
+    if (host.state == "unheard" && !why_ended_.empty()) return why_ended_;
     return words_for_state(host.state, host.problem);
 }
 
@@ -125,9 +172,9 @@ Arrival::Verdict Arrival::verdict(const Host& host) const {
     if (host.state == "whole" || host.state == "removed") return Verdict::done;
     if (host.state == "off") return Verdict::off;
     if (host.state == "coming" || host.state == "ready") return Verdict::pending;
-    const bool may_pass = host.state == "silent" || host.state == "unheard" ||
-                          host.state == "waiting" ||
-                          (host.state == "no_service" && host.bytes > 0);  // a restart
+    const bool may_pass =
+        host.state == "silent" || (host.state == "unheard" && why_ended_.empty()) ||
+        host.state == "waiting" || (host.state == "no_service" && host.bytes > 0);  // a restart
     return may_pass && Clock::now() < host.since + kPatience ? Verdict::pending : Verdict::failed;
 }
 
@@ -189,6 +236,8 @@ std::string Arrival::summary() const {
                 : " " + bytes_text(static_cast<double>(size_)) + ": " +
                       counted(Verdict::done, "host has it", "hosts have it");
     if (without > 0) text += ", " + std::to_string(without) + " did not have it";
+    if (const auto unchanged = std::ranges::count(all(), true, &Host::is_unchanged); unchanged > 0)
+        text += ", " + std::to_string(unchanged) + " had it already";
     if (!is_over()) text += ", " + counted(Verdict::pending, "is at it", "are at it");
     if (!labels(Verdict::failed).empty())
         text += ", " + counted(Verdict::failed, "cannot", "cannot");
@@ -221,6 +270,7 @@ Json Arrival::json() const {
         entry["label"] = host.label;
         entry["state"] = host.state;
         if (is_removal_) entry["found_nothing"] = host.found_nothing;
+        if (!is_removal_) entry["unchanged"] = host.is_unchanged;
         entry["bytes_here"] = host.bytes;
         entry["problem"] = verdict(host) == Verdict::failed ? words_for(host) : "";
     }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <map>
 
+#include "cli/files/offering.h"
 #include "cli/shared/recipients.h"
 #include "cli/shared/visit.h"
 
@@ -15,11 +16,15 @@ inline constexpr const char* kTooOldForSealed =
 class Arrival {
 public:
     Arrival(Visit& visit, std::vector<std::string> to) : visit_(visit), to_(std::move(to)) {}
+    // `selected`: the reply of the operation `select`.
+    static Arrival of_selected(Visit& visit, const Json& selected);
     // Of a sealed offer: the questions are sealed too.
     Arrival(Visit& visit, const Recipients& recipients);
 
+    // Before it is published: the newest version that each host has of that name.
+    std::vector<std::uint64_t> ask_versions(const std::string& name);
     // Right after it was published. Before this, look() only finds out who is meant.
-    void follow(const Json& offer, const std::string& message);
+    void follow(const Json& offer, const PublishedOffer& published);
     // Asks all. Those that are busy with it answer within a second.
     void look();
 
@@ -52,10 +57,12 @@ private:
         std::string problem;
         Clock::time_point since;  // of the state
         bool found_nothing = false;  // to remove; released hosts do not say
+        bool is_unchanged = false;   // it had this content; likewise
     };
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
     void note(const hearsay_item& answer);
+    void find_out_if_ended();
     std::string words_for(const Host& host) const;
     Verdict verdict(const Host& host) const;
     std::vector<std::string> labels(Verdict wanted) const;
@@ -63,10 +70,14 @@ private:
 
     Visit& visit_;
     std::vector<std::string> to_;
+    bool is_listed_ = false;  // `to_` has the keys of the live ones, so empty means none
     bool is_sealed_ = false;
     Json about_ = Json::object();
     std::uint64_t size_ = 0;
     bool is_removal_ = false;
+    PublishedOffer published_;
+    std::string why_ended_;  // empty: the offer stands
+    std::vector<std::uint64_t> versions_;
     std::map<std::string, Host> hosts_;  // by key
     std::vector<std::string> too_old_;
     std::vector<std::string> away_;  // some of them for so long that they are no members

@@ -149,13 +149,15 @@ class Share(SharingCase):
         self.assertEqual(alpha.do("files", "--remove", "typo", "--everywhere"),
                          "typo: removed on 0 hosts, 2 did not have it\n")
 
-    def test_when_an_offer_ends_whole_files_stay_and_parts_go(self):
+    def test_when_an_offer_is_withdrawn_whole_files_stay_and_parts_go(self):
         alpha, beta = self.hosts(alpha={}, beta={"rate": "64KiB"})
         alpha.do("share", self.original("a", noise(4 * MIB)), "--no-wait")
         alpha.wait_for("a")
         beta.wait_for_bytes("a", PIECE)
         alpha.do("withdraw", alpha.file("a")["message"])
-        alpha.do("share", self.original("b", noise(4 * MIB, 2)), "--no-wait", "--lifetime", "1s", "--to", "beta")
+        alpha.do("share", self.original("b", noise(4 * MIB, 2)), "--no-wait", "--lifetime", "1min", "--to", "beta")
+        alpha.wait_for("b")
+        alpha.do("withdraw", alpha.file("b")["message"])
         eventually(lambda: not beta.parts() and not beta.listed()["files"] and not alpha.parts(), "the parts to go")
         self.assertEqual((alpha.names(), alpha.file("a")["until"], beta.names()), (["a"], None, []))
 

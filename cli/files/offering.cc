@@ -1,0 +1,110 @@
+#include "cli/files/offering.h"
+
+#include <filesystem>
+
+#include "addons/files/local/audience.h"
+#include "addons/files/local/line.h"
+#include "config/text/timestamp.h"
+#include "os/clock.h"
+
+namespace hearsay::client {
+namespace {
+
+constexpr std::chrono::milliseconds kShortestKept{HEARSAY_KEPT_ABOVE_MS + 1000};
+// Any member can report a version, and must not use up the numbers. Far above
+// limits.clock_skew_max.
+constexpr std::uint64_t kVersionAheadMaxMs = std::chrono::days(30) / std::chrono::milliseconds(1);
+
+PublishedOffer publish_for(Client& client, const Json& offer, const std::vector<std::string>& to,
+                           std::chrono::milliseconds lifetime) {
+    const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime.count()), 0};
+    const std::string text = offer.dump();
+    return {offer.contains("recipients")
+                ? client.publish_sealed(to, files::kOffersTopic, text, options)
+            : to.empty() ? client.publish(files::kOffersTopic, text, options)
+                         : client.publish_to(to, files::kOffersTopic, text, options),
+            options.lifetime_ms > HEARSAY_KEPT_ABOVE_MS,
+            {}};
+}
+
+// Null: it does not stand.
+Json kept_offer(Visit& visit, const Json& id) {
+    const Json found = visit.ask("kept", {{"message", id}}).at("kept");
+    return found.empty() ? Json() : found.at(0);
+}
+
+}  // namespace
+
+void raise_version(Visit& visit, Json& offer, const std::vector<std::uint64_t>& reported) {
+    std::vector<std::uint64_t> known = reported;
+    // For recipients that are offline. Names are not listed, but a version is its sender's time.
+    const Json kept =
+        visit.ask("kept", {{"topics", Json::array({files::kOffersTopic})}, {"brief", true}});
+    for (const Json& other : kept.at("kept"))
+        known.push_back(config::parse_timestamp(other.value("created", "")).value_or(0));
+    std::uint64_t version = offer.at("version");
+    for (const std::uint64_t other : known)
+        if (other < os::unix_ms() + kVersionAheadMaxMs) version = std::max(version, other + 1);
+    offer["version"] = version;
+}
+
+PublishedOffer publish_offer(Visit& visit, Json offer, const std::vector<std::string>& to,
+                             std::chrono::milliseconds lifetime) {
+    const auto ends_at = std::chrono::steady_clock::now() + lifetime;
+    const bool is_short = lifetime < kShortestKept && !offer.contains("remove");
+    if (is_short) offer["lifetime_ms"] = lifetime.count();
+    PublishedOffer published;
+    try {
+        published = publish_for(visit.client(), offer, to, is_short ? kShortestKept : lifetime);
+    } catch (const Error& error) {
+        const bool lacks_space = error.name() == "kept_share_full" || error.name() == "kept_full" ||
+                                 error.name() == "cannot_write_state";
+        if (!is_short || !lacks_space) throw;
+        published = publish_for(visit.client(), offer, to, lifetime);
+        warn_once(std::string("this share cannot be withdrawn: ") + error.what());
+    }
+    published.ends_at = ends_at;
+    return published;
+}
+
+void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_message) {
+    Json ids = words.value("standing", Json::array());
+    // An older service names only the last.
+    if (!words.contains("standing") && !words.at("replaces").is_null())
+        ids.push_back(words.at("replaces").at("message"));
+    const Json fresh = ids.empty() ? Json() : kept_offer(visit, new_message);
+    if (fresh.is_null()) return;
+    for (const Json& id : ids) {
+        const Json old = kept_offer(visit, id);
+        if (old.is_null() || old.at("publisher") != fresh.at("publisher") ||
+            !files::covers(fresh.at("to"), old.at("to")))
+            continue;
+        try {
+            visit.client().withdraw(id);
+        } catch (const Error& error) {
+            if (error.code() != HEARSAY_REFUSED) throw;
+            warn_once("the earlier offer " + id.get<std::string>() +
+                      " could not be withdrawn: " + error.what());
+        }
+    }
+}
+
+void warn_if_private(const std::string& path) try {
+    namespace fs = std::filesystem;
+    const auto warn_of = [](const fs::path& entry, const fs::file_status& status) {
+        if (fs::is_symlink(status) ||
+            (status.permissions() & fs::perms::others_read) != fs::perms::none)
+            return false;
+        warn_once(printable(entry.native()) +
+                  " is closed to other users here, but every member can fetch a copy and every "
+                  "local user can read it; to keep it private: --sealed --to HOST");
+        return true;
+    };
+    if (warn_of(path, fs::status(path)) || !fs::is_directory(path)) return;
+    for (const auto& entry : fs::recursive_directory_iterator(path))
+        if (warn_of(entry.path(), entry.symlink_status())) return;
+} catch (const std::filesystem::filesystem_error& error) {
+    files::fail("cannot read " + path, error.code().value());
+}
+
+}  // namespace hearsay::client
