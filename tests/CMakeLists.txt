@@ -120,7 +120,7 @@ set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source 
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
 
 add_subdirectory(plugins)
-foreach(FOLDER crypto wire config gossip daemon shared client handlers files)
+foreach(FOLDER crypto wire config gossip daemon shared client handlers files services)
   add_subdirectory(unit/${FOLDER})
 endforeach()
 add_subdirectory(sim)
