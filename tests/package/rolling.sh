@@ -17,7 +17,7 @@ mode=booted clean=$1 debs=("${@:2}")
 servers=(web1 web2 web3 web4)
 newer=$(dpkg-deb --field "${debs[0]}" Version)+newer
 rollout="hearsay run --to app=web --at-once 1 --wait-reboot --wait-healthy web --later 1d -- \
-sh -c 'echo \$(date +%s.%N) \$(hostname) upgrades >>/var/log/events; apt-get install -y /srv/newer/*.deb && reboot'"
+sh -c 'echo \$(date +%s.%N) \$(hostname) upgrades >>/var/log/events; apt-get install -y /srv/newer/*.deb >/dev/null && reboot'"
 rollout_seconds=600
 reboot_code=133  # of systemd-nspawn
 
