@@ -115,11 +115,16 @@ void Settings::write_and_reload(const Globals& globals, bool reloads) const {
 void Settings::restore_tags(const Globals& globals, Report& report) const {
     if (wanted_.node.tags.empty()) return;
     Visit visit(globals);
-    const Json shown = visit.ask("tags")["tags"];
+    const Json reply = visit.ask("tags");
+    const Json stored = reply.value("persistent", Json::object());
     for (const config::Tag& tag : wanted_.node.tags) {
-        if (shown.value(tag.key, Json()) == tag.value) continue;
+        const bool is_overridden = stored.value(tag.key, tag.value) != tag.value;
+        if (!is_overridden && reply["tags"].value(tag.key, Json()) == tag.value) continue;
         const std::string word = tag.key + "=" + tag.value;
-        if (!report.is_dry_run()) visit.ask("tags.set", {{"tags", Json::array({word})}});
+        if (!report.is_dry_run()) {
+            if (is_overridden) visit.ask("tags.remove", {{"tags", Json::array({tag.key})}});
+            visit.ask("tags.set", {{"tags", Json::array({word})}});
+        }
         report.add_change("set", "tag", word);
     }
 }

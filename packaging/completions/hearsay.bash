@@ -9,10 +9,11 @@ _hearsay()
         kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
+    local selection="--to --to-file --where --except"
     verbs+=" services duties once hold prepare-image setup"
 
     case $prev in
-        --socket | --config | --token-file)
+        --socket | --config | --token-file | --to-file)
             _filedir
             return
             ;;
@@ -75,7 +76,7 @@ _hearsay()
         esac
     done
 
-    if [[ $prev == --to ]]; then
+    if [[ $prev == --to || $prev == --where || $prev == --except ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(hearsay complete recipients "${socket[@]}" 2>/dev/null)" -- "$cur")
         # The shell replaces only what stands behind the last =.
         COMPREPLY=("${COMPREPLY[@]#"${cur%"${cur##*=}"}"}")
@@ -86,7 +87,7 @@ _hearsay()
         "") choices="$verbs --socket --color --version --help" ;;
         status | doctor | handlers | reload | version) choices="--json" ;;
         links) choices="--json" ;;
-        members) choices="--json --watch --reconnect" ;;
+        members) choices="$selection --json --watch --reconnect" ;;
         top) choices="--reconnect --interval --count --json" ;;
         services | duties) choices="--json --watch" ;;
         once | hold)
@@ -104,8 +105,8 @@ _hearsay()
         tags)
             case $sub in
                 "") choices="set remove --json" ;;
-                remove) choices="--json $(hearsay complete tags "${socket[@]}" 2>/dev/null)" ;;
-                *) choices="--json" ;;
+                remove) choices="--persist --json $(hearsay complete tags "${socket[@]}" 2>/dev/null)" ;;
+                *) choices="--persist --json" ;;
             esac
             ;;
         connect) [[ $sub ]] || _known_hosts_real -- "$cur" ;;
@@ -113,7 +114,7 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="--to --sealed --lines --lifetime --no-wait --json"
+            choices="$selection --dry-run --sealed --lines --lifetime --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         subscribe)
@@ -121,15 +122,15 @@ _hearsay()
             ;;
         events) choices="$streams --once" ;;
         ask)
-            choices="--to --sealed --timeout --json"
+            choices="$selection --dry-run --sealed --timeout --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         run)
-            choices="--to --sealed --later --at-once --timeout --results --stop --json"
+            choices="$selection --dry-run --sealed --later --at-once --timeout --results --stop --json"
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="--to --sealed --lifetime --as --no-wait --json"
+            choices="$selection --dry-run --sealed --lifetime --as --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;

@@ -106,6 +106,7 @@ complete -c hearsay -n '__hearsay_verb_is top' -l interval -x -a '1s 5s'
 complete -c hearsay -n '__hearsay_verb_is top' -l count -x -d 'End after so many views'
 complete -c hearsay -n '__hearsay_is_behind tags' -a 'set remove'
 complete -c hearsay -n '__hearsay_verb_is tags remove' -a '(__hearsay_ask tags)' -d Tag
+complete -c hearsay -n '__hearsay_verb_is tags set; or __hearsay_verb_is tags remove' -l persist -d 'Also after a restart'
 complete -c hearsay -n '__hearsay_verb_is connect' -a '(__fish_print_hostnames)'
 complete -c hearsay -n '__hearsay_verb_is disconnect' -a '(__hearsay_ask neighbours)'
 complete -c hearsay -n '__hearsay_verb_is forget' -a '(__hearsay_ask members)'
@@ -130,10 +131,14 @@ for verb in subscribe events
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-jobs -x -d 'So many at once at most'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-timeout -x -a '5s 10s 30s 1min'
 end
-for verb in publish ask share
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'
+for verb in publish ask run share members
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l to -x -a '(__hearsay_ask recipients)' -d 'Add these hosts'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l to-file -r -F -d 'Add the hosts in this file'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l where -x -a '(__hearsay_ask recipients)' -d 'Only those that also match'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l except -x -a '(__hearsay_ask recipients)' -d 'Leave these out'
 end
 for verb in publish ask run share
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l dry-run -d 'Only list the selected hosts'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l sealed -d 'Encrypt it for the hosts of --to'
 end
 complete -c hearsay -n '__hearsay_verb_is share' -F
@@ -144,7 +149,6 @@ complete -c hearsay -n '__hearsay_verb_is files' -l remove -x -d 'Delete it here
 complete -c hearsay -n '__hearsay_verb_is files' -l everywhere -d 'Remove it on all hosts'
 complete -c hearsay -n '__hearsay_verb_is ask' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is ask' -l timeout -x -a '1s 5s 30s 1min' -d 'How long a host may be silent'
-complete -c hearsay -n '__hearsay_verb_is run' -l to -x -a '(__hearsay_ask recipients)' -d 'Only these hosts'
 complete -c hearsay -n '__hearsay_verb_is run' -l later -x -a '12h 1d 7d 30d' -d 'Also hosts that are back in this time'
 complete -c hearsay -n '__hearsay_verb_is run' -l at-once -x -d 'So many at a time, until one fails'
 complete -c hearsay -n '__hearsay_verb_is run' -l timeout -x -a '30s 5min 1h' -d 'End it after this time'

@@ -10,6 +10,7 @@ from support.harness import HEARSAY, Case
 from support.waiting import PATIENCE
 
 COMPLETIONS = pathlib.Path(__file__).resolve().parents[2] / "packaging/completions"
+VERB = r"^  ([a-z][a-z-]*)  +[A-Z]"
 # Each prints, for each of its arguments, what is offered and a line of dashes.
 FISH = f"source '{COMPLETIONS}/hearsay.fish'; for l in $argv; complete -C $l | string split -f1 \\t; echo ---; end"
 # zsh completes only at a terminal; there compadd is listened to.
@@ -31,7 +32,7 @@ class Completions(Case):
             self.skipTest(f"apt-get install {shell[0]}")
         alpha, _ = self.network_of("alpha", "beta")
         alpha.call("set", key="db/primary", value="1")
-        verbs = re.findall(r"^  ([a-z][a-z-]*)  +[A-Z]", alpha.command("--help").stdout, re.M)
+        verbs = re.findall(VERB, alpha.command("--help").stdout, re.M)
         self.assertIn("publish", verbs)
         at = f"--socket {alpha.folder}/api"
         wanted = {"": verbs, "network ": ["create", "ban", "trust"], "network rotate ": ["promote"],
@@ -40,7 +41,8 @@ class Completions(Case):
                   "setup --enable ": ["web"],
                   **{f"{verb} --sea": ["--sealed"] for verb in ("publish", "ask", "run", "share")},
                   f"{at} ping ": ["beta"], f"{at} get ": ["db/primary"], f"{at} network ban ": ["beta"],
-                  f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"], "share se": ["setup"]}
+                  f"{at} hold job --prefer ": ["beta"], f"{at} publish t --to ": ["beta"],
+                  f"{at} run --except ": ["beta"], "share se": ["setup"]}
         (alpha.folder / "setup").write_text(ZSH_SETUP)
         done = subprocess.run(
             [*shell, *(f"hearsay {line}" for line in wanted)], cwd=alpha.folder, text=True, capture_output=True,
@@ -50,6 +52,18 @@ class Completions(Case):
         offered = dict(zip(wanted, map(str.split, done.stdout.split("---\n"))))
         self.assertEqual([(line, word) for line in wanted for word in wanted[line] if word not in offered[line]], [])
         self.assertNotIn("create", offered[f"{at} network ban "])
+
+    def test_each_option_is_in_the_completions_and_the_manual(self):
+        def help_of(*verb):
+            return subprocess.check_output([HEARSAY, *verb, "--help"], text=True, timeout=PATIENCE)
+
+        options = {option for verb in re.findall(VERB, help_of(), re.M)
+                   for option in re.findall(r"^  --([a-z-]+)", help_of(verb), re.M)} - {"file"}  # for tests
+        self.assertIn("allow-run", options)
+        texts = {file.name: file.read_text().replace(" -l ", " --") for file in COMPLETIONS.iterdir()}
+        texts["manual"] = "".join(page.read_text() for page in COMPLETIONS.parent.glob("man/*.1")).replace("\\-", "-")
+        self.assertEqual([(name, option) for name, text in texts.items() for option in sorted(options)
+                          if not re.search(rf"--{option}(?![a-z-])", text)], [])
 
     def test_zsh(self):
         self.check("zsh", "-fc", ZSH, "zsh")

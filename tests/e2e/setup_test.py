@@ -115,7 +115,7 @@ class Setup(Case):
             f'runs from ["@dev"] as {ME} (was runs from ["@ops"] as {ME})'])
         self.assertRegex(" ".join(report["notes"]), "No host has the role dev")
         self.assertEqual(host.files()["conf.d/50-setup-files.toml"], before["conf.d/50-setup-files.toml"])
-        for override in ("set app=cache", "remove app"):
+        for override in ("set app=cache", "remove app", "set --persist app=cache"):
             self.assertEqual(host.run(f"tags {override}").returncode, 0)
             self.assertEqual(host.changes("--tag app=db"), ["set tag"])
             self.assertEqual(host.ask("tags")["tags"], {"app": "db"})
