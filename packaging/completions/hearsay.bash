@@ -13,7 +13,7 @@ _hearsay()
     verbs+=" services duties once hold prepare-image setup"
 
     case $prev in
-        --socket | --config | --token-file | --to-file)
+        --socket | --config | --token-file | --to-file | --script)
             _filedir
             return
             ;;
@@ -29,7 +29,7 @@ _hearsay()
             mapfile -t COMPREPLY < <(compgen -W "10s 1min 1h 1d 7d 30d" -- "$cur")
             return
             ;;
-        --timeout | --interval | --exec-timeout | --since | --for)
+        --timeout | --interval | --exec-timeout | --since | --for | --pause | --wait-timeout)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -50,7 +50,7 @@ _hearsay()
             return
             ;;
         --create | --tag | --allow-run | --allow-files) return ;;
-        --at-once | --results | --stop) return ;;
+        --at-once | --max-failures | --wait-healthy | --chdir | --env | --results | --stop) return ;;
         --count | --members | --exec-jobs)
             return
             ;;
@@ -126,11 +126,13 @@ _hearsay()
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         run)
-            choices="$selection --dry-run --sealed --later --at-once --timeout --results --stop --json"
+            choices="$selection --dry-run --sealed --later --at-once --timeout --results --stop --json
+                --pause --max-failures --wait-reboot --wait-healthy --wait-timeout
+                --live --stdin --script --chdir --env --list"
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="$selection --dry-run --sealed --lifetime --as --no-wait --json"
+            choices="$selection --dry-run --sealed --lifetime --as --force --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;

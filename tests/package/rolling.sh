@@ -110,9 +110,10 @@ rolls_out() {
     wait "$run" || code=$?
     touch "$place/probed"
     wait "$prober"
-    grep -E '^(web[0-9]|off|hearsay)' "$place/run" | sed 's/^/         /' || true
-    check "the command exits with 0" test "$code" = 0
-    check "and says that web4 will follow" says 'will run it: web4' cat "$place/run"
+    sed 's/^/         /' "$place/run"
+    check "the command reports three successes" says '^web1, web2, web3 .*exit 0' cat "$place/run"
+    check "and that web4 will follow" says 'will run it: web4' cat "$place/run"
+    check "so its exit code is 1 for now" test "$code" = 1
     check "each host began only when the one before served again" events_are web1 web2 web3
     check "the service's name answered throughout" was_always_served
     for name in web1 web2 web3; do check "$name: has the newer packages" is_upgraded "$name"; done
@@ -131,7 +132,7 @@ late_host() {
     serve_reboots web4 || return 0
     check "web4: has the newer packages" is_upgraded web4
     check "all four serve" soon says '^web1 web2 web3 web4$' web_servers a
-    check "a: the run's results are four successes" soon has_results
+    check "a: --results has four successes, and exits with 0" soon has_results
     check "web4: has run the command once" says '^1$' grep -c upgrades "${disk[web4]}/var/log/events"
 }
 
