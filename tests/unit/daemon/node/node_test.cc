@@ -244,7 +244,7 @@ TEST_CASE("tags set at run time stay until the file has others, and are there at
     f.config.node.tags = {{"role", "web"}};
     f.open();
     REQUIRE_FALSE(f.node->create_network("office"));
-    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}));
+    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {}));
     REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "db"}});
     for (int i = 0; i < 5; ++i) f.loop.run_once();
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
@@ -261,9 +261,17 @@ TEST_CASE("tags set at run time stay until the file has others, and are there at
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
 }
 
+TEST_CASE("persistent tags outlast a reload with other tags", "[host][node]") {
+    Fixture f;
+    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}, {"load", "high"}}, {{"role", "db"}}));
+    f.write_config("[node.tags]\nrole = \"web\"\nsite = \"a\"\n");
+    REQUIRE(f.node->reload().is_ok);
+    REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "db"}, {"site", "a"}});
+}
+
 TEST_CASE("tags that are set without a network are there when one is entered", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}));
+    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {}));
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
     REQUIRE_FALSE(f.node->create_network("office"));
     REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
@@ -273,10 +281,10 @@ TEST_CASE("tags beyond what a presence carries are refused whole", "[host][node]
     Fixture f;
     std::vector<config::Tag> tags;
     for (int i = 0; i < 5; ++i) tags.push_back({"k" + std::to_string(i), std::string(128, 'v')});
-    REQUIRE(f.node->set_tags(tags) == refusals::kTagsTooLarge);
+    REQUIRE(f.node->set_tags(tags, {}) == refusals::kTagsTooLarge);
     REQUIRE(f.node->tags().empty());
     tags.pop_back();
-    REQUIRE_FALSE(f.node->set_tags(tags));
+    REQUIRE_FALSE(f.node->set_tags(tags, {}));
 }
 
 TEST_CASE("who is no neighbour cannot be pinged", "[host][node]") {
