@@ -16,6 +16,7 @@
 #include "daemon/api/places.h"
 #include "daemon/api/readers/readers_file.h"
 #include "daemon/api/access/user_names.h"
+#include "daemon/api/runs/runs_file.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 
@@ -156,6 +157,7 @@ struct Control::Parts {
     bool is_leave_wanted = false;
     // Posted work may come after this has gone.
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
+    RunsFile runs_file;
     ReadersFile readers_file;
     Instant readers_saved_at{};
     std::optional<Poll> listening;
@@ -179,6 +181,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                  [this](auto work) { return sealer.run(std::move(work)); },
                  SetupPlaces::of(config_file)}),
       places(config.api.clients, geteuid()),
+      runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, config.node.state_dir + "/readers"),
       file_timer(loop, [this] { keep_file(); }),
       readers_timer(loop, [this] { save_readers(); }),

@@ -93,6 +93,9 @@ ApiOperations Conversation::operations() {
         // These two ask for the right to the topic of each message.
         {"kept", inspect, {}, answer_kept},
         {"withdraw", inspect, {"message"}, answer_withdraw},
+        // These two ask for the right to run: to write, and to show commands and output.
+        {"run.record", inspect, {"run"}, &Conversation::record_run},
+        {"runs", inspect, {}, &Conversation::list_runs},
 
         {"ping", inspect, {}, answer_ping},
         {"version", inspect, {}, answer_version},
@@ -328,6 +331,13 @@ void Conversation::leave(const ApiRequest& request) {
     put_result(request);
     if (on_leave) on_leave();
 }
+
+void Conversation::record_run(const ApiRequest& request) {
+    ++unaccepted_;
+    hub_.runs().record(*this, request, [this](const std::string& line) { answer_later(line); });
+}
+
+void Conversation::list_runs(const ApiRequest& request) { put(hub_.runs().list(caller_, request)); }
 
 void Conversation::subscribe(const ApiRequest& request) {
     scratch_.clear();
@@ -565,6 +575,8 @@ void Conversation::record_order(const ApiPublish& publish) {
     auto entry = AuditEntry::of_order(publish.topic, reader_.payload(), is_question,
                                       publish.sealed.has_value());
     if (!entry) return;
+    if (publish.topic == internal::kRunTopic && !is_question && gossip::is_kept(publish.lifetime))
+        entry->add("run", hub_.runs().note_order());
     std::vector<std::string> to = publish.letter ? publish.letter->to : std::vector<std::string>();
     for (const crypto::NodeId& id : publish.recipients) to.push_back(crypto::to_text(id));
     if (publish.letter)

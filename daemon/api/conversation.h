@@ -160,6 +160,8 @@ private:
     void answer_questions(const ApiRequest& request);
     void switch_events(const ApiRequest& request);
     void leave(const ApiRequest& request);
+    void record_run(const ApiRequest& request);
+    void list_runs(const ApiRequest& request);
     void set_value(const ApiRequest& request);
     void unset_value(const ApiRequest& request);
     // Why it would only be overwritten, or take a service's place.

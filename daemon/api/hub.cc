@@ -62,6 +62,7 @@ void ApiHub::remove(Conversation& conversation) {
                    : "no_run_table";
     };
     asked_.remove(conversation);
+    runs_.remove(conversation);
     answering_.remove(conversation, now().monotonic);
     for (const auto& [key, holder] : holders_)
         if (holder == &conversation) released_.push_back(key);
@@ -199,6 +200,7 @@ void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
         last_batch_ = delivery.id.uid;
         delivered_at_ = now().monotonic;
     }
+    if (delivery.kept_number != 0) runs_.note_delivery(delivery.topic);
     topics_.note(delivery.topic, delivery.payload.size(), delivered_at_);
     const bool is_wanted =
         std::any_of(conversations_.begin(), conversations_.end(),

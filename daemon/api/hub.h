@@ -16,6 +16,7 @@
 #include "daemon/api/questions/asked.h"
 #include "daemon/api/questions/watched_values.h"
 #include "daemon/api/readers/readers.h"
+#include "daemon/api/runs/recorder.h"
 #include "daemon/loop/background.h"
 #include "daemon/node/commands.h"
 
@@ -89,6 +90,7 @@ public:
     void add_follower() { ++follower_count_; }
     void remove_follower() { --follower_count_; }
     std::size_t follower_count() const { return follower_count_; }
+    RunRecorder& runs() { return runs_; }
     AskedQuestions& asked() { return asked_; }
     Answering& answering() { return answering_; }
     // An answer to a question that was asked here.
@@ -172,6 +174,7 @@ private:
     Slowed slowed_by_;
     Slowed refused_for_;
     NamedReaders readers_;
+    RunRecorder runs_{target_, environment_.now};
     RecentTopics topics_;
     ApiRates rates_;
     std::uint64_t lagged_before_ = 0;  // of connections that have gone

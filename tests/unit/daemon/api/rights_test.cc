@@ -85,6 +85,8 @@ constexpr RightsRow kRightsRows[] = {
     {"get", R"("keys":["service*","duty/*"])", {"abw", "abw", "abw", "abw", "abw", "abw", "abw"}},
     {"kept", R"("payloads":true)", kAnybody},
     {"withdraw", R"("message":"000000")", kRunners},
+    {"run.record", R"("run":"abcdef","command":["id"])", kRunners},
+    {"runs", "", kAnybody},
     {"ping", "", kAnybody},
     {"version", "", kAnybody},
     {"status", "", kAnybody},
@@ -144,6 +146,20 @@ TEST_CASE("every operation has a row of who may use it", "[rights]") {
     for (const ApiOperation& op : Conversation::operations()) {
         CAPTURE(op.name);
         CHECK(std::ranges::count(kRightsRows, op.name, &RightsRow::op) > 0);
+    }
+}
+
+TEST_CASE("the list of runs shows commands and reasons only to who may run", "[rights]") {
+    RightsFixture f;
+    f.api().runners = {"ann"};
+    REQUIRE(f.as("ann").ask(R"({"op":"run.record","run":"abcdef","command":["id"],"hosts":[")" +
+                            crypto::to_text(f.target.node_status.id) +
+                            R"("],"state":"failed","why":"no id"})")["ok"] == true);
+    for (const std::string user : {"ann", "bob", kWebUser}) {
+        const Json run = f.as(user).ask(R"({"op":"runs","run":"abcdef"})")["runs"][0];
+        CHECK(run["states"]["failed"] == 1);
+        CHECK(run["command"].is_null() == (user != "ann"));
+        CHECK(run["hosts"][0]["why"].is_null() == (user != "ann"));
     }
 }
 
