@@ -52,15 +52,16 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
       environment_(std::move(environment)),
       access_(target.config().api, environment_.own_user, environment_.names,
               {environment_.audit, environment_.user_name}),
-      components_(now().monotonic) {}
-
-void ApiHub::remove(Conversation& conversation) {
+      components_(now().monotonic) {
     answering_.why_nobody = [this](std::string_view topic) -> std::string_view {
         if (topic != internal::kRunTopic) return "";
         return look_at_component("handlers", environment_.places, target_.config()).is_configured
                    ? "stopped"
                    : "no_run_table";
     };
+}
+
+void ApiHub::remove(Conversation& conversation) {
     asked_.remove(conversation);
     runs_.remove(conversation);
     answering_.remove(conversation, now().monotonic);
