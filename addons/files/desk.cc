@@ -96,7 +96,7 @@ Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets
     const std::string op = request.at("op");
     if (op == "list") {
         const bool reads_sealed = caller.owns_store() || caller.is_in(store.reader_group());
-        store.inspect(Store::Depth::quick);
+        store.inspector().inspect(Inspector::Depth::quick);
         Json list =
             store.list([&](const Offer& offer) { return reads_sealed || !offer.is_sealed(); });
         list["bytes_sent"] = feeder.bytes_sent();

@@ -136,9 +136,9 @@ Store::Terms Service::terms() const {
 void Service::start_chores() try {
     if (is_free(emptying_) && store_.work_folder().is_emptying_due())
         emptying_ = std::async(std::launch::async, [this] { store_.work_folder().empty_trash(); });
-    if (is_free(inspecting_) && store_.is_inspection_due())
+    if (is_free(inspecting_) && store_.inspector().is_due())
         inspecting_ = std::async(std::launch::async, [this] {
-            store_.inspect(Store::Depth::thorough);
+            store_.inspector().inspect(Inspector::Depth::thorough);
             daemon_.interrupt();  // a sender may be waiting for the verdict
         });
 } catch (const std::exception& error) {

@@ -152,4 +152,11 @@ Share Share::load(const std::string& work, const std::string& folder) {
     }
 }
 
+std::vector<Share*> owners_of(Shares& shares, const std::string& name) {
+    std::vector<Share*> owners;
+    for (Share& share : shares)
+        if (share.owns_name && share.offer.name == name) owners.push_back(&share);
+    return owners;
+}
+
 }  // namespace hearsay::files

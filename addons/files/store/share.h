@@ -13,6 +13,9 @@ namespace hearsay::files {
 // Of those that are taken, and again of those that are not; about 1 KiB each.
 inline constexpr std::size_t kSharesMax = 1024;
 
+// Work that walks a large directory is repeated so seldom that it takes 1% of the time.
+inline constexpr int kPauseForWork = 100;
+
 // An offer, and what has become of it on this host.
 struct Share {
     enum class Stage {
@@ -45,6 +48,7 @@ struct Share {
     bool found_nothing = false;  // a removal, of what was not here
     Permission permission = Permission::granted;
     std::optional<ReaderGroup> readers;  // that a sealed one under its name was last given to
+    bool is_own = false;                 // this host has published it
     bool is_offered = true;
     Clock::time_point offered_at = Clock::now();  // when last
     Clock::time_point retry_at;                   // of one that could not be taken
@@ -64,6 +68,7 @@ struct Share {
     std::uint64_t changed_ms = 0;  // when it was last modified, if so
     std::string damage;
 
+    bool has_landed() const { return stage == Stage::whole && owns_name; }
     // Of shares with one slot only the newest is wanted.
     std::string slot() const { return is_held ? offer.name + "/" + offer.held_for : offer.name; }
     // As `hearsay files --json` has it.
@@ -90,5 +95,15 @@ struct Share {
 };
 
 using Shares = std::list<Share>;  // newest first
+
+// Null: not heard of.
+auto find_share(auto& shares, const std::string& id) {
+    const auto found = std::ranges::find_if(
+        shares, [&](const Share& share) { return share.offer.envelope.id == id; });
+    return found == shares.end() ? nullptr : &*found;
+}
+
+// Newest first. There are two while one lands, and after a crash at that moment.
+std::vector<Share*> owners_of(Shares& shares, const std::string& name);
 
 }  // namespace hearsay::files

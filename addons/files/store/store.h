@@ -1,15 +1,14 @@
 #pragma once
 
 #include "addons/files/store/catalog.h"
-#include "addons/files/store/landed.h"
-#include "addons/files/store/replaced_offers.h"
+#include "addons/files/store/inspector.h"
+#include "addons/files/store/names.h"
 #include "addons/files/store/space.h"
 
 namespace hearsay::files {
 
-// files.folder: which offers are taken, and which is the newest of a name. Under a name stands a
-// whole version or nothing, whenever the power fails, and what somebody else has put there is never
-// touched. Any thread may call it.
+// files.folder: which offers are taken, which is the newest of a name, and when each ends. Any
+// thread may call it.
 class Store {
 public:
     struct Terms {
@@ -30,10 +29,6 @@ public:
         std::optional<Audience> audience;  // of a sealed one
     };
     using Filter = OfferFilter;
-    enum class Depth {
-        quick,    // sizes and times, of the smaller shares
-        thorough  // of those that are due, with their hashes if need be; may take long
-    };
 
     Store(std::string folder, std::uint64_t room);
 
@@ -45,9 +40,7 @@ public:
     void set_problem(const std::string& id, const std::string& problem);
     // Calls `tell` with the number of each that has landed, until it has returned a message's id.
     void tell_landed(const std::function<std::string(const std::string&)>& tell);
-    // Finds out whether what has landed is still whole. Holds up nobody.
-    void inspect(Depth depth);
-    bool is_inspection_due() const;
+    Inspector& inspector() { return inspector_; }
     WorkFolder& work_folder() { return work_; }
 
     // By its root, or the transfer id of a sealed share. Null: nothing is here of it that `host`
@@ -74,28 +67,13 @@ public:
     void end_draft(const std::string& draft, Clock::duration after);
 
 private:
-    bool is_own(const Share& share) const { return share.offer.envelope.publisher == own_key_; }
     void follow_offer(Share& share, const Terms& terms);
     bool is_spent(const Share& share) const;
     bool check_permission(Share& share, const Terms& terms);
     void look_after(Share& share, const Terms& terms);
     void repair(Share& share);
-    void update_readers(Share& share);
-    void allow_reuse(const Share& share) const;
-    void note_inspection(Share& share, const Inspection& found, const std::string& failure);
-
     void take(Share& share);
     void take_removal(Share& removal);
-    void adopt(Share& share, Share& same);
-    void put_under_name(Share& share);
-    void retire(Share& older, bool is_needed);
-    bool is_needed_by_others(const Share& share) const;
-    void forget_content(Share& share);
-    void drop(Share& share);
-
-    std::vector<Share*> owners_of(const std::string& name);
-    void need_name(const std::string& name);
-    void need_readers() const;
 
     const std::string folder_;
     WorkFolder work_;
@@ -104,9 +82,9 @@ private:
     Shares shares_;
     Space space_;
     ReplacedOffers replaced_;
+    Names names_;
+    Inspector inspector_;
     SealedNames sealed_names_;
-    ReaderGroup readers_;
-    std::string own_key_;
 };
 
 }  // namespace hearsay::files

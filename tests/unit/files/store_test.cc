@@ -108,7 +108,7 @@ struct StoreHost {
     }
 
     void work(StoreHost& source) {
-        (*this)->inspect(Store::Depth::thorough);
+        (*this)->inspector().inspect(Inspector::Depth::thorough);
         for (const Store::Wanted& wanted : (*this)->settle(terms)) {
             try {
                 if (fetch(wanted, source)) (*this)->land(wanted, terms);
@@ -117,7 +117,7 @@ struct StoreHost {
             }
         }
         (*this)->settle(terms);
-        (*this)->inspect(Store::Depth::thorough);
+        (*this)->inspector().inspect(Inspector::Depth::thorough);
         (*this)->tell_landed([&](const std::string&) { return std::to_string(++notices); });
         (*this)->work_folder().empty_trash();
     }
@@ -203,7 +203,7 @@ TEST_CASE_METHOD(TwoStores, "an emptied or missing file is repaired, but not ove
     else
         fs::remove(receiver.folder / "site/index");
     edit(receiver.folder / "site/notes", "mine");
-    receiver->inspect(Store::Depth::quick);
+    receiver->inspector().inspect(Inspector::Depth::quick);
     CHECK(receiver.fact(first, "state") == "coming");
     receiver.work(sender);
     CHECK(receiver.fact(first, "state") == "stuck");
@@ -233,7 +233,7 @@ TEST_CASE_METHOD(TwoStores, "an edit is reported and stays until the content is 
 TEST_CASE_METHOD(TwoStores, "a file that was only touched stays whole") {
     edit(receiver.folder / "site/index", "first");
     const ino_t inode = receiver.inode_of("site");
-    receiver->inspect(Store::Depth::quick);
+    receiver->inspector().inspect(Inspector::Depth::quick);
     receiver.work(sender);
     CHECK(receiver.fact(first, "state") == "whole");
     CHECK(receiver.inode_of("site") == inode);
@@ -256,6 +256,12 @@ TEST_CASE_METHOD(TwoStores, "the same content is not written or announced again,
     send(forced, texts);
     CHECK(receiver.inode_of("site/index") != inode);
     CHECK(receiver.notices + sender.notices == 4);
+}
+
+TEST_CASE_METHOD(TwoStores, "the same content lands again if it has just been deleted by hand") {
+    fs::remove_all(receiver.folder / "site");
+    send(sender.new_offer("site"), texts);
+    CHECK(text_in(receiver.folder / "site/index") == "first");
 }
 
 TEST_CASE_METHOD(TwoStores, "the sender holds a version that is the last for some hosts") {
@@ -383,7 +389,7 @@ TEST_CASE_METHOD(TwoStores, "a record of release fa1f5ea is read, and its files 
     REQUIRE(record.erase("landed_ms") + record.erase("sound_ms") == 2);
     std::ofstream(work / "record") << line_for(record);
     receiver.restart();
-    receiver->inspect(Store::Depth::quick);
+    receiver->inspector().inspect(Inspector::Depth::quick);
     CHECK(receiver.fact(first, "state") == "whole");
     send(sender.new_offer("site"), texts);
     CHECK(receiver.notices == 1);
