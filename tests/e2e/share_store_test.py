@@ -165,6 +165,16 @@ class Store(unittest.TestCase):
         self.assert_has(self.beta, image)
         self.assertNotIn("stopped", self.beta.names())
 
+    def test_an_offer_that_expires_while_a_service_is_down_is_named_as_the_cause(self):
+        self.configure(self.gamma, rate="256KiB")
+        command = self.waiting_share(self.original("expires", noise(4 * MIB, 3)), "--to", "gamma", "--lifetime", "3s")
+        self.gamma.wait_for_bytes("expires", 4 * PIECE)
+        self.gamma.kill()
+        eventually(lambda: not self.alpha.file("expires").get("until"), "the offer to expire")
+        self.gamma.start()
+        self.assertIn("gamma: the offer expired", command.communicate(timeout=2 * PATIENCE)[1])
+        eventually(lambda: not self.alpha.file("expires"), "the sender's copy to go", 2 * PATIENCE)
+
     def test_a_private_file_is_shared_with_a_warning_or_sealed(self):
         key = self.original("tls/key", b"secret")
         self.assertEqual(self.alpha.run("share", key.parent, "--as", "open").stderr, "")
