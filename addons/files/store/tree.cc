@@ -7,11 +7,15 @@ namespace hearsay::files {
 namespace {
 
 // The disk works while the cable does, so that little is left to wait for at the end.
-// Only a hint: an error of the disk is kept for fsync.
+// What the hosts behind this one have long had leaves the page cache, so a large file reuses the same
+// memory instead of evicting everything else. Both are hints: an error of the disk is kept for fsync.
 void write_behind(const FileDescriptor& file, std::uint64_t end) {
     constexpr std::uint64_t kStride = 4 << 20;
-    if (end >= kStride && end % kStride < kPieceSize)
-        sync_file_range(file.get(), 0, static_cast<off_t>(end), SYNC_FILE_RANGE_WRITE);
+    constexpr std::uint64_t kCached = 32 << 20;  // twice what a line of 128 hosts lags
+    if (end < kStride || end % kStride >= kPieceSize) return;
+    sync_file_range(file.get(), 0, static_cast<off_t>(end), SYNC_FILE_RANGE_WRITE);
+    if (end > kCached)
+        posix_fadvise(file.get(), 0, static_cast<off_t>(end - kCached), POSIX_FADV_DONTNEED);
 }
 
 bool is_made(const std::string& top, const Entry& entry) {
