@@ -6,7 +6,7 @@ With "messages", and with "no file", the publisher sends those of flood_quiet. "
 of the rate, and counts the others.
 
 HEARSAY_BENCH_MBIT sets the rate (20), HEARSAY_BENCH_MB the size (24), HEARSAY_BENCH_HOSTS their number (16),
-HEARSAY_BENCH_ONLY a word that the systems to be measured have in their names."""
+HEARSAY_BENCH_ONLY a word that the systems to be measured have in their names; "cost" is share_cost.py alone."""
 import concurrent.futures
 import hashlib
 import http.server
@@ -21,6 +21,7 @@ import threading
 import time
 
 import flood_quiet
+import share_cost
 from load import times
 from support.file_hosts import FileHosts
 from support.lab import run as run_program
@@ -215,6 +216,11 @@ def measure(lan, name, system):
 
 
 def run(lab, _namespace):
+    only = times("ONLY", "")
+    return (share_cost.run() if only in ("", "cost") else []) + (run_line(lab) if only != "cost" else [])
+
+
+def run_line(lab):
     with tempfile.TemporaryDirectory(dir="/dev/shm") as disk, FileHosts(lab, HOSTS, disk) as lan:
         for number in range(HOSTS):
             lan.set_cable(number, MBIT)
@@ -229,6 +235,7 @@ def run(lab, _namespace):
 
 
 def targets(rows):
+    yield from share_cost.targets(rows)
     by_system = {row["system"]: row for row in rows}
     if ours := by_system.get("hearsay"):
         factor = by_system["hearsay, and messages"]["p99_ms"] / by_system["no file"]["p99_ms"]

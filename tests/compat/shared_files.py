@@ -6,6 +6,17 @@ from full_host import network
 from release import Build
 
 
+def update(sender, folder, hosts):
+    """With data that has moved: between new hosts it would be a delta transfer."""
+    data = b"x" + (folder / "data").read_bytes()
+    (folder / "data").unlink()
+    (folder / "moved").write_bytes(data)
+    sender.run("share", folder)
+    for host in hosts:
+        arrived = host.folder / "files" / folder.name
+        assert {file.name: file.read_bytes() for file in arrived.iterdir()} == {"moved": data}, host.name
+
+
 def shared_files(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
         able = [host for host in hosts if host.build.keeps_messages]
@@ -21,4 +32,6 @@ def shared_files(old: Build, new: Build) -> str:
             assert old.keeps_messages or "old: its hearsay is too old" in done.stderr, done
             for host in able:
                 assert (host.folder / "files" / folder.name / "data").read_bytes() == data, host.name
-    return "a folder went each way" if old.keeps_messages else "the old host was named as too old"
+            if old.keeps_messages:
+                update(sender, folder, hosts)
+    return "a folder and its update went each way" if old.keeps_messages else "the old host was named as too old"

@@ -1,13 +1,5 @@
-#include <sys/socket.h>
-
-#include <csignal>
-
-#include "addons/files/store/draft.h"
-#include "addons/files/transfer/feeder.h"
-#include "addons/files/transfer/fetch.h"
-#include "os/listen.h"
 #include "tests/fuzz/program.h"
-#include "tests/fuzz/scratch.h"
+#include "tests/unit/files/transfer_rig.h"
 
 // The transfer protocol over TLS on loopback. The input plays one side, Feeder or Fetch the other.
 namespace hearsay::files {
@@ -15,69 +7,23 @@ namespace {
 
 using fuzz::Program;
 
-// A store that has one file of two pieces.
-struct Publisher {
-    Publisher() {
-        std::signal(SIGPIPE, SIG_IGN);
-        Offer offer;
-        offer.envelope.publisher = offer.envelope.id = offer.name = "sample";
-        Draft draft(store.begin_draft(offer));
-        draft.add({Entry::Kind::file, content.size(), "", ""});
-        draft.add(0, bytes_of(content));
-        offer.shape = shape = draft.finish();
-        store.hear(offer);
-        store.settle({"sample", kRoom, [](const Offer&) { return true; },
-                      [](const Offer&) { return std::string(); }});
-        const auto stored = store.pieces_of(shape.root);
-        INSIST(stored && stored->is_whole());
+// A store that has two versions of a file of two pieces.
+struct Sample {
+    Sample() {
         for (Piece piece = 0; piece < shape.count(); ++piece)
             INSIST(stored->read(piece, pieces.emplace_back()));
     }
 
-    static constexpr std::uint64_t kRoom = 1 << 20;
-    const std::string content = std::string(kPieceSize, 'x') + "the end";
-    fuzz::Scratch folder;
-    Store store{folder.path(), kRoom};
-    Cable cable;  // of both sides: the host is its own peer
-    Shape shape;
+    const std::string old_content = rig::noise(kPieceSize + 5000, 1);
+    const rig::Files files{{"", std::string(old_content).insert(70'000, "new")}};
+    rig::Publisher publisher;
+    const std::shared_ptr<Pieces> older = publisher.share({{"", old_content}});
+    const std::shared_ptr<Pieces> stored = publisher.share(files);
+    const Shape shape = stored->shape();
     std::vector<Bytes> pieces;
-};
-
-FileDescriptor listen_on_free_port(Endpoint& address) {
-    os::Listener listener = os::listen_at(address, {"port"});
-    address = listener.address;
-    return std::move(listener.socket);
-}
-
-// Serves one connection after the other for as long as it lives.
-class Listener {
-public:
-    Listener(Cable& cable, const std::function<void(FileDescriptor)>& serve)
-        : socket_(listen_on_free_port(address_)), thread_([this, serve] { run(serve); }) {
-        cable.peers.replace({{cable.tls.key(), {"sample", "sample", {address_}}}});
-    }
-    ~Listener() {
-        shutdown(socket_.get(), SHUT_RDWR);
-        thread_.join();
-    }
-    const Endpoint& address() const { return address_; }
-
-private:
-    void run(const std::function<void(FileDescriptor)>& serve) const {
-        while (true) {
-            FileDescriptor connection(accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK));
-            if (!connection.is_open() && errno == EINVAL) return;
-            try {
-                if (connection.is_open()) serve(std::move(connection));
-            } catch (const Stream::Broken&) {
-                continue;  // the other side has hung up
-            }
-        }
-    }
-
-    Endpoint address_ = Endpoint::ipv4(127, 0, 0, 1, 0);
-    FileDescriptor socket_;
-    std::thread thread_;
+    Cable server;
+    Cable client;
+    Cable client_without_delta{Tls(false), {}, {}, {}};
 };
 
 Bytes receive(Stream& stream, std::size_t size) {
@@ -95,12 +41,50 @@ Piece send_piece_number(Stream& stream, Program& program) {
     return piece;
 }
 
+Bytes blocks_of(const Bytes& piece, const BlockMap& map) {
+    Bytes bytes;
+    for (std::size_t block = 0; block * 64 < piece.size(); ++block)
+        if ((map.bits[block / 8] >> (block % 8) & 1) != 0)
+            ByteWriter(bytes).bytes(ByteView(piece).subspan(
+                block * 64, std::min<std::size_t>(64, piece.size() - block * 64)));
+    return bytes;
+}
+
+// Whether the request is valid; then its reply has been checked.
+bool check_request(const Sample& host, Stream& stream, Program& program) {
+    const Piece piece = send_piece_number(stream, program);
+    Want want = Want::whole;
+    BlockMap map;
+    if (stream.has_delta()) {
+        want = static_cast<Want>(program.below(8) == 7 ? program.byte() : program.below(3));
+        stream.send(Bytes{static_cast<std::uint8_t>(want)});
+        map.bits.fill(program.byte());
+        std::ranges::copy(program.bytes(program.below(16)), map.bits.begin());
+        if (want == Want::blocks) stream.send(map.bits);
+    }
+    if (piece >= host.pieces.size() || want > Want::blocks) return false;
+    const Bytes& bytes = host.pieces[piece];
+    if (want == Want::chunks) {
+        ByteReader rest(bytes);
+        for (const Chunk& chunk : receive_chunks(stream, bytes.size(), Stream::kPatience))
+            INSIST(fingerprint_of(rest.bytes(chunk.size)) == chunk.fingerprint);
+        INSIST(rest.at_end());
+    } else {
+        const Bytes expected = want == Want::whole ? bytes : blocks_of(bytes, map);
+        INSIST(receive(stream, expected.size()) == expected);
+    }
+    INSIST(receive(stream, 1)[0] == 0);  // nobody else is fed
+    return true;
+}
+
 // A valid request gets exactly its piece, and an invalid one not a byte.
-void check_feeder(Publisher& host, Program& program) {
-    Feeder feeder(host.store, host.cable);
-    const Listener listener(host.cable, [&](FileDescriptor fd) { feeder.serve(std::move(fd)); });
+void check_feeder(Sample& host, Cable& client, Program& program) {
+    Feeder feeder(host.publisher.store, host.server);
+    const rig::Listener listener([&](FileDescriptor fd) { feeder.serve(std::move(fd)); });
+    listener.introduce(host.server, client);
     Stream stream =
-        Stream::dial(host.cable.tls, host.cable.peers, host.cable.tls.key(), listener.address());
+        Stream::dial(client.tls, client.peers, host.server.tls.key(), listener.address());
+    INSIST(stream.has_delta() == (&client == &host.client));
     const std::uint8_t manner = program.below(8) == 7 ? program.byte() : program.byte() & 3;
     Hash root = host.shape.root;
     if (program.below(8) == 7) root.bytes[program.below(Hash::kSize)] ^= 1;
@@ -111,10 +95,7 @@ void check_feeder(Publisher& host, Program& program) {
     INSIST(Verdict{receive(stream, kVerdictSize)[0]} == (is_valid ? Verdict::yes : Verdict::no));
     for (int asked = 0; is_valid; ++asked) {
         if (program.is_over() || asked == 16) return;
-        const Piece piece = send_piece_number(stream, program);
-        if (piece >= host.pieces.size()) break;
-        INSIST(receive(stream, host.pieces[piece].size()) == host.pieces[piece]);
-        INSIST(receive(stream, 1)[0] == 0);  // nobody else is fed
+        if (!check_request(host, stream, program)) break;
     }
     try {
         INSIST(receive(stream, 1).empty());
@@ -123,8 +104,38 @@ void check_feeder(Publisher& host, Program& program) {
     }
 }
 
+// Lists that are well formed and may lie, which only the hash of the piece can show.
+Bytes chunk_list(const Sample& host, Piece piece, Program& program) {
+    std::vector<Chunk> chunks = host.stored->chunks_of(piece, host.pieces.at(piece));
+    const auto any = [&]() -> Chunk& { return chunks[program.below(chunks.size())]; };
+    switch (program.below(8)) {
+        case 4: std::swap(any(), any()); break;
+        case 5: std::swap(any().size, any().size); break;
+        case 6: any().fingerprint = any().fingerprint; break;
+        case 7: chunks.clear(); break;
+        default: break;
+    }
+    Bytes bytes;
+    write_chunks(chunks, bytes);
+    return bytes;
+}
+
+Bytes next_reply(const Sample& host, Stream& stream, Program& program) {
+    const Bytes asked = receive(stream, stream.has_delta() ? 5 : 4);
+    ByteReader reader(asked);
+    const Piece piece = reader.u32();
+    const auto want = static_cast<Want>(reader.u8());
+    if (want == Want::chunks) return chunk_list(host, piece, program);
+    if (want == Want::whole) return host.pieces.at(piece);
+    INSIST(want == Want::blocks);
+    BlockMap map;
+    stream.receive(map.bits);
+    INSIST(!map.is_empty());
+    return blocks_of(host.pieces.at(piece), map);
+}
+
 // Returns after its first fault; while it is correct it ends by Stream::Broken.
-void feed_with_faults(const Publisher& host, Stream stream, Program& program) {
+void feed_with_faults(const Sample& host, Stream stream, Program& program) {
     receive(stream, kKnockSize);
     const Verdict verdict = program.below(4) == 3 ? static_cast<Verdict>(program.below(5))
                                                   : Verdict::yes;
@@ -132,8 +143,7 @@ void feed_with_faults(const Publisher& host, Stream stream, Program& program) {
     ByteWriter(bytes).bytes((program.coin() ? stream.peer() : host.shape.root).view());
     stream.send(bytes);
     for (bool is_correct = verdict == Verdict::yes; is_correct;) {
-        const Bytes asked = receive(stream, 4);
-        const Bytes& piece = host.pieces.at(ByteReader(asked).u32());
+        const Bytes piece = next_reply(host, stream, program);
         bytes = piece;
         switch (program.below(16)) {
             case 13: bytes[program.number() % bytes.size()] ^= 1; break;
@@ -148,16 +158,16 @@ void feed_with_faults(const Publisher& host, Stream stream, Program& program) {
 }
 
 // Whatever a feeder sends, no wrong byte stays, and a correct feeder then completes the file.
-void check_fetch(Publisher& host, Program& program) {
-    const fuzz::Scratch folder;
-    const Places places{folder.path(), folder / "sample"};
-    Pieces pieces(places, host.shape, Pieces::Found::nothing);
+void check_fetch(Sample& host, Cable& client, Program& program) {
+    rig::Receiver receiver(host.shape, program.below(4) == 3 ? nullptr : host.older);
+    Pieces& pieces = receiver.pieces;
     const auto fetch_from = [&](Program feeder) {
-        const Listener listener(host.cable, [&](FileDescriptor fd) {
-            feed_with_faults(host, Stream::accept(host.cable.tls, host.cable.peers, std::move(fd)),
+        const rig::Listener listener([&](FileDescriptor fd) {
+            feed_with_faults(host, Stream::accept(host.server.tls, host.server.peers, std::move(fd)),
                              feeder);
         });
-        Fetch(host.cable, pieces, "sample").run();
+        listener.introduce(host.server, client);
+        Fetch(client, pieces, "sample").run();
     };
     try {
         fetch_from(program);
@@ -165,16 +175,16 @@ void check_fetch(Publisher& host, Program& program) {
         INSIST(!pieces.is_whole());
         fetch_from(Program(ByteView()));
     }
-    INSIST(pieces.is_whole() && !pieces.is_damaged());
-    INSIST(fuzz::read_file(places.part()) == host.content);
+    INSIST(receiver.has(host.files));
 }
 
 void check_transfer(Program program) {
-    static Publisher host;
+    static Sample host;
+    Cable& client = program.below(4) == 3 ? host.client_without_delta : host.client;
     if (program.coin())
-        check_feeder(host, program);
+        check_feeder(host, client, program);
     else
-        check_fetch(host, program);
+        check_fetch(host, client, program);
 }
 
 }  // namespace
