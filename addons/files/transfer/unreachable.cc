@@ -1,19 +1,8 @@
 #include "addons/files/transfer/unreachable.h"
 
-#include <algorithm>
-
 #include "config/text/endpoint.h"
 
 namespace hearsay::files {
-
-bool is_translated(const Endpoint& seen, const std::vector<std::string>& advertised) {
-    const auto is_seen = [&](const std::string& text) {
-        const auto address = config::parse_endpoint(text);
-        return address && address->address == seen.address;
-    };
-    return seen.is_ipv4() && !seen.is_loopback() && !advertised.empty() &&
-           std::ranges::none_of(advertised, is_seen);
-}
 
 std::string why_unreachable(const Peer& peer, const Endpoint& address,
                             const Stream::Broken& error) {

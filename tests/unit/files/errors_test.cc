@@ -117,10 +117,6 @@ TEST_CASE("a host that cannot make a socket does not blame the other side") {
 
 TEST_CASE("a silent port is a firewall only where the daemon sees no NAT") {
     const Endpoint address = Endpoint::ipv4(192, 0, 2, 1, 4327);
-    CHECK(is_translated(address, {"192.168.1.2:4327"}));
-    CHECK_FALSE(is_translated(address, {"192.168.1.2:4327", "192.0.2.1:9"}));
-    CHECK_FALSE(is_translated(address, {}));
-
     const auto why = [&](bool is_linked, bool is_behind_nat, Cause cause) {
         return why_unreachable({"key", "b", {address}, is_linked, is_behind_nat}, address,
                                Stream::Broken("Network is unreachable", cause));
