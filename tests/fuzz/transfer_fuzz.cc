@@ -109,11 +109,20 @@ Bytes chunk_list(const Sample& host, Piece piece, Program& program) {
     std::vector<Chunk> chunks = host.stored->chunks_of(piece, host.pieces.at(piece));
     const auto any = [&]() -> Chunk& { return chunks[program.below(chunks.size())]; };
     switch (program.below(8)) {
-        case 4: std::swap(any(), any()); break;
-        case 5: std::swap(any().size, any().size); break;
-        case 6: any().fingerprint = any().fingerprint; break;
-        case 7: chunks.clear(); break;
-        default: break;
+        case 4:
+            std::swap(any(), any());
+            break;
+        case 5:
+            std::swap(any().size, any().size);
+            break;
+        case 6:
+            any().fingerprint = any().fingerprint;
+            break;
+        case 7:
+            chunks.clear();
+            break;
+        default:
+            break;
     }
     Bytes bytes;
     write_chunks(chunks, bytes);
@@ -135,10 +144,12 @@ Bytes next_reply(const Sample& host, Stream& stream, Program& program) {
 }
 
 // Returns after its first fault; while it is correct it ends by Stream::Broken.
-void feed_with_faults(const Sample& host, Stream stream, Program& program) {
+void feed_with_faults(const Sample& host, Stream stream, Program& program,
+                      std::atomic<bool>& has_had_fault) {
     receive(stream, kKnockSize);
-    const Verdict verdict = program.below(4) == 3 ? static_cast<Verdict>(program.below(5))
-                                                  : Verdict::yes;
+    const Verdict verdict =
+        program.below(4) == 3 ? static_cast<Verdict>(program.below(5)) : Verdict::yes;
+    if (verdict != Verdict::yes) has_had_fault = true;
     Bytes bytes{static_cast<std::uint8_t>(verdict)};
     ByteWriter(bytes).bytes((program.coin() ? stream.peer() : host.shape.root).view());
     stream.send(bytes);
@@ -146,12 +157,20 @@ void feed_with_faults(const Sample& host, Stream stream, Program& program) {
         const Bytes piece = next_reply(host, stream, program);
         bytes = piece;
         switch (program.below(16)) {
-            case 13: bytes[program.number() % bytes.size()] ^= 1; break;
-            case 14: bytes.resize(program.number() % bytes.size()); break;
-            case 15: bytes = host.pieces[program.below(host.pieces.size())]; break;
-            default: break;
+            case 13:
+                bytes[program.number() % bytes.size()] ^= 1;
+                break;
+            case 14:
+                bytes.resize(program.number() % bytes.size());
+                break;
+            case 15:
+                bytes = host.pieces[program.below(host.pieces.size())];
+                break;
+            default:
+                break;
         }
         is_correct = bytes == piece;
+        if (!is_correct) has_had_fault = true;
         bytes.push_back(program.byte());
         stream.send(bytes);
     }
@@ -161,10 +180,12 @@ void feed_with_faults(const Sample& host, Stream stream, Program& program) {
 void check_fetch(Sample& host, Cable& client, Program& program) {
     rig::Receiver receiver(host.shape, program.below(4) == 3 ? nullptr : host.older);
     Pieces& pieces = receiver.pieces;
+    std::atomic<bool> has_had_fault = false;
     const auto fetch_from = [&](Program feeder) {
         const rig::Listener listener([&](FileDescriptor fd) {
-            feed_with_faults(host, Stream::accept(host.server.tls, host.server.peers, std::move(fd)),
-                             feeder);
+            feed_with_faults(host,
+                             Stream::accept(host.server.tls, host.server.peers, std::move(fd)),
+                             feeder, has_had_fault);
         });
         listener.introduce(host.server, client);
         Fetch(client, pieces, "sample").run();
@@ -172,7 +193,7 @@ void check_fetch(Sample& host, Cable& client, Program& program) {
     try {
         fetch_from(program);
     } catch (const Fetch::NobodyFeeds&) {
-        INSIST(!pieces.is_whole());
+        INSIST(!pieces.is_whole() && has_had_fault);  // a misleading list of chunks is none
         fetch_from(Program(ByteView()));
     }
     INSIST(receiver.has(host.files));

@@ -7,8 +7,9 @@ namespace hearsay::files {
 namespace {
 
 // The disk works while the cable does, so that little is left to wait for at the end.
-// What the hosts behind this one have long had leaves the page cache, so a large file reuses the same
-// memory instead of evicting everything else. Both are hints: an error of the disk is kept for fsync.
+// What the hosts behind this one have long had leaves the page cache, so a large file reuses the
+// same memory instead of evicting everything else. Both calls are hints: an error of the disk is
+// kept for fsync.
 void write_behind(const FileDescriptor& file, std::uint64_t end) {
     constexpr std::uint64_t kStride = 4 << 20;
     constexpr std::uint64_t kCached = 32 << 20;  // twice what a line of 128 hosts lags

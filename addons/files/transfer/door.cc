@@ -46,6 +46,8 @@ std::string origin_of(const FileDescriptor& guest, const sockaddr* from, socklen
             const std::string address = origin_of(guest, from, size);
             if (guests.size() < limits.in_all && guests.count(address) < limits.of_one_address)
                 guests.emplace(address, std::async(std::launch::async, serve, std::move(guest)));
+            else
+                os::log_new_warning(complaint, "too many connections at once: closing new ones");
         } catch (const std::exception& why) {
             os::log_new_warning(complaint, why.what());
             std::this_thread::sleep_for(100ms);  // out of descriptors or threads

@@ -53,7 +53,9 @@ void reduce_to_reply(Pieces& pieces, const PieceRequest& request, Bytes& bytes) 
 void Feeder::serve(FileDescriptor socket) try {
     Stream stream = Stream::accept(cable_.tls, cable_.peers, std::move(socket));
     answer(stream);
-} catch (const SystemError& error) {
+} catch (const Stream::Broken&) {
+    throw;  // the usual end; the client reports its own reasons
+} catch (const std::exception& error) {
     log_failure(error);
 }
 
@@ -89,11 +91,13 @@ void Feeder::answer(Stream& stream) {
     feed(stream, *pieces, *taken);
 }
 
-// Without what(), whose path may be in a sealed share.
-void Feeder::log_failure(const SystemError& error) {
+void Feeder::log_failure(const std::exception& error) {
+    // The text of a SystemError may have a path in a sealed share.
+    const auto* const of_system = dynamic_cast<const SystemError*>(&error);
+    const std::string why =
+        of_system != nullptr ? std::generic_category().message(of_system->error) : error.what();
     const std::lock_guard lock(mutex_);
-    os::log_new_warning(
-        complaint_, "cannot serve other hosts: " + std::generic_category().message(error.error));
+    os::log_new_warning(complaint_, "cannot serve other hosts: " + why);
 }
 
 Feeder::Seat Feeder::seat(Follower follower, Manner manner, PeerKey& other) {

@@ -31,7 +31,7 @@ private:
     using Seat = std::shared_ptr<const Follower>;
 
     void answer(Stream& stream);
-    void log_failure(const SystemError& error);
+    void log_failure(const std::exception& error);
     // Null if there is none; `other` is then who has it.
     Seat seat(Follower follower, Manner manner, PeerKey& other);
     // Who has come just before it. When all begin at once each is sent straight to that one, the

@@ -40,7 +40,7 @@ using hearsay::files::rig::call_or_fail;
 
 extern "C" {
 
-// Under both names, since <fcntl.h> picks one by _FILE_OFFSET_BITS. A real RLIMIT_NOFILE would not
+// Under both names, since libc picks one by _FILE_OFFSET_BITS. A real RLIMIT_NOFILE would not
 // do: UBSan needs a pipe for its own checks.
 int failing_open(const char* path, int flags, ...) __asm__("open");
 int failing_open64(const char* path, int flags, ...) __asm__("open64")
