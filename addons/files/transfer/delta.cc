@@ -5,7 +5,7 @@
 namespace hearsay::files {
 
 bool Delta::is_worthwhile(const Pieces& pieces, const Pieces& older, Section section) {
-    // Indexing runs at some 500 MB/s, so this much reading takes as long as fetching at 2 MB/s.
+    // A guess: indexing at 500 MB/s then takes as long as fetching at 2 MB/s.
     constexpr std::uint64_t kReadPerMissingMax = 256;
     // Below this, an index is sent sooner than it is negotiated.
     constexpr std::uint64_t kIndexSizeMin = 16 << 10;
@@ -65,6 +65,7 @@ void Delta::follow(Piece piece, std::uint64_t from) {
         bytes.resize(shape.size_of(next));
         const std::uint64_t skipped = std::uint64_t{next - piece - 1} * kPieceSize;
         if (!basis_.read(from + skipped, bytes) || !pieces_.add(next, bytes)) return;
+        window_ = kWindowMin;  // edits are far apart, so most lists would be requested in vain
     }
 }
 
