@@ -176,6 +176,8 @@ class Names(Served):
         write_names(a, ["web a 10.81.0.1 80", "web b 10.81.0.2 80", "web c 10.81.0.200 80", "web d 10.82.0.1 80",
                         "web unroutable 10.83.0.1 80"])
         self.assert_lookups_begin_with_each(a, {"10.81.0.1", "10.81.0.2", "10.81.0.200", "10.82.0.1"})
+        unsorted = "import socket, sys; print(*(len(socket.gethostbyname_ex(sys.argv[1])[2]) for _ in range(30)))"
+        self.assertEqual(set(a.run(*a.with_module(sys.executable, "-c", unsorted, WEB)).stdout.split()), {"5"})
         write_names(a, ["web a 10.82.0.1 80", "web b 10.82.7.1 80"])
         self.assert_lookups_begin_with_each(a, {"10.82.0.1", "10.82.7.1"})
         self.assertEqual(a.resolve("web"), {"10.82.0.1", "10.82.7.1"})

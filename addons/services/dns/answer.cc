@@ -23,7 +23,7 @@ constexpr std::uint16_t kPlainSizeMax = 512;  // RFC 1035, 4.2.1
 constexpr std::uint16_t kEdnsSizeMax = 1232;  // not fragmented on any way of IPv6
 // No datagram has room for so many, so the client learns that it must ask again by TCP.
 constexpr std::size_t kHostsByUdpMax = 80;
-// An SRV record has at most 117 bytes, so these fit the 65,535 of a message.
+// An SRV record has at most 125 bytes, so these fit the 65,535 of a message.
 constexpr std::size_t kHostsByTcpMax = 512;
 constexpr const char* kApex = HEARSAY_NAMES_ZONE ".";
 // As in a locally served zone (RFC 6303, 3). The last number is how long "no such name" may be

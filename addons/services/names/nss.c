@@ -65,9 +65,9 @@ enum nss_status _nss_hearsay_gethostbyname4_r(const char* name, struct gaih_addr
     return NSS_STATUS_SUCCESS;
 }
 
-enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, struct hostent* entry,
-                                              char* buffer, size_t size, int* error,
-                                              int* host_error, int32_t* ttl, char** canonical) {
+static enum nss_status fill_entry(const char* name, int family, bool may_be_sorted,
+                                  struct hostent* entry, char* buffer, size_t size, int* error,
+                                  int* host_error) {
     if (family == AF_UNSPEC) family = AF_INET;
     struct NamedPlaces places;
     const enum nss_status status = find(name, family, &places, error, host_error);
@@ -76,7 +76,7 @@ enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, stru
     const size_t list_size = (places.count + 1) * sizeof(char*);
     char** const list = room_behind(name, buffer, size, list_size + places.count * each);
     if (list == NULL) return ask_for_more_room(error, host_error);
-    spread_load(&places);  // getaddrinfo() calls this for a single family
+    if (may_be_sorted) spread_load(&places);
     for (size_t i = 0; i < places.count; ++i)
         list[i] = memcpy((char*)list + list_size + i * each, places.at[i].address, each);
     list[places.count] = NULL;
@@ -85,11 +85,22 @@ enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, stru
                               .h_addrtype = family,
                               .h_length = (int)each,
                               .h_addr_list = list};
+    return NSS_STATUS_SUCCESS;
+}
+
+enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, struct hostent* entry,
+                                              char* buffer, size_t size, int* error,
+                                              int* host_error, int32_t* ttl, char** canonical) {
+    const enum nss_status status =
+        fill_entry(name, family, true, entry, buffer, size, error, host_error);
+    if (status != NSS_STATUS_SUCCESS) return status;
     if (ttl != NULL) *ttl = 0;
     if (canonical != NULL) *canonical = buffer;
     return NSS_STATUS_SUCCESS;
 }
 
+// getaddrinfo() calls this one too: for a single family, as with AI_ADDRCONFIG on an IPv4-only
+// host.
 enum nss_status _nss_hearsay_gethostbyname2_r(const char* name, int family, struct hostent* entry,
                                               char* buffer, size_t size, int* error,
                                               int* host_error) {
@@ -99,5 +110,5 @@ enum nss_status _nss_hearsay_gethostbyname2_r(const char* name, int family, stru
 
 enum nss_status _nss_hearsay_gethostbyname_r(const char* name, struct hostent* entry, char* buffer,
                                              size_t size, int* error, int* host_error) {
-    return _nss_hearsay_gethostbyname2_r(name, AF_INET, entry, buffer, size, error, host_error);
+    return fill_entry(name, AF_INET, false, entry, buffer, size, error, host_error);
 }

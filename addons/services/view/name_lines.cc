@@ -12,10 +12,10 @@ namespace {
 std::string lines_of(const Offer& offer) {
     std::string end = " " + std::to_string(offer.port);
     if (offer.has_udp) end += offer.has_tcp ? " tcp+udp" : " udp";
+    const std::string start = offer.service + " " + offer.host.short_key + " ";
     std::string lines;
     for (const Endpoint& at : offer.addresses)
-        lines += offer.service + " " + offer.host.short_key + " " + config::address_text(at) + end +
-                 "\n";
+        lines.append(start).append(config::address_text(at)).append(end).append("\n");
     return lines;
 }
 
