@@ -138,6 +138,7 @@ void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
     auto event = std::make_shared<Event>(item);
     if (event->is_own && event->created_ms < since_ms) return;  // one clock, so this is exact
     read_whole_file(client_, *event);
+    if (!event->file.empty()) event->lifetime_ms = kLandedLifetimeMs;
     if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
     event->is_followed |= since_ms == 0;
     hand_out(event, since_ms);
@@ -146,6 +147,17 @@ void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
 void Runner::take_queued_order(const hearsay_item& item) {
     const auto event = open_.try_emplace(item.id, std::make_shared<Event>(item)).first->second;
     if (!std::exchange(event->is_open_order, true)) offer({event});
+}
+
+void Runner::take_missed_files(const std::string& handlers_folder) {
+    for (Rule& rule : rules_) {
+        if (rule.is_removed || rule.handler.file.empty()) continue;
+        for (const Event& found : missed_files(client_, handlers_folder, rule.handler, journal_)) {
+            const auto event =
+                open_.try_emplace(found.id, std::make_shared<Event>(found)).first->second;
+            if (event->owed.insert(&rule).second) offer({event, &rule});
+        }
+    }
 }
 
 void Runner::warn_of_ambiguous_words() {
@@ -370,7 +382,7 @@ std::shared_ptr<Event> Runner::take_next(Rule& rule) {
 bool Runner::drop_stale(Rule& rule) {
     while (!rule.waiting.empty()) {
         const std::shared_ptr<Event> event = rule.waiting.front();
-        if (event->is_kept()) {
+        if (event->is_kept() && event->file.empty()) {  // a file's notice is no kept message
             const std::string request = R"({"op":"kept","message":")" + event->id + "\"}";
             const char* reply = nullptr;
             if (client_.fd() < 0 ||
@@ -423,7 +435,7 @@ void Runner::retry_in(std::chrono::milliseconds pause) {
 // Only what comes again after the boot: anything else has its one chance now.
 bool Runner::waits_for_boot(const Rule& rule, const Event& event) {
     if (rule.handler.takes_orders) return orders_.is_new(event) && orders_.holds_queue();
-    return (event.is_kept() || !event.file.empty()) && orders_.holds_queue();
+    return event.is_kept() && orders_.holds_queue();
 }
 
 void Runner::try_start(Rule& rule) {

@@ -54,6 +54,8 @@ public:
     void take(const hearsay_item& item, std::uint64_t since_ms = 0);
     // For the [[run]] tables alone, whenever it came.
     void take_queued_order(const hearsay_item& item);
+    // Those that have landed and whose notice was lost.
+    void take_missed_files(const std::string& handlers_folder);
     void end_missed(std::uint64_t since_ms);
     // Whether an end of this program would lose one of those.
     bool owes_missed() const;

@@ -19,6 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto kLookInterval = 2s;     // at files that may have changed
+constexpr auto kFileLookInterval = 1min;  // for shared files whose notice was lost
 constexpr auto kNewsInterval = 250ms;  // between two writes of the status
 constexpr const char* kReaderName = "handlers";
 
@@ -127,6 +128,10 @@ void Service::look_around() {
             answered.insert(listed.handler.topic);
     if (answered != answered_) answer_topics(answered);
     catch_up();
+    if (!is_replaced_ && client_.fd() >= 0 && Clock::now() >= next_file_look_) {
+        next_file_look_ = Clock::now() + kFileLookInterval;
+        runner_.take_missed_files(places_.handlers);
+    }
     if (!runner_.owes_missed()) folder_.settle();
     health_.set_problems(health_problems(runner_, folder_, journal_));
     if (!journal_.problem().empty())

@@ -54,6 +54,7 @@ private:
     std::set<std::string> topics_;    // that the daemon sends
     std::set<std::string> answered_;  // whose questions it sends
     Clock::time_point next_look_{};
+    Clock::time_point next_file_look_{};
     Clock::time_point next_news_{};
     bool is_replaced_ = false;
     std::error_code status_error_;
