@@ -57,7 +57,7 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Mapping
 from types import MethodType, TracebackType
 from typing import Any, Generic, TypeVar, cast
 
@@ -312,8 +312,9 @@ class Client:
         every host keeps the message, of at most 64 KiB, for those that are off. When there is no room,
         waits for up to 10 seconds, or not at all without `wait`, and raises Refused (`busy`).
 
-        `to` sends it to some hosts only: up to 16 tags ("app=web"), names, keys or roles that the
-        keeper gave. The log names those whose daemon is too old for that.
+        `to` sends it to some hosts only: tags ("app=web"), names, patterns ("web*", "web[01-20]"), keys or
+        roles that the keeper gave. Of those, "&env=test" keeps only the hosts that match it too, and "!web3"
+        leaves hosts out. The log names those whose daemon is too old for that.
 
         With `sealed` only the hosts of `to` can read it: up to 700 keys, roles ("@db") and names that
         the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
@@ -322,7 +323,7 @@ class Client:
         data = _bytes_of(payload)
         keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
                 "wait": None if wait else False}
-        reply = self._ask_newer("publish.sealed" if sealed else "publish", data, to=_to_words(to, sealed), **keys)
+        reply = self._ask_newer("publish.sealed" if sealed else "publish", data, **_selection(to, sealed), **keys)
         if sealed and reply["too_old"]:
             raise TooOld(reply["message"], reply["too_old"])
         _tell_too_old(reply)
@@ -330,8 +331,34 @@ class Client:
 
     def recipients(self, to: str | Iterable[str]) -> list[dict[str, Any]]:
         """The hosts that a sealed message to `to` would be for now (docs/API.md, Sealed messages)."""
-        recipients: list[dict[str, Any]] = self._ask_newer("recipients", to=_words(to))["recipients"]
+        recipients: list[dict[str, Any]] = self._ask_newer("recipients", **_selection(to))["recipients"]
         return recipients
+
+    def select(self, to: str | Iterable[str] | None = None) -> dict[str, Any]:
+        """The `hosts` that `to` means now, offline ones too, and the words that are `unmatched` (docs/API.md,
+        select). It sends nothing."""
+        return self._ask_newer("select", **_selection(to))
+
+    def runs(self, run_id: str | None = None) -> list[dict[str, Any]]:
+        """The runs that this host has started, newest first; or the one with this id, with its `hosts`
+        (docs/API.md, runs)."""
+        runs: list[dict[str, Any]] = self._ask_newer("runs", run=run_id)["runs"]
+        return runs
+
+    def tags(self) -> dict[str, str]:
+        """Those of this host."""
+        tags: dict[str, str] = self.ask("tags")["tags"]
+        return tags
+
+    def set_tags(self, tags: Mapping[str, str], *, persist: bool = False) -> None:
+        """Adds or changes tags of this host: until the daemon is restarted, or with `persist` for good."""
+        if any("=" in key for key in tags):
+            raise ValueError("the key of a tag has no '='")
+        self._ask_newer("tags.set", tags=[f"{key}={value}" for key, value in tags.items()], persist=persist or None)
+
+    def remove_tags(self, *keys: str) -> None:
+        """Removes these tags of this host, persistent ones too."""
+        self.ask("tags.remove", tags=_words(keys))
 
     def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
                      lifetime: float | None = None, wait: bool = True) -> list[str | None]:
@@ -1193,8 +1220,7 @@ def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | Non
     """
     data = _bytes_of(payload)
     request: dict[str, Any] = {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data)}
-    if (words := _to_words(to, sealed)) is not None:
-        request["to"] = words
+    request.update(_selection(to, sealed))
     if timeout is not None:
         request["timeout"] = timeout
     return Answers(request, data, path)
@@ -1299,10 +1325,17 @@ def hold(key: str, value: str, *, path: str | None = None,
 
 
 # ---- a command on many hosts -----------------------------------------------------------------
+# The states and their transitions are those of docs/REMOTE-EXECUTION.md, as in client/run/.
 
 _RUN_TOPIC = "hearsay/run"
-# Seconds; client/run.cc has the same, with their reasons.
+_RAN_TOPIC = "hearsay/ran/"
+# Seconds; client/run/ has the same, with their reasons.
 _RUN_RETRY, _RUN_SERVICE_BACK, _RUN_DAEMON_BACK, _RUN_SILENT, _RUN_LOST = 0.4, 1.5, 5, 5, 30
+_RUN_LOOK_STANDS, _RUN_SETTLE_OF_OLDER, _RUN_SETTLE_AFTER_MENTION, _RUN_NOTICE_OF_OLDER = 1, 2, 10, 8
+_RUN_WAIT_TIMEOUT = 900.0
+_KEPT_MIN, _KEPT_MAX = 3601, 30 * 86400  # seconds
+_KEPT_SIZE_MAX = 64 << 10
+_POWER_WORDS = (b"reboot", b"poweroff", b"halt", b"kexec", b"soft-reboot", b"shutdown")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -1311,314 +1344,1039 @@ class Result:
 
     host: str      # its id
     label: str
-    status: str    # "ok", "failed", "refused", "off", "later", ...: docs/API.md, run
+    status: str    # "ok", "failed", "refused", "off", "later", ...: docs/REMOTE-EXECUTION.md
     exit_code: int | None = None
     why: str = ""  # of a failure, for people
     output: bytes = b""  # errors too
+    cause: str = dataclasses.field(default="", compare=False)  # `why` for programs
+    head: bytes = dataclasses.field(default=b"", compare=False, repr=False)  # the first line of the host's report
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        """All that the host has reported, such as `size` and `capped_timeout`: docs/RUN-PROTOCOL.md."""
+        return _head_of(self.head)
 
     def text(self) -> str:
         """The output as UTF-8, bytes that are none replaced."""
         return self.output.decode("utf-8", "replace")
 
 
+@dataclasses.dataclass
+class _Plan:
+    """What the caller of run() has asked for; without `words` it only looks at an earlier run."""
+
+    to: list[str]
+    sealed: bool
+    words: list[bytes] = dataclasses.field(default_factory=list)
+    head: dict[str, Any] = dataclasses.field(default_factory=dict)  # more keys of the order
+    script: bytes = b""
+    input: bytes = b""
+    later: float | None = None
+    at_once: int | str | None = None
+    max_failures: int | str = 0
+    pause: float = 0
+    wait_reboot: bool = False
+    service: str = ""
+    wait_timeout: float = _RUN_WAIT_TIMEOUT
+
+    def step(self) -> str:
+        return "exec" if self.head.keys() & {"script", "stdin", "chdir", "env"} else "start"
+
+    def order(self, run_id: str, **more: Any) -> bytes:
+        words = b"".join(word + b"\0" for word in self.words)
+        return _order_of(self.step(), run_id, **self.head, **more) + words + self.script + self.input
+
+    def is_staged(self) -> bool:
+        """Whether each online host is told individually when to start, also with `later`."""
+        return bool(self.at_once or self.wait_reboot or self.service)
+
+    def is_reboot(self) -> bool:
+        """Whether the program itself takes its host down."""
+        words = list(itertools.dropwhile(lambda word: os.path.basename(word) in (b"sudo", b"env"), self.words))
+        if self.script or not words:
+            return False
+        program, rest = os.path.basename(words[0]), set(words[1:])
+        if rest & {b"--help", b"--version", b"--dry-run", b"--when=cancel", b"--when=show"}:
+            return False
+        if program in (b"reboot", b"poweroff", b"halt"):
+            return not rest & {b"-w", b"--wtmp-only"}
+        if program == b"shutdown":
+            return not rest & {b"-c", b"-k", b"--show"}
+        if program in (b"init", b"telinit"):
+            return bool(rest & {b"0", b"6"})
+        verb = next((word for word in words[1:] if not word.startswith(b"-")), None)
+        return program == b"systemctl" and verb in _POWER_WORDS
+
+    def mentions_reboot(self) -> bool:
+        return self.is_reboot() or any(word in text for word in _POWER_WORDS for text in (self.script, *self.words))
+
+    def must_reboot(self) -> bool:
+        return self.wait_reboot or self.is_staged() and self.is_reboot()
+
+
+@dataclasses.dataclass
+class _QueuedOrder:
+    """The kept message that makes offline hosts run a command when they return."""
+
+    id: str
+    to: list[str]
+    sealed: bool
+    is_own: bool
+    promised: dict[str, str]  # labels by key, as the next
+    waiting: dict[str, str]   # these have not acknowledged it
+    too_old: list[str]        # labels
+
+    def open_words(self) -> list[str]:
+        """Those that are no keys. The recipients of a sealed one are listed by the beginning of theirs."""
+        return [word for word in self.to if not re.fullmatch("[a-z0-9]{16,}|!.*", word)]
+
+    def is_open(self) -> bool:
+        return not self.to or bool(self.open_words())
+
+    def is_only_for(self, keys: Iterable[str]) -> bool:
+        """Keys beyond the 16th travel outside `to`."""
+        return bool(self.to) and (self.sealed or len(self.to) < 16) and all(
+            len(word) >= 16 and any(key.startswith(word) for key in keys) for word in self.to)
+
+    def names(self, key: str) -> bool:
+        return any(len(word) >= 16 and key.startswith(word) for word in self.to)
+
+
+@dataclasses.dataclass
+class _RunHost:
+    """A host of a run. `step` is what the initiator does next: as Step in client/run/host.h."""
+
+    key: str
+    label: str
+    sealed: bool = False
+    step: str = "look"
+    word: str = ""  # that addresses a queued order to it, and after a reinstall to its new key
+    # What this host knows without asking it.
+    recorded: Result | None = None
+    reported: Result | None = None
+    is_queued: bool = False    # an order that still stood is addressed to it
+    lacks_order: bool = False  # it has not acknowledged that
+    is_reinstalled: bool = False
+    is_cancelled: bool = False
+    obeys_cancel: bool = True
+    # What it has said.
+    said_new: bool = False
+    boot: str = ""
+    epoch: int = 0
+    recovery: _Recovery | None = None
+    heard_at: float = 0.0
+    refuse_at: float = 0.0  # until then, its handlers may be restarting
+    missing_since: float | None = None
+
+    def __post_init__(self) -> None:
+        self.state = self.result("asked")
+
+    def result(self, status: str, cause: str = "", why: str = "") -> Result:
+        return Result(self.key, self.label, status, why=why, cause=cause)
+
+    def is_busy(self) -> bool:
+        return self.step in ("recheck", "start", "follow", "stop", "probe")
+
+    def is_missing_for(self, seconds: float) -> bool:
+        self.missing_since = self.missing_since or time.monotonic()
+        return _has_passed(self.missing_since + seconds)
+
+    def state_heard(self, said: Result) -> Result:
+        """Only the record knows whether the host came back afterwards, and it outlasts the host's report."""
+        known = self.recorded
+        if known and known.status in ("rebooting", "checking"):
+            return known
+        if not known or not _has_ended(known) or known.status == said.status and said.cause != "forgotten":
+            return said
+        return dataclasses.replace(known, output=said.output, head=said.head)
+
+    def state_unheard(self, seen: Result) -> Result:
+        """`seen` is what happened instead of an answer about the run."""
+        known = self.recorded
+        is_away = seen.status in ("off", "silent")
+        if self.reported:
+            return self.state_heard(self.reported)
+        if known and known.status in ("ok", "failed", "rebooting", "checking"):
+            return known
+        if seen.status == "skipped" and self.is_reinstalled:
+            return self.result("skipped", "replaced", "was reinstalled, and the order has not passed to its new key")
+        if seen.status == "skipped":
+            return seen
+        if is_away and known and known.status in ("skipped", "refused"):
+            return known
+        if is_away and self.is_queued:
+            return self._state_queued()
+        if known and known.status in ("running", "lost"):
+            return dataclasses.replace(known if is_away else seen, status="lost")
+        return known if is_away and known and known.status == "off" else seen
+
+    def _state_queued(self) -> Result:
+        if not self.is_cancelled:
+            return self.result("later")
+        if not self.obeys_cancel:
+            return self.result("later", "not_cancelled", "may be too old to skip an order that stands for other "
+                                                         "hosts; stop the run without `to`")
+        if self.lacks_order:
+            return self.result("skipped", "cancelled")
+        return self.result("lost", "cancelled", "had the order when it went offline, and may have started it by then")
+
+
+class _Recovery:
+    """Decides when a host is in service again after its command: `reboot` exits before anything has stopped."""
+
+    @staticmethod
+    def is_needed(plan: _Plan, result: Result, others_wait: bool) -> bool:
+        if result.status == "ok":
+            return bool(plan.must_reboot() or plan.service or plan.at_once and others_wait)
+        # A reboot often kills the command that has asked for it.
+        is_cut_off = result.cause == "interrupted" or not result.cause and result.why.startswith("was cut off")
+        return (result.status == "failed" and plan.must_reboot()
+                and (result.cause == "shutdown" or is_cut_off and plan.is_reboot()))
+
+    def __init__(self, plan: _Plan, result: Result, boot: str, epoch: int) -> None:
+        self._plan, self._result, self._epoch = plan, result, epoch
+        self._boot = result.fields.get("began_boot") or boot
+        settle = _RUN_SETTLE_AFTER_MENTION if plan.mentions_reboot() else 0 if boot else _RUN_SETTLE_OF_OLDER
+        self._settle = min(settle, plan.wait_timeout / 2)
+        self._deadline = time.monotonic() + plan.wait_timeout
+        self._has_rebooted = self._has_restarted = self._went_down = self._is_shutting_down = self._is_healthy = False
+        self._up_since: float | None = None
+        self._up_for = 0.0
+        self._healthy_since: float | None = None
+        self._first_change: str | None = None
+        self._problem = "has not been checked"
+
+    def hear(self, said: Result, epoch: int) -> None:
+        self._has_rebooted |= bool(self._boot) and said.fields.get("boot", "") not in ("", self._boot)
+        if not self._has_restarted and epoch not in (0, self._epoch):
+            self._has_restarted, self._up_since = True, None
+        if said.cause in ("shutting_down", "shutdown_scheduled"):
+            self.miss()
+            self._is_shutting_down = True
+            return
+        self._up_since = self._up_since or time.monotonic()
+        self._up_for = time.monotonic() - self._up_since
+
+    def miss(self) -> None:
+        self._went_down, self._is_shutting_down, self._is_healthy = True, False, False
+        self._up_since = self._healthy_since = None
+
+    def see(self, problem: str, change: str, notice: float) -> None:
+        """A check from before the command says nothing: it has to have changed since, or stood for `notice`."""
+        if self._first_change is None:
+            self._first_change = change
+        self._problem = problem
+        self._healthy_since = None if problem or not self._up_since else self._healthy_since or time.monotonic()
+        self._is_healthy = self._healthy_since is not None and (
+            self._first_change not in ("", change) or self._has_rebooted or _has_passed(self._healthy_since + notice))
+
+    def state(self) -> Result:
+        result, is_back = self._result, self._is_back()
+        if is_back and (not self._plan.service or self._is_healthy):
+            return result if result.status == "ok" else dataclasses.replace(
+                result, status="ok", exit_code=None, why="rebooted, which ended the command")
+        if not _has_passed(self._deadline):
+            is_away = not is_back and (self._plan.must_reboot() or self._went_down and not self._up_since)
+            return Result(result.host, result.label,
+                          "rebooting" if is_away else "checking" if self._plan.service else "running")
+        cause = "unhealthy" if is_back else "no_reboot" if self._up_since or self._is_shutting_down else "not_back"
+        return self.failure(cause, f"after {self._plan.wait_timeout:g} s"
+                            + (f": {self._problem}" if is_back and self._problem else ""))
+
+    def failure(self, cause: str, when: str) -> Result:
+        obstacle = (f"the service {self._plan.service} was not healthy" if self._is_back() else
+                    "had not rebooted" if self._up_since or self._is_shutting_down else "was not back")
+        return dataclasses.replace(self._result, status="failed", exit_code=None, cause=cause,
+                                   why=f"ran it, but {obstacle} {when}")
+
+    def _is_back(self) -> bool:
+        return self._up_since is not None and (self._has_rebooted or self._up_for >= self._settle and (
+            not self._plan.must_reboot() or self._has_restarted and not self._plan.wait_reboot))
+
+
+class _Rollout:
+    """Whose turn it is in a rolling run. Percentages are of the hosts that were ready; `last` goes alone."""
+
+    def __init__(self, plan: _Plan, hosts: Iterable[_RunHost], last: str) -> None:
+        self._hosts = sorted((host for host in hosts if host.step == "wait"), key=lambda host: (
+            host.key == last, re.sub(r"\d+", lambda number: number[0].zfill(20), host.label)))  # web2 before web10
+        self._at_once = max(1, _quota_of(plan.at_once or 1, len(self._hosts)))
+        self._failures_max = _quota_of(plan.max_failures, len(self._hosts))
+        self._pause, self._last = plan.pause, last
+        self._idle_since: float | None = None
+
+    def is_halted(self) -> bool:
+        """One that was ready and is unreachable now has failed too: the change may have taken it down."""
+        return self._failures_max < sum(host.step == "done" and host.state.status not in ("ok", "skipped")
+                                        for host in self._hosts)
+
+    def admit(self) -> list[_RunHost]:
+        waiting = [host for host in self._hosts if host.step == "wait"]
+        busy = sum(host.is_busy() for host in self._hosts)
+        if self._pause and len(waiting) < len(self._hosts):
+            self._idle_since = None if busy else self._idle_since or time.monotonic()
+            if self._idle_since is None or not _has_passed(self._idle_since + self._pause):
+                return []
+            self._idle_since = None
+        return [host for place, host in enumerate(waiting, busy)
+                if place < (1 if host.key == self._last else self._at_once)]
+
+
+class _Promise:
+    """The hosts that a run answers for, and what this host's daemon knows of them before any is asked."""
+
+    def __init__(self, plan: _Plan, path: str | None) -> None:
+        self.id = ""
+        self.hosts: dict[str, _RunHost] = {}
+        self.known: dict[str, _RunHost] = {}  # all that the record and kept messages name
+        self.order: _QueuedOrder | None = None
+        self.to_discover: list[list[str]] = []  # by questions, as the daemon is too old to select
+        self.too_old: set[str] = set()
+        self.is_narrowed = False  # to other hosts than the run's own
+        self.is_recorded = self.is_active = False
+        self.sealed = plan.sealed
+        self._former_keys: set[str] = set()
+        self._plan, self._path = plan, path
+        self._had_daemon = False  # once it has answered, a missing daemon is taken to be restarting
+
+    def call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
+        with Client(self._path, reconnect=self._had_daemon) as client:
+            self._had_daemon = True
+            return client._ask_newer(op, payload, **keys)
+
+    def call_if_known(self, op: str, **keys: Any) -> dict[str, Any] | None:
+        try:
+            return self.call(op, **keys)
+        except Refused as error:
+            if error.code not in ("unknown_op", "no_such_run"):
+                raise
+        return None
+
+    def make(self) -> None:
+        """For a new run. It selects once, so that who gets a tag or a role meanwhile is sent nothing."""
+        self.is_recorded = self.call_if_known("runs", brief=True) is not None
+        self._add_selected(self._plan.to)
+
+    def find(self, run_id: str) -> None:
+        to = self._plan.to
+        record = (self.call_if_known("runs", run=run_id, payloads=True) or {"runs": [None]})["runs"][0]
+        self.id = record["id"] if record else run_id
+        if record:
+            self.is_recorded, self.is_active = True, record["active"]
+            self.known = {one["id"]: _recorded_host(one) for one in record["hosts"]}
+        self._read_kept()
+        self._learn_replacements()
+        self.sealed |= bool(record and record["sealed"] or self.order and self.order.sealed)
+        repeats_selection = bool(record) and sorted(to) == sorted(record["to"])
+        self.is_narrowed = bool(to) and not repeats_selection
+        if not self.is_narrowed:
+            for key, host in self.known.items():
+                self.add(key, host.label)
+            self._add_audience()
+        if to or not (record or self.order):
+            self._add_selected(to, may_be_gone=repeats_selection)
+
+    def add(self, key: str, label: str) -> _RunHost:
+        if key not in self.hosts:
+            self.hosts[key] = _RunHost(key, label or key[:16], self.sealed)
+            self._inform(self.hosts[key])
+        return self.hosts[key]
+
+    def audience(self) -> list[str]:
+        """The words for the order: it has to reach every promised host, whatever becomes of its tags, and those
+        that match later."""
+        to = self._plan.to
+        if self.to_discover or not to:
+            return to
+        words = [] if self.sealed or any(word.startswith(("&", "!")) for word in to) else to
+        return words + [host.word or key for key, host in self.hosts.items()] or to
+
+    def queue(self, to: list[str]) -> _QueuedOrder:
+        promised = {key: host.label for key, host in self.hosts.items()}
+        order = self._plan.order("", recorded=self.is_recorded, hosts=promised)
+        if len(order) > _KEPT_SIZE_MAX:  # the record still has them
+            order = self._plan.order("", recorded=self.is_recorded)
+        reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
+                          lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
+        self.id = reply["message"]
+        self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])),
+                                  reply["too_old"])
+        return self.order
+
+    def refresh(self) -> None:
+        self._read_kept()
+        for host in self.hosts.values():
+            self._inform(host)
+
+    def _add_selected(self, words: list[str], may_be_gone: bool = False) -> None:
+        try:
+            if self._plan.sealed and words is self._plan.to:
+                hosts = self.call("recipients", **_selection(words, sealed=True))["recipients"]
+            elif reply := self.call_if_known("select", **_selection(words or None),
+                                              lifetime=_KEPT_MIN if self._plan.later else None):
+                hosts = reply["hosts"]
+            else:
+                self.to_discover.append(words)
+                return
+        except Refused as error:  # a host that was forgotten long ago must not hide the others
+            if not may_be_gone or error.code != "no_such_member":
+                raise
+            return
+        for one in hosts:
+            self.add(one["id"], one["label"]).word = "" if self.sealed else one.get("word", "")
+            if self._plan.sealed and one["too_old"]:
+                self.too_old.add(one["id"])
+
+    def _add_audience(self) -> None:
+        if self.order is None:
+            return
+        for member in self.call("members")["members"]:
+            if self.order.names(member["id"]) and member["id"] not in self._former_keys:
+                self.add(member["id"], member["label"])
+        for words in [[word] for word in self.order.open_words()] if self.order.to else [[]]:
+            self._add_selected(words, may_be_gone=True)
+
+    def _read_kept(self) -> None:
+        for kept in self.call("kept", message=self.id, payloads=True)["kept"][:1]:
+            if kept["topic"] == _RUN_TOPIC:
+                promised = _head_of(base64.b64decode(kept["payload_base64"] or "")).get("hosts")
+                self.id = kept["id"]
+                self.order = _QueuedOrder(
+                    self.id, kept["to"], kept.get("sealed", False), kept["publisher"] == self.call("key")["node"],
+                    promised if isinstance(promised, dict) else {}, dict(zip(kept["waiting_ids"], kept["waiting"])),
+                    kept["too_old"])
+                for key, label in {**self.order.waiting, **self.order.promised}.items():
+                    self.known.setdefault(key, _RunHost(key, str(label)))
+        for kept in self.call("kept", topics=[_RAN_TOPIC + self.id], payloads=True)["kept"]:
+            host = self.known.setdefault(kept["publisher"], _RunHost(kept["publisher"], kept["label"]))
+            report = _result_in(host.key, host.label, base64.b64decode(kept["payload_base64"] or ""))
+            if report and (not host.reported or host.reported.fields.get("receipt")):
+                host.reported = report
+
+    def _learn_replacements(self) -> None:
+        """A host that was reinstalled before it ran a queued order answers for it under its new key."""
+        owing = {key for key, host in self.known.items()
+                 if not host.reported and not (host.recorded and _has_ended(host.recorded))}
+        everybody = owing and self.call_if_known("select") or {}
+        labels = {one["id"]: one["label"] for one in everybody.get("hosts", ())}
+        for one in everybody.get("replaced", ()):
+            if one["id"] in owing and one["by"] and (self.order or one["by"] in self.known):
+                old = self.known.pop(one["id"])
+                heir = self.known.setdefault(one["by"], _RunHost(one["by"], labels.get(one["by"], old.label)))
+                heir.is_reinstalled = True
+                self._former_keys.add(old.key)
+
+    def _inform(self, host: _RunHost) -> None:
+        known, order = self.known.get(host.key), self.order
+        if known:
+            host.recorded, host.reported, host.is_reinstalled = known.recorded, known.reported, known.is_reinstalled
+        if order:
+            host.lacks_order = host.key in order.waiting
+            host.is_queued |= (host.lacks_order or order.names(host.key)
+                               or order.is_open() and (known is not None or not self.is_narrowed))
+
+
+class _RunLine:
+    """A run's own connection to the daemon: by it the record knows that the run has a client."""
+
+    def __init__(self, plan: _Plan, promise: _Promise, path: str | None) -> None:
+        self.members: dict[str, dict[str, Any]] = {}
+        self.unwritten: set[str] = set()
+        self.has_id = True
+        self._plan, self._promise, self._path = plan, promise, path
+        self._client: Client | None = None
+        self._is_driving = False
+        self._missed_at = -math.inf
+
+    def close(self) -> None:
+        client, self._client, self._is_driving = self._client, None, False
+        if client is not None:
+            client.close()
+
+    def _call(self, op: str, **keys: Any) -> dict[str, Any]:
+        try:
+            self._client = self._client or Client(self._path, reconnect=False)
+            return self._client.ask(op, **keys)
+        except (Closed, NoAnswer, NotRunning):
+            self._missed_at = time.monotonic()
+            self.close()
+            raise
+
+    def read_members(self) -> None:
+        try:
+            self.members = {member["id"]: member for member in self._call("members")["members"]}
+        except Error:  # all hosts are unknown for now; each is reported when its deadline passes
+            self.members, self._missed_at = {}, time.monotonic()
+
+    def is_online(self, key: str) -> bool:
+        return self.members.get(key, {}).get("state", "failed") not in ("failed", "left")
+
+    def may_be_restarting(self, key: str) -> bool:
+        member = self.members.get(key, {})
+        return (self.is_online(key) or member.get("state") == "left" and member["age"] < _RUN_DAEMON_BACK
+                or not _has_passed(self._missed_at + _RUN_DAEMON_BACK))
+
+    def health_of(self, key: str) -> tuple[str, str, float]:
+        """Of the plan's service there: its problem, what differs once that has changed, and how long that takes."""
+        name = "service/" + self._plan.service
+        try:
+            values = {one["key"]: one for one in self._call("get", keys=[name, "services"])["values"]
+                      if one["host"] == key}
+        except Error as error:
+            return str(error), "", 0
+        if name not in values:
+            return "the host does not offer it", "", 0
+        offer, checker = (_head_of(values.get(each, {}).get("value", "").encode()) for each in (name, "services"))
+        problem, notice = str(offer.get("why") or ""), offer.get("notice")
+        # A record outlives its checker, and the checker's may be left over from before a reboot.
+        if not values[name].get("while_connected") and (
+                not checker or checker.get("run") != offer.get("run")
+                or checker.get("epoch", 0) not in (0, self.members.get(key, {}).get("epoch"))):
+            problem = "hearsay-services does not run there"
+        return (problem, f"{offer.get('run')} {offer.get('since')}",
+                notice / 1000 if isinstance(notice, int) and notice > 0 else _RUN_NOTICE_OF_OLDER)
+
+    def write_record(self, waits_for_disk: bool) -> None:
+        plan, promise = self._plan, self._promise
+        if not promise.is_recorded or not self.has_id or not (promise.hosts or promise.order):
+            return
+        if plan.words and not self._is_driving:
+            command = [word.decode("utf-8", "replace") for word in plan.words[:1 if plan.sealed else None]]
+            self._call("run.record", run=promise.id, command=_storable(command), to=_storable(plan.to),
+                       sealed=plan.sealed, wait=False)
+            self._is_driving = True
+            self.unwritten |= promise.hosts.keys()  # it may have crashed before writing
+        by_state: dict[tuple[str, int | None, str, str], list[_RunHost]] = {}
+        for host in map(promise.hosts.__getitem__, self.unwritten):
+            # The daemon must not take such a host for one that the queued order will reach.
+            is_rolled = plan.is_staged() and not host.is_queued and host.step != "done"
+            state = host.state
+            cause = "rolling" if is_rolled else state.cause if re.fullmatch("[a-z_]{1,24}", state.cause) else ""
+            by_state.setdefault((state.status, state.exit_code, state.why[:256], cause), []).append(host)
+        parts = [(said, hosts[at:at + 256]) for said, hosts in by_state.items() for at in range(0, len(hosts), 256)]
+        for number, ((status, code, why, cause), hosts) in enumerate(parts, 1):
+            self._call("run.record", run=promise.id, state=status, exit=code, why=why, cause=cause,
+                       hosts=[host.key for host in hosts], labels=[host.label for host in hosts],
+                       wait=waits_for_disk and number == len(parts))
+        self.unwritten.clear()
+
+
 class Run(Iterator[Result]):
-    """One Result of each host, as they come; run() and run_results() make it. It goes forward only
+    """One Result of each promised host, as they come; run() and run_results() make it. It goes forward only
     while it is looped over. `id` is for run_results() and `hearsay run --results`."""
 
     def __init__(self, run_id: str, to: str | Iterable[str] | None, path: str | None, sealed: bool = False) -> None:
+        words = _to_words(to, sealed)
+        if words == []:
+            raise ValueError("`to` is empty; None is all hosts")
         self.id = run_id
         self._path = path
-        self._to = None if to is None else _words(to)
-        if self._to == []:
-            raise ValueError("`to` is empty; None is all hosts")
-        self._is_sealed = sealed
-        self._recipients: dict[str, Result] = {}  # of a sealed run, fixed at its start: "asked" or "too_old"
-        self._asked_sealed: set[str] = set()      # hosts
-        self._words = b""  # none: it only looks
-        self._timeout = 0
-        self._at_once: int | None = None
-        self._is_kept = self._is_stopped = self._has_failed = False
-        self._had_daemon = False  # once it has answered, a missing daemon is taken to be restarting
-        self._members: dict[str, dict[str, Any]] = {}
-        self._if_away: dict[str, Result] = {}  # what kept messages say
-        self._open: dict[str, Result] = {}     # "asked", "waiting" or "running"
-        self._until: dict[str, float] = {}     # for so long each is asked again
-        self._began = 0.0
+        self._plan = _Plan(words or [], sealed)
+        self._promise = _Promise(self._plan, path)
+        self._hosts = self._promise.hosts
+        self._line = _RunLine(self._plan, self._promise, path)
+        self._rollout: _Rollout | None = None
+        self._has_begun = self._is_stopped = self._has_moved = False
+        self._ended: dict[str, None] = {}  # hosts whose Result has yet to be given, in order
         self._results = self._course()
 
     def __next__(self) -> Result:
         return next(self._results)
 
     def stop(self) -> None:
-        """From now on the loop ends the command where it runs, and nobody begins it."""
-        if self._is_kept:
-            self._call("withdraw", message=self.id)
+        """From now on the loop ends the command where it runs, and nobody begins it.
+
+        Of run_results() with a `to` that is narrower than the run's, only on those hosts.
+        """
+        if not self._is_stopped and self._promise.order is not None:
+            self._cancel_order(self._promise.order)
         self._is_stopped = True
 
-    def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
-        with Client(self._path, reconnect=self._had_daemon) as client:
-            reply = client._ask_newer(op, payload, **keys)
-        self._had_daemon = True
-        return reply
+    # ---- beginning and stopping
 
-    def _order(self, step: str) -> bytes:
-        head = json.dumps({"step": step, "run": self.id, "timeout": self._timeout})
-        return head.encode() + b"\n" + (self._words if step == "start" else b"")
+    def _begin(self) -> None:
+        plan, promise = self._plan, self._promise
+        self._has_begun, promise.id = True, self.id
+        promise.make()
+        self._adopt()
+        if plan.later and not plan.is_staged():
+            order = promise.queue(promise.audience())
+            promise.known = {key: _RunHost(key, label) for key, label in order.waiting.items()}
+            for host in self._hosts.values():
+                host.is_queued, host.lacks_order = True, host.key in order.waiting
+                if host.label in order.too_old:
+                    self._set(host, "done", host.result("too_old"))
+        elif plan.later:
+            self._queue_for_offline_hosts()
+        self.id = promise.id
+        if promise.order is None:
+            self._line.write_record(True)
+        else:
+            self._write_record(True)  # too late to refuse
 
-    def _note_kept(self, run_id: str, ids: list[str], labels: list[str]) -> None:
-        self.id, self._is_kept = run_id, True
-        self._if_away = {host: Result(host, label, "later") for host, label in zip(ids, labels)}
+    def _adopt(self) -> None:
+        for host in self._hosts.values():
+            host.refuse_at = time.monotonic() + _RUN_SERVICE_BACK
+            if host.key in self._promise.too_old:
+                self._give_up(host, "too_old")
 
-    def _read_members(self) -> None:
-        with Client(self._path) as client:
-            self._members = {member["id"]: member for member in client.members()}
-        self._had_daemon = True
+    def _queue_for_offline_hosts(self) -> None:
+        """The order is addressed to no online host, because that would start at once, out of turn."""
+        self._discover()
+        self._line.has_id = False  # the order, if there is one, gives the run its id
+        while self._with("look"):
+            collections.deque(self._round(), 0)
+        offline = [host for host in self._hosts.values() if host.state.status in ("off", "silent")]
+        too_old = self._promise.queue([host.word or host.key for host in offline]).too_old if offline else []
+        self._line.has_id = True
+        for host in offline:
+            host.is_queued = host.label not in too_old
+            self._set(host, *(("park", host.result("later")) if host.is_queued else ("done", host.result("too_old"))))
 
-    def _resolve_recipients(self) -> None:
-        """Replaces the words of `to` by keys, so that who gets a role meanwhile is sent nothing."""
-        for one in self._call("recipients", to=_to_words(self._to, sealed=True))["recipients"]:
-            self._recipients[one["id"]] = Result(one["id"], one["label"], "too_old" if one["too_old"] else "asked")
-        self._to = list(self._recipients)
+    def _cancel_order(self, order: _QueuedOrder) -> None:
+        promise = self._promise
+        if promise.is_narrowed:
+            self._discover()
+        promise.refresh()
+        if not promise.is_narrowed or order.is_only_for(self._hosts):
+            promise.call("withdraw", message=order.id)
+            return
+        if not order.is_own:
+            raise Refused("not_yours", "only the host that queued a run can cancel it for some of its hosts")
+        selected = (promise.call_if_known("select") or {}).get("hosts", ())
+        obeying = {one["id"] for one in selected if one["takes_lists"]}  # both came with the same release
+        for key, host in self._hosts.items():
+            host.obeys_cancel = key in obeying
+        if self._hosts:
+            promise.call("publish", _order_of("stop", order.id), topic=f"{_RAN_TOPIC}{order.id}/stop",
+                         to=list(self._hosts), lifetime=_KEPT_MAX)
 
-    def _find_kept_recipients(self) -> None:
-        """Those of a kept order. Who has left the lists is known only from what is kept."""
-        self._read_members()
-        self._recipients = {host: Result(host, member["label"], "asked") for host, member in self._members.items()
-                            if host.startswith(tuple(self._to or ()))}
+    def _cancel(self, host: _RunHost) -> None:
+        host.is_cancelled = True
+        if host.step in ("wait", "recheck"):
+            self._set(host, "done", host.result("skipped", "cancelled"))
+        elif host.step == "probe" and host.recovery:
+            self._set(host, "done", host.recovery.failure("stopped", "when the run was stopped"))
+        elif host.step in ("start", "follow"):
+            self._set(host, "stop", host.state)
+        elif host.step == "look" or host.step == "done" and host.key not in self._ended:
+            return  # its Result has been given
+        elif host.state.status == "running":
+            self._set(host, "stop", host.state)
+        elif host.state.status == "later" or not self._plan.words and host.said_new:
+            self._set(host, "look", host.result("asked"))
 
-    def _open_recipients(self) -> Iterator[Result]:
-        with Client(self._path, reconnect=True) as client:
-            self._members = {member["id"]: member for member in client.members()}
-        self._began = time.monotonic()
-        for host, result in {**self._if_away, **self._recipients}.items():
-            if result.status == "too_old":
-                yield result
-                continue
-            self._open[host] = Result(host, result.label, "asked")
-            self._until[host] = time.monotonic() + _RUN_SERVICE_BACK
-            self._asked_sealed.add(host)
-            if host not in self._recipients or host not in self._members:
-                yield self._end(host, "off")
-        yield from self._ask_those("asked", "look")
+    # ---- rounds
 
     def _course(self) -> Iterator[Result]:
-        yield from self._open_recipients() if self._is_sealed else self._ask_all()
-        while self._open:
-            next_round = time.monotonic() + _RUN_RETRY
-            yield from self._let_start()
-            yield from self._ask_those("running", "stop" if self._is_stopped else "wait" if self._is_kept else "start")
-            yield from self._ask_those("asked", "look")
-            if self._with("running") or self._with("asked"):
-                time.sleep(max(0, next_round - time.monotonic()))
-                try:
-                    self._read_members()
-                except Error:  # all hosts are unknown for now; each is reported when its deadline passes
-                    self._members = {}
+        try:
+            if not self._has_begun:
+                self._begin()
+            self._discover()
+            while self._ended or any(host.step != "done" for host in self._hosts.values()):
+                self._let_start()
+                for _ in self._round():
+                    while self._ended:
+                        key = next(iter(self._ended))
+                        del self._ended[key]
+                        yield self._hosts[key].state
+            self._write_record(True)
+        finally:
+            self._line.close()
 
-    def _with(self, status: str) -> list[str]:
-        return [host for host, result in self._open.items() if result.status == status]
+    def _with(self, *steps: str) -> list[_RunHost]:
+        return [host for host in self._hosts.values() if host.step in steps]
 
-    def _find_hosts(self, answers: dict[str, Answer], too_old: list[str]) -> None:
-        """Adds to both, so that a host that answered before a restart of our daemon is not forgotten."""
-        self._read_members()
-        # What is kept may be for a host that has left the lists: its name must not cost the others.
-        for to in self._to if self._is_kept and self._to else [""]:
-            try:
-                with ask(_RUN_TOPIC, self._order("look"), to=to or self._to, timeout=_RUN_SILENT,
-                         path=self._path) as asked:
-                    answers.update((one.host, one) for one in asked)
-                    too_old += asked.too_old
-            except Refused as error:
-                if not to or error.code != "no_such_member":
-                    raise
-        self._read_members()
-
-    def _ask_all(self) -> Iterator[Result]:
-        answers: dict[str, Answer] = {}
-        too_old: list[str] = []
-        while True:
-            try:
-                self._find_hosts(answers, too_old)
-                break
-            except (Closed, NotRunning, Refused) as error:
-                if not self._had_daemon or isinstance(error, Refused) and error.code != "leaving":
-                    raise
-            Client(self._path, reconnect=True).close()  # raises NotRunning if the daemon stays away
-            time.sleep(_RUN_DAEMON_BACK)  # it has to meet the other hosts first
-        self._began = time.monotonic()
-        for host, member in self._members.items():
-            if member["label"] in too_old and host not in answers:
-                yield Result(host, member["label"], "too_old")
-        for host, one in answers.items():
-            self._open[host] = Result(host, one.label, "asked")
-            self._until[host] = time.monotonic() + _RUN_SERVICE_BACK
-            yield from self._hear(host, one.status, one.payload)
-        for host in self._if_away.keys() - answers.keys():
-            self._open[host] = self._if_away[host]
-            yield self._end(host, "off")
-
-    def _let_start(self) -> Iterator[Result]:
-        def name_of(host: str) -> str:  # web2 before web10
-            return re.sub(r"\d+", lambda number: number[0].zfill(20), self._open[host].label)
-
-        for host in sorted(self._with("waiting"), key=name_of):
-            if self._is_stopped or self._at_once and self._has_failed:
-                yield self._end(host, "skipped")
-            elif not self._at_once or len(self._with("running")) < self._at_once:
-                self._go_on(host, "running")
-
-    def _ask_those(self, status: str, step: str) -> Iterator[Result]:
-        unheard = set(self._with(status))
-        known = unheard & self._members.keys()
+    def _round(self) -> Iterator[None]:
+        """Asks each host what is due. Yields whenever one may have ended."""
+        next_round = time.monotonic() + _RUN_RETRY
+        yield from self._note_progress()
+        self._line.read_members()
+        # The record must not say "waiting" of a host that may have been told to start.
+        self._write_record(bool(self._with("start")))
+        self._has_moved = False
+        due = {host.key: (host, host.step) for host in self._hosts.values()
+               if host.step not in ("wait", "park", "done")}
         too_old: list[str] = []
         try:
             with contextlib.ExitStack() as stack:
-                asked = [stack.enter_context(answers)
-                         for sealed, hosts in ((False, known - self._asked_sealed), (True, known & self._asked_sealed))
-                         for answers in self._questions_to(sorted(hosts), step, sealed)]
+                asked = [stack.enter_context(each) for each in self._questions([host for host, _ in due.values()])]
                 too_old = [label for answers in asked for label in answers.too_old]
                 for one in itertools.chain(*asked):
-                    unheard.remove(one.host)
-                    yield from self._hear(one.host, one.status, one.payload)
+                    host, step = due.pop(one.host, (None, None))
+                    if host is not None and host.step == step:  # else it was stopped meanwhile
+                        self._take(host, one)
+                        yield from self._note_progress()
         except Error as error:  # our daemon may be restarted
             if isinstance(error, Refused) and error.code in (*_DENIALS, "unknown_op"):
                 raise
-        for host in unheard:
-            if status == "asked" and self._open[host].label in too_old:
-                yield self._end(host, "too_old")
+        for host, step in due.values():
+            if host.step == step == "look" and host.label in too_old:
+                self._give_up(host, "too_old")
+            elif host.step == step:
+                self._miss(host, "gone")
+        yield from self._note_progress()
+        if not self._has_moved and any(host.step != "done" for host in self._hosts.values()):
+            time.sleep(max(0, next_round - time.monotonic()))
+
+    def _note_progress(self) -> Iterator[None]:
+        """The caller may leave the loop at any Result, or call stop()."""
+        self._apply_stop()
+        if self._ended:
+            if self._line.unwritten:
+                self._write_record(False)
+            yield
+            self._apply_stop()
+
+    def _apply_stop(self) -> None:
+        for host in self._hosts.values() if self._is_stopped else ():
+            if not host.is_cancelled:
+                self._cancel(host)
+
+    def _write_record(self, waits_for_disk: bool) -> None:
+        try:
+            self._line.write_record(waits_for_disk)
+        except Error as error:
+            if isinstance(error, Refused):
+                self._line.unwritten.clear()
+            # While the daemon is away nobody is told to start either, and the next round tries again.
+            if isinstance(error, Refused) or all(host.step == "done" for host in self._hosts.values()):
+                _log.warning("the record of the run %s is not up to date: %s", self.id, error)
+
+    def _let_start(self) -> None:
+        plan = self._plan
+        self._apply_stop()
+        if plan.at_once and self._rollout is None and not self._with("look"):
+            ends_run = plan.wait_reboot or plan.mentions_reboot()  # as a reboot of this host does
+            self._rollout = _Rollout(plan, self._hosts.values(), self._promise.call("key")["node"] if ends_run else "")
+        is_halted = self._rollout is not None and self._rollout.is_halted()
+        for host in self._with("wait"):
+            if is_halted:
+                self._set(host, "done", host.result("skipped", "halted"))
+            elif not plan.at_once:
+                self._set(host, "start", host.result("running"))
+        for host in self._rollout.admit() if self._rollout else ():
+            host.refuse_at = time.monotonic() + _RUN_SERVICE_BACK
+            if _has_passed(host.heard_at + _RUN_LOOK_STANDS):
+                self._set(host, "recheck", host.result("waiting"))
             else:
-                yield from self._miss(host, "gone")
+                self._set(host, "start", host.result("running"))
+        if self._with("park") and (is_halted or len(self._with("park", "done")) == len(self._hosts)):
+            self._release_parked(is_halted)
 
-    def _questions_to(self, hosts: list[str], step: str, sealed: bool, at_once: int = 16) -> Iterator[Answers]:
-        for at in range(0, len(hosts), at_once):
-            some = hosts[at:at + at_once]
+    def _release_parked(self, is_halted: bool) -> None:
+        """A change that has halted the online hosts must not reach the others on their return."""
+        is_withdrawn = False
+        try:
+            self._promise.refresh()
+            if is_halted:
+                self._promise.call("withdraw", message=self.id)
+                is_withdrawn = True
+        except Error as error:
+            if is_halted:
+                _log.warning("the queued order of the run %s still stands: %s", self.id, error)
+        for host in self._with("park"):
+            host.is_cancelled, host.refuse_at = is_withdrawn, time.monotonic() + _RUN_SERVICE_BACK
+            self._set(host, "look", host.state)
+
+    # ---- asking
+
+    def _discover(self) -> None:
+        """With a daemon that cannot select: who answers a question to the words is meant."""
+        promise = self._promise
+        while promise.to_discover:
             try:
-                yield ask(_RUN_TOPIC, self._order(step), to=some, timeout=_RUN_SILENT, path=self._path, sealed=sealed)
-            except Refused as error:
-                if not sealed or error.code != "no_such_member":
+                with ask(_RUN_TOPIC, _order_of("look", self.id), to=promise.to_discover[-1] or None,
+                         timeout=_RUN_SILENT, path=self._path) as asked:
+                    for one in asked:
+                        if one.host not in self._hosts:
+                            promise.add(one.host, one.label).refuse_at = time.monotonic() + _RUN_SERVICE_BACK
+                            if one.status == "silent":
+                                self._give_up(self._hosts[one.host], "silent")
+                for member in promise.call("members")["members"]:
+                    if member["label"] in asked.too_old and member["id"] not in self._hosts:
+                        self._give_up(promise.add(member["id"], member["label"]), "too_old")
+            except (Closed, NotRunning, Refused) as error:
+                if not isinstance(error, Refused) or error.code == "leaving":
+                    promise.call("ping")  # raises NotRunning if the daemon stays away
+                    time.sleep(_RUN_DAEMON_BACK)  # it has to meet the other hosts first
+                    continue
+                if promise.order is None or error.code != "no_such_member":
                     raise
-                if len(some) > 1:  # one that can no longer be a recipient must not cost the others
-                    yield from self._questions_to(some, step, sealed, 1)
+            promise.to_discover.pop()
+        for key, host in () if promise.is_narrowed else promise.known.items():
+            promise.add(key, host.label)
 
-    def _hear(self, host: str, how: str, said: bytes) -> Iterator[Result]:
-        result = _result_in(host, self._open[host].label, said) if how == "ok" else None
-        if result is None:
-            yield from self._miss(host, how, said.decode("utf-8", "replace") if how == "error" else "")
-        elif (result.status == "refused" and not self._words and host not in self._asked_sealed
-              and self._members.get(host, {}).get("opens_sealed")):
-            self._asked_sealed.add(host)  # it tells of a sealed run only when it is asked sealed
-        elif result.status == "running" and (self._words or self._is_stopped):
-            self._go_on(host, "running")
-        elif result.status != "new":
-            self._has_failed |= result.status == "failed"
-            del self._open[host]
-            yield result
-        elif self._open[host].status == "running":  # what is kept is on its way there
-            if _has_passed(self._until[host]):
-                yield self._end(host, "later")
-        elif self._words or self._is_kept and self._is_stopped:
-            self._go_on(host, "running" if self._is_kept else "waiting")
+    def _questions(self, hosts: list[_RunHost]) -> Iterator[Answers]:
+        due: dict[tuple[str, bool], list[str]] = {}
+        for host in hosts:
+            # A host that was told to start is asked though it is offline, since that is how its return shows soonest.
+            if self._line.is_online(host.key) or host.key in self._line.members and host.step != "look":
+                due.setdefault(("look" if host.step == "recheck" else host.step, host.sealed), []).append(host.key)
+        for (step, sealed), keys in due.items():
+            # Only the answer about an unknown run says whether the host is shutting down.
+            order = (self._plan.order(self.id) if step == "start" else
+                     _order_of("look", os.urandom(8).hex()) if step == "probe" else
+                     _order_of("wait" if step == "follow" else step, self.id))
+            yield from self._questions_to(keys, order, sealed)
+
+    def _questions_to(self, keys: list[str], order: bytes, sealed: bool, at_once: int = 16) -> Iterator[Answers]:
+        for at in range(0, len(keys), at_once):
+            some = keys[at:at + at_once]
+            try:  # a large order may have to cross a link of 256 kbit/s
+                yield ask(_RUN_TOPIC, order, to=some, timeout=_RUN_SILENT + len(order) / 32_000, path=self._path,
+                          sealed=sealed)
+            except Refused as error:
+                if error.code != "no_such_member":
+                    raise
+                if len(some) > 1:  # one that was banned or forgotten meanwhile must not cost the others
+                    yield from self._questions_to(some, order, sealed, 1)
+
+    # ---- what hosts say
+
+    def _take(self, host: _RunHost, one: Answer) -> None:
+        said = _result_in(host.key, host.label, one.payload) if one.status == "ok" else None
+        if said is None:
+            self._miss(host, one.status, one.text() if one.status in ("error", "nobody") else "")
+            return
+        host.heard_at = time.monotonic()
+        member = self._line.members.get(host.key, {})
+        if host.step == "probe":
+            self._recover(host, said)
+        elif said.status == "refused" and not self._plan.words and not host.sealed and member.get("opens_sealed"):
+            host.sealed = self._has_moved = True  # it tells of a sealed run only when it is asked sealed
         else:
-            yield self._end(host, "skipped")
+            if host.step in ("look", "recheck"):
+                host.boot, host.epoch = str(said.fields.get("boot", "")), member.get("epoch", 0)
+            (self._hear_new if said.status == "new" else self._hear_of_command)(host, said)
 
-    def _miss(self, host: str, how: str, why: str = "") -> Iterator[Result]:
-        """It has said nothing of the run."""
-        member = self._members.get(host, {"state": "unknown"})
-        is_old = member.get("keeps_messages") is False
-        if self._open[host].status == "running":
-            if _has_passed(self._until[host]):
-                self._has_failed = True
-                yield self._end(host, "lost")
+    def _hear_new(self, host: _RunHost, said: Result) -> None:
+        host.said_new = True
+        is_looked_at, is_shutting_down = host.step in ("look", "recheck"), said.cause == "shutting_down"
+        features = said.fields.get("features")
+        features = features if isinstance(features, list) else []
+        if host.is_cancelled and host.step != "stop":
+            self._set(host, "stop", host.state)
+        elif host.is_cancelled or not self._plan.words:
+            self._give_up(host, "off" if is_shutting_down and host.is_queued else "skipped")
+        elif self._plan.step() == "exec" and "exec" not in features:
+            self._set(host, "done", host.result(
+                "too_old", "", "its hearsay-handlers takes no input, script, directory or variables"))
+        elif self._plan.wait_reboot and "reboot" not in features:
+            self._set(host, "done", host.result(
+                "too_old", "", "its hearsay-handlers cannot tell whether it has rebooted"))
+        elif is_shutting_down and (is_looked_at or host.is_queued):
+            self._give_up(host, "off", said.cause, "is shutting down")
+        elif host.is_queued:  # the order is on its way there
+            if is_looked_at:
+                self._set(host, "follow", host.result("running"))
+            elif host.is_missing_for(_RUN_LOST):
+                self._set(host, "done", host.result("later"))
+        elif host.step == "look":
+            self._set(host, "wait", host.result("waiting"))
+        elif is_looked_at:
+            self._set(host, "start", host.result("running"))
+        else:  # it has said before that it runs: starting again might run it twice
+            self._set(host, "done", host.result("lost", "", "no longer knows the run, as if it had been restored"))
+
+    def _hear_of_command(self, host: _RunHost, said: Result) -> None:
+        only_looks = not self._plan.words
+        if said.status == "refused":
+            if host.step in ("follow", "stop"):  # it may have started before it lost its trust in this host
+                said = dataclasses.replace(said, status="lost")
+            self._set(host, "done", host.state_unheard(said) if only_looks else said)
+        elif said.status == "running":
+            repeats_start = host.step == "start" == self._plan.step()  # older handlers know no more
+            self._set(host, "stop" if host.is_cancelled else "done" if only_looks else
+                      "start" if repeats_start else "follow", said)
+        elif only_looks:
+            self._set(host, "done", host.state_heard(said))
+        elif host.is_cancelled or not _Recovery.is_needed(self._plan, said, bool(self._with("wait"))):
+            self._set(host, "done", said)
+        else:
+            host.recovery = _Recovery(self._plan, said, host.boot, host.epoch)
+            self._set(host, "probe", host.recovery.state())
+
+    def _miss(self, host: _RunHost, how: str, text: str = "") -> None:
+        """It has said nothing of the run. `how` is the status of an Answer."""
+        plan = self._plan
+        is_old = self._line.members.get(host.key, {}).get("keeps_messages") is False
+        if host.step == "probe":
+            self._recover(host, None)
+        elif host.step not in ("look", "recheck"):
+            # A host may reboot before it has said how the command ended.
+            may_reboot = plan.is_staged() and not host.is_cancelled and (plan.wait_reboot or plan.mentions_reboot())
+            if host.is_missing_for(plan.wait_timeout if may_reboot else _RUN_LOST):
+                self._set(host, "done", host.result("lost", "", "" if how == "nobody" else text))
         elif how == "silent":
-            yield self._end(host, "silent")
+            self._give_up(host, "silent")
         elif how == "gone":
-            self._until[host] = time.monotonic() + _RUN_RETRY + _RUN_SERVICE_BACK
-            if (member["state"] == "failed" or member["state"] == "left" and member["age"] >= _RUN_DAEMON_BACK
-                    or _has_passed(self._began + _RUN_LOST)):
-                yield self._end(host, "too_old" if is_old and self._is_kept else "off")
-        elif is_old or _has_passed(self._until[host]):
-            yield self._end(host, "too_old" if is_old else "refused", why)
+            host.refuse_at = time.monotonic() + _RUN_RETRY + _RUN_SERVICE_BACK
+            if not self._line.may_be_restarting(host.key) or host.is_missing_for(_RUN_LOST):
+                self._give_up(host, "too_old" if is_old and host.is_queued else "off")
+        elif is_old:
+            self._give_up(host, "too_old")
+        elif _has_passed(host.refuse_at):
+            causes = {"stopped": ("not_running", "hearsay-handlers is not running"),
+                      "no_run_table": ("no_run_table", "no file in handlers.d has a [[run]] table")}
+            self._give_up(host, "refused", *(causes.get(text, ("", "")) if how == "nobody" else ("", text)))
 
-    def _go_on(self, host: str, status: str) -> None:
-        self._open[host] = Result(host, self._open[host].label, status)
-        self._until[host] = time.monotonic() + _RUN_LOST
+    def _recover(self, host: _RunHost, said: Result | None) -> None:
+        recovery = cast(_Recovery, host.recovery)
+        if said is None:
+            recovery.miss()
+        else:
+            recovery.hear(said, self._line.members.get(host.key, {}).get("epoch", 0))
+        if self._plan.service:
+            recovery.see(*self._line.health_of(host.key))
+        state = recovery.state()
+        self._set(host, "done" if _has_ended(state) else "probe", state)
 
-    def _end(self, host: str, status: str, why: str = "") -> Result:
-        """What is kept here may know better."""
-        label, known = self._open.pop(host).label, self._if_away.get(host)
-        if known and known.status != "later":
-            return known
-        if self._is_kept and status in ("off", "silent") and (self._words or known):
-            status = "skipped" if self._is_stopped else "later"
-        return Result(host, label, status, why=why)
+    # ---- states
+
+    def _give_up(self, host: _RunHost, status: str, cause: str = "", why: str = "") -> None:
+        self._set(host, "done", host.state_unheard(host.result(status, cause, why)))
+
+    def _set(self, host: _RunHost, step: str, state: Result) -> None:
+        is_change = host.state.status != state.status or (host.step == "done") != (step == "done")
+        self._has_moved |= host.step != step
+        host.step, host.state, host.missing_since = step, state, None
+        if step == "done":
+            self._ended[host.key] = None
+        else:
+            self._ended.pop(host.key, None)
+        # A look at an earlier run adds only what is certain, and leaves an active run to its client.
+        is_news = (host.recorded is not None and not _has_ended(host.recorded) and step == "done"
+                   and not self._promise.is_active and (_has_ended(state) or state.cause == "cancelled"))
+        if is_change and (self._plan.words or is_news):
+            self._line.unwritten.add(host.key)
 
 
 def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None, timeout: float | None = None,
-        later: float | None = None, at_once: int | None = None, path: str | None = None, sealed: bool = False) -> Run:
+        later: float | None = None, at_once: int | str | None = None, path: str | None = None, sealed: bool = False,
+        pause: float = 0, max_failures: int | str = 0, wait_reboot: bool = False, wait_healthy: str | None = None,
+        wait_timeout: float = _RUN_WAIT_TIMEOUT, stdin: bytes | str = b"", script: bytes | str = b"",
+        chdir: str | None = None, env: Mapping[str, str] | None = None) -> Run:
     """Runs a program with its words, without a shell, once on each host that allows it: on all, or on
-    those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it.
+    those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it. Every
+    selected host has one Result, also if it is offline, and the daemon records them for Client.runs().
 
     It is ended after `timeout` seconds. Hosts that are off run it if they are back within `later`
-    seconds, an hour to 30 days. With `at_once` so many run it at a time, until one fails.
-    With `sealed`, as for Client.publish(), the command and its output are encrypted end to end.
+    seconds, an hour to 30 days. With `sealed`, as for Client.publish(), the command and its output are
+    encrypted end to end. It gets `stdin`, starts in `chdir` and has `env` too; a `script` runs in place of
+    the first word.
+
+    With `at_once`, a number or "25%", so many run it at a time, with a `pause` of seconds between batches,
+    until more than `max_failures` have failed. With `wait_reboot` a host is done when it has rebooted, and
+    with `wait_healthy` when that service is healthy; it has failed if that takes `wait_timeout` seconds.
     """
     if isinstance(command, (str, bytes)):
         raise TypeError(f'run() takes a list of words; with a shell: ["sh", "-c", {command!r}]')
-    words = [os.fsencode(word) for word in command]
-    if not words or any(b"\0" in word for word in words):
-        raise ValueError("a command has at least one word, and no zero byte")
-    if any(limit is not None and limit <= 0 for limit in (timeout, at_once)):
-        raise ValueError("`timeout` and `at_once` are more than 0")
-    if later is not None and (later < 3600 or at_once):
-        raise ValueError("a run for later waits 1 hour to 30 days, and is not rolling")
-    begun = Run("" if later else os.urandom(8).hex(), to, path, sealed)
-    begun._words, begun._timeout, begun._at_once = b"\0".join(words) + b"\0", math.ceil(timeout or 0), at_once
-    if len(begun._order("start")) > 65536:
-        raise ValueError("a command has at most 64 KiB")
-    if sealed:
-        if re.search(rb"[ \t\n=]", words[0]):  # both hosts log the program
-            raise ValueError("the first word of a sealed command is logged, so it may have no space or '='; "
-                             "begin with env, or with sh -c")
-        begun._resolve_recipients()
-    if later:
-        reply = begun._call("publish.sealed" if sealed else "publish", begun._order("start"), topic=_RUN_TOPIC,
-                            to=begun._to, lifetime=max(later, 3601))
-        begun._note_kept(reply["message"], reply["away_ids"], reply["away"])
+    begun = Run(os.urandom(8).hex(), to, path, sealed)
+    plan = begun._plan
+    plan.words = [os.fsencode(word) for word in command]
+    plan.script, plan.input = _bytes_of(script), _bytes_of(stdin)
+    plan.later, plan.at_once, plan.max_failures, plan.pause = later, at_once, max_failures, pause
+    plan.wait_reboot, plan.service, plan.wait_timeout = wait_reboot, wait_healthy or "", wait_timeout
+    plan.head = {key: value for key, value in {
+        "timeout": math.ceil(timeout or 0), "script": len(plan.script), "stdin": len(plan.input),
+        "chdir": chdir and os.fspath(chdir), "env": dict(env or {}), "reboots": wait_reboot}.items() if value}
+    if any(limit is not None and limit <= 0 for limit in (timeout, wait_timeout)):
+        raise ValueError("`timeout` and `wait_timeout` are more than 0")
+    _check_plan(plan)
+    if later or sealed:  # the id of the one, and the recipients of the other, are fixed on return
+        try:
+            begun._begin()
+        finally:
+            begun._line.close()
     return begun
 
 
 def run_results(run_id: str, *, to: str | Iterable[str] | None = None, path: str | None = None,
                 sealed: bool = False) -> Run:
-    """How an earlier run stands now. One that was not for later needs its `to` again.
+    """How an earlier run stands now, on all of its hosts or on those of `to`. One that another host has
+    started needs its `to` again, unless it was for later.
 
-    A sealed run is found without `sealed` too, but its id may then be sent in plain text.
+    A sealed run is found without `sealed` too, but the id of another host's may then be sent in plain text.
     """
     if not re.fullmatch("[0-9a-f/]{6,40}", run_id):
         raise ValueError(f"{run_id!r} is not the id of a run")
-    found = Run(run_id, to, path, sealed)
-    for order in found._call("kept", message=run_id)["kept"]:
-        if order["topic"] == _RUN_TOPIC:
-            found._note_kept(order["id"], [] if to else order["waiting_ids"], order["waiting"])
-            found._to = found._to or order["to"] or None
-            found._is_sealed |= order.get("sealed", False)
-    if found._is_sealed and found._is_kept and not to:
-        found._find_kept_recipients()
-    elif found._is_sealed:
-        found._resolve_recipients()
-    for report in [] if to else found._call("kept", topics=[f"hearsay/ran/{found.id}"], payloads=True)["kept"]:
-        host, label, said = report["publisher"], report["label"], base64.b64decode(report["payload_base64"] or "")
-        found._if_away[host] = _result_in(host, label, said) or Result(host, label, "off")
+    found = Run(run_id, to, path)
+    found._plan.sealed = found._promise.sealed = sealed
+    found._promise.find(run_id)
+    found.id, found._has_begun = found._promise.id, True
+    found._adopt()
     return found
 
 
+def _check_plan(plan: _Plan) -> None:
+    size = len(plan.order("0" * 40))
+    variables = plan.head.get("env", {})
+    for is_wrong, sentence in (
+            (not plan.words or any(b"\0" in word for word in plan.words),
+             "a command has at least one word, and no zero byte"),
+            (plan.at_once is not None and _quota_of(plan.at_once, 100) <= 0, "`at_once` is more than 0"),
+            (plan.pause < 0 or _quota_of(plan.max_failures, 100) < 0, "`pause` and `max_failures` are not negative"),
+            (not plan.at_once and (plan.pause or plan.max_failures), "`pause` and `max_failures` need `at_once`"),
+            (plan.later is not None and plan.later < 3600, "a run for later waits 1 hour to 30 days"),
+            (size - len(plan.script) - len(plan.input) > _KEPT_SIZE_MAX, "a command has at most 64 KiB"),
+            (size > _ANSWER_MAX, "a command with its script and input has at most 1 MiB"),
+            (plan.later and size > _KEPT_SIZE_MAX, "a command for later has at most 64 KiB, with its script and input"),
+            (not all(re.fullmatch(r"(?!HEARSAY_)[A-Za-z_]\w*", name, re.ASCII) and isinstance(value, str)
+                     for name, value in variables.items()),
+             "a variable has a name as in a shell that is not HEARSAY_*, and a str as its value"),
+            # Both hosts log the program.
+            (plan.sealed and not plan.script and re.search(rb"[ \t\n=]", b"".join(plan.words[:1])),
+             "the first word of a sealed command is logged, so it may have no space or '='; "
+             "begin with env, or with sh -c")):
+        if is_wrong:
+            raise ValueError(sentence)
+
+
+def _quota_of(quota: int | str, hosts: int) -> int:
+    if not isinstance(quota, str):
+        return quota
+    if not re.fullmatch("([0-9]{1,2}|100)%", quota):
+        raise ValueError(f'{quota!r} is neither a number nor a percentage such as "25%"')
+    return hosts * int(quota[:-1]) // 100
+
+
+def _order_of(step: str, run_id: str, **more: Any) -> bytes:
+    return json.dumps({"step": step, "run": run_id, "timeout": 0, **more}, separators=(",", ":")).encode() + b"\n"
+
+
+def _head_of(text: bytes) -> dict[str, Any]:
+    """The object in its first line, or an empty one: another host wrote it."""
+    with contextlib.suppress(ValueError, RecursionError):
+        if isinstance(head := json.loads(text.partition(b"\n")[0]), dict):
+            return head
+    return {}
+
+
 def _result_in(host: str, label: str, report: bytes) -> Result | None:
-    line, _, output = report.partition(b"\n")
-    with contextlib.suppress(ValueError, TypeError, KeyError, RecursionError):  # another host wrote it
-        head = json.loads(line)
-        if head["status"] in ("new", "running", "ok", "failed", "refused", "skipped"):
-            code = head["exit"] if isinstance(head["exit"], int) else None
-            return Result(host, label, head["status"], code, str(head["why"]), output)
-    return None
+    head = _head_of(report)
+    if head.get("status") not in ("new", "running", "ok", "failed", "refused", "skipped"):
+        return None
+    code, (line, _, output) = head.get("exit"), report.partition(b"\n")
+    why = str(head.get("why", "")).encode("utf-8", "replace").decode()  # JSON can have half of a character
+    return Result(host, label, head["status"], code if type(code) is int and 0 <= code <= 255 else None, why,
+                  output, str(head.get("cause", "")), line)
+
+
+def _recorded_host(line: dict[str, Any]) -> _RunHost:
+    key, label = line["id"], line["label"]
+    return _RunHost(key, label, reported=_result_in(key, label, base64.b64decode(line["report_base64"] or "")),
+                    recorded=Result(key, label, line["state"], line["exit"], line["why"] or "", cause=line["cause"]))
+
+
+def _has_ended(result: Result) -> bool:
+    return result.status in ("ok", "failed")
+
+
+def _storable(words: list[str]) -> list[str]:
+    """A little more than the daemon stores, so that it knows when they were cut."""
+    sizes = itertools.accumulate((len(word) + 1 for word in words), initial=0)
+    return [word[:1028] for word, before in zip(words, sizes) if before <= 1024]
 
 
 # ---- the socket ------------------------------------------------------------------------------
@@ -1908,6 +2666,16 @@ def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
     return words
 
 
+def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str, Any]:
+    """The keys of a request. A daemon that knows no `where` or `except` refuses them, and never selects more."""
+    words = _to_words(to, sealed)
+    keys: dict[str, Any] = {"to": []} if words == [] else {}
+    for word in words or ():
+        key = {"&": "where", "!": "except"}.get(word[:1], "to")
+        keys.setdefault(key, []).append(word if key == "to" else word[1:])
+    return keys
+
+
 def _tell_warnings(reply: dict[str, Any]) -> None:
     for warning in reply.get("warnings", ()):
         _log.warning("%s", warning)
@@ -1924,7 +2692,7 @@ def _explained(error: Refused, op: str) -> Refused:
         return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
                                    "upgrade and restart it")
     if error.code == "unknown_op" or any(
-            f'"{key}" is not a key' in str(error) for key in ("keep", "to")):
+            f'"{key}" is not a key' in str(error) for key in ("keep", "to", "where", "except", "persist")):
         return Refused(error.code, "hearsayd is older than this program: restart it")
     return error
 
