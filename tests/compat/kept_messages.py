@@ -33,10 +33,47 @@ def handed_on(ends: Build, between: Build) -> None:
         eventually(lambda: not any(host.ask(op="kept")["kept"] for host in (relay, off)), "it is withdrawn", 20)
 
 
+def kept_bytes(host: BuiltHost) -> int:
+    return int(host.ask(op="status")["kept"]["bytes"])
+
+
+def withdrawals_wait_for_the_upgrade(old: Build, new: Build) -> None:
+    """A release cannot read a summary, so there is none until it is upgraded, also while it is offline."""
+    def withdraw_many() -> None:
+        with publisher.api() as api:
+            for _ in range(350):  # a store of 4 MiB is summarised at 341
+                api.call("withdraw", message=api.publish("t", b"x", lifetime=86400))
+
+    with lan({"publisher": new, "other": old}) as hosts:
+        join_all(hosts)
+        publisher, other = hosts
+        publisher.stop()
+        with (publisher.folder / "hearsay.toml").open("a") as config:
+            config.write('\n[limits]\nstore = "4MiB"\n')
+        publisher.start()
+        publisher.wait_ready()
+        meet(hosts)
+        withdraw_many()
+        eventually(lambda: 300_000 < kept_bytes(publisher) == kept_bytes(other), "both have every withdrawal", 30)
+        for host in (other, publisher):
+            host.stop()
+        publisher.start()
+        publisher.wait_ready()
+        withdraw_many()
+        assert kept_bytes(publisher) > 600_000, kept_bytes(publisher)
+        other.build = new
+        other.start()
+        other.wait_ready()
+        meet(hosts)
+        withdraw_many()
+        eventually(lambda: kept_bytes(publisher) == kept_bytes(other) < 350_000, "both have the summary", 30)
+
+
 def kept_messages(old: Build, new: Build) -> str:
     if old.keeps_messages:
         handed_on(old, new)
         handed_on(new, old)
+        withdrawals_wait_for_the_upgrade(old, new)
         return "each build stored a message of the other, handed it on, and withdrew it from the other's state folder"
     with lan({"new1": new, "old1": old, "new2": new, "old2": old, "new3": new}) as hosts:
         join_all(hosts)

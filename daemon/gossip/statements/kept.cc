@@ -53,7 +53,9 @@ KeptMessage Kept::own_head(std::uint64_t seq, std::uint64_t lifetime_ms, Now now
 std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
                                      const PublishOptions& options, PublishTicket ticket, Now now) {
     if (payload.size() > KeptMessage::kPayloadSizeMax) return refusals::kKeptTooLarge;
-    if (links_.size() == 0) drop_expired(now);  // which sweep() does not dare
+    // Which sweep() does not dare. Once a second is enough, as it goes through all that is held.
+    const std::uint64_t second = now.wall.ms / 1000;
+    if (links_.size() == 0 && std::exchange(dropped_second_, second) != second) drop_expired(now);
     const Shelf::Use own = shelf_.use_of(core_.self_id);
     if (own.messages >= KeptUse::kShareMessages) return refusals::kKeptShareFull;
     KeptMessage says = own_head(published_ + 1, whole_ms(*options.lifetime), now);
@@ -136,7 +138,8 @@ void Kept::summarise_if_due(Now now) {
             held.says.ends_ms() <= early_ms + KeptMessage::kLifetimeMsMax)
             withdrawn.push_back(&held.says);
     if (withdrawn.size() < kWithdrawalsWhenShort) return;
-    for (const SummaryDraft& draft : draft_summaries(std::move(withdrawn))) {
+    const std::vector<SummaryDraft> drafts = draft_summaries(std::move(withdrawn));
+    for (const SummaryDraft& draft : drafts) {
         KeptMessage head = own_head(
             0, std::max<std::uint64_t>(draft.ends_ms - early_ms, wire::kLifetimeMsMax + 1), now);
         head.created_ms = early_ms;

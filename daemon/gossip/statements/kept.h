@@ -156,6 +156,7 @@ private:
     std::uint64_t published_ = 0;  // in this run
     std::uint64_t delivered_ = 0;
     std::uint64_t swept_ms_ = 0;  // what ends before is over
+    std::uint64_t dropped_second_ = 0;  // when publish() last dropped what had expired
     std::uint64_t short_of_room_until_ms_ = 0;
     Instant deliver_by_{};         // though more is on its way
     Instant catching_up_until_{};  // though neighbours differ

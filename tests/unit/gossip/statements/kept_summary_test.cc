@@ -95,7 +95,8 @@ TEST_CASE("a summary frees room everywhere, and what it stands for never comes b
     CHECK(lan.run_until([&] { return standing_payloads(lan, 4) == only; }));
     lan.run_for(5s);
     CHECK(standing_payloads(lan, 1) == only);
-    CHECK(lan.payloads(1).empty());
+    for (const unsigned host : {1U, 4U})
+        CHECK(std::ranges::count(lan.payloads(host), "doomed") == 0);
 }
 
 TEST_CASE("summaries cover exactly the withdrawals that they were made from", "[kept]") {
