@@ -1,9 +1,11 @@
 #include "os/signals.h"
 
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <system_error>
 
 namespace hearsay::os {
@@ -42,6 +44,17 @@ void on_signals(std::initializer_list<int> numbers, void (*handler)(int)) {
     struct sigaction action {};
     action.sa_handler = handler;
     for (const int number : numbers) sigaction(number, &action, nullptr);
+}
+
+void die_of_signal(int number) {
+    std::fflush(nullptr);
+    prctl(PR_SET_DUMPABLE, 0);
+    signal(number, SIG_DFL);
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    sigprocmask(SIG_UNBLOCK, &set, nullptr);
+    raise(number);
 }
 
 }  // namespace hearsay::os

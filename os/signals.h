@@ -34,4 +34,8 @@ private:
 // For a program without a poll() loop. The signal interrupts a blocking call.
 void on_signals(std::initializer_list<int> numbers, void (*handler)(int));
 
+// Ends this process by the signal, without a core file. systemd and other parents tell that from an
+// exit code above 128. Returns if the signal does not end a process.
+void die_of_signal(int number);
+
 }  // namespace hearsay::os

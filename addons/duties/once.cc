@@ -7,6 +7,7 @@
 #include "addons/duties/contender.h"
 #include "os/process/child.h"
 #include "os/service_log.h"
+#include "os/signals.h"
 
 namespace hearsay::duties {
 namespace {
@@ -41,7 +42,7 @@ public:
     bool is_own(const Ran& ran) const { return ran.run == contender_.own().run; }
 
     int execute(Ran ran) {
-        ran.exit_code = os::run_in_foreground(
+        const os::ChildExit exit = os::run_in_foreground(
             duty_.command,
             [&](int signals) {
                 lookout_.advance();
@@ -54,10 +55,12 @@ public:
                 poll(entries, 2, DaemonWatcher::kTick.count());
             },
             true);
+        ran.exit_code = exit.code;
         if (!save(ran, DaemonWatcher::kStall))
             os::log_warning("hearsay: " + duty_.name + ": hearsayd has not taken the exit code, " +
                             "so `hearsay duties` shows this run as unknown");
-        return *ran.exit_code;
+        if (exit.signal != 0) os::die_of_signal(exit.signal);
+        return exit.code;
     }
 
 private:

@@ -23,11 +23,12 @@ void keep_connection(Client& client, bool& is_told) {
 
 int run_in_our_place(const std::vector<std::string>& words, Client& client) {
     bool is_told = false;
-    return os::run_in_foreground(words, [&](int signals) {
+    const auto wait = [&](int signals) {
         keep_connection(client, is_told);
         pollfd entries[] = {{signals, POLLIN, 0}, {client.fd(), POLLIN, 0}};
         poll(entries, 2, platform::bounded_wait(client, -1));
-    });
+    };
+    return os::run_in_foreground(words, wait).code;
 }
 
 }  // namespace hearsay::client

@@ -101,8 +101,8 @@ bool Child::is_over() {
     return is_over_;
 }
 
-int run_in_foreground(const std::vector<std::string>& words,
-                      const std::function<void(int fd)>& wait, bool has_shell_fallback) {
+ChildExit run_in_foreground(const std::vector<std::string>& words,
+                            const std::function<void(int fd)>& wait, bool has_shell_fallback) {
     sigset_t inherited;
     sigprocmask(SIG_SETMASK, nullptr, &inherited);
     signal(SIGCHLD, SIG_DFL);  // if it is ignored, the exit code is lost
@@ -121,7 +121,8 @@ int run_in_foreground(const std::vector<std::string>& words,
         while (const auto signal = signals.take())
             if (signal->number != SIGCHLD && !signal->is_from_kernel) kill(pid, signal->number);
     }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal + WTERMSIG(status);
+    if (WIFEXITED(status)) return {WEXITSTATUS(status)};
+    return {kExitBySignal + WTERMSIG(status), WTERMSIG(status)};
 }
 
 }  // namespace hearsay::os

@@ -53,9 +53,10 @@ private:
 };
 
 // Runs a program in our place, as sudo does: it shares our terminal, process group and descriptors,
-// and gets the signals that we are sent. Returns its exit code. `wait` does the caller's work until
+// and gets the signals that we are sent. `wait` does the caller's work until
 // `fd` is readable, or returns sooner. Throws std::system_error.
-int run_in_foreground(const std::vector<std::string>& words,
-                      const std::function<void(int fd)>& wait, bool has_shell_fallback = false);
+ChildExit run_in_foreground(const std::vector<std::string>& words,
+                            const std::function<void(int fd)>& wait,
+                            bool has_shell_fallback = false);
 
 }  // namespace hearsay::os

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`hearsay once` on every host, as cron would call it."""
 import os
+import signal
 import unittest.mock
 
 from support.bad_days import clock_shim
@@ -73,7 +74,7 @@ class Once(Served):
         slow = a.hearsay("once", "slow", "--", "sleep", "60")
         until(lambda: [row["state"] for row in b.listed("duties") if row["duty"] == "slow"] == ["running"], "it runs")
         slow.terminate()
-        self.assertEqual(slow.wait(30), 143)
+        self.assertEqual(slow.wait(30), -signal.SIGTERM)
         a.host.ask(op="network.leave")
         for words, code, said in ((["job", "--", "/no/such"], 127, "cannot run /no/such"), (["job"], 2, "COMMAND"),
                                   (["/bin/echo", "--", "x"], 2, "is no name"), (["job", "--", "true"], 1, "network")):

@@ -10,6 +10,7 @@ import tempfile
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from conversation import broken_answers
 from exit_codes import exit_codes
+from file_store import file_store
 from kept_messages import kept_messages
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import leaf_host
@@ -130,4 +131,4 @@ def programs(old: Build, new: Build) -> str:
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed,
-             selection]
+             selection, file_store]
