@@ -1,4 +1,5 @@
 """What a target does with the orders of docs/RUN-PROTOCOL.md while their initiator is there."""
+import os
 import re
 import signal
 import unittest
@@ -33,6 +34,14 @@ class Orders(OrdersCase):
         for step, more in (("exec", {"env": {"HEARSAY_PUBLISHER": "x"}}), ("start", {"chdir": "/"})):
             self.assertEqual(state_of(self.finish(step, *noting, **more)), ("failed", "bad_order"))
         self.assertEqual(self.written(), [])
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
+    def test_a_script_and_a_directory_have_only_the_rights_of_the_tables_user(self):
+        self.service.write_file("run", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n')
+        eventually(lambda: self.finish("start", "true")["user"] == "nobody", "the new table")
+        report = self.finish("exec", "job", script=b"id -un; cat /dev/stdin", stdin=b"input")
+        self.assertEqual(report["body"], b"nobody\ninput")
+        self.assertIn(b"Permission denied", self.finish("exec", "pwd", chdir=str(self.b.state))["body"])
 
     def test_live_output_comes_at_once_and_whole_in_bounded_memory(self):
         run, key, size = new_id(), self.b.call("key")["node"], 6_000_000

@@ -3,8 +3,9 @@ import shutil
 import signal
 import unittest
 
+from support.api import Refused
 from support.bad_days import come_back, link, switch_off
-from support.orders import OrdersCase, state_of
+from support.orders import WEEK, OrdersCase, state_of
 from support.waiting import eventually
 
 
@@ -95,6 +96,21 @@ class Queue(OrdersCase):
             link(self.a, beta)
             self.assertTrue(api.next_event("message")[1].endswith(b"\n2000\n"))
         eventually(lambda: [one.get("receipt") for one in self.kept_reports(run)] == [True], "the report to shrink")
+
+    def test_a_report_waits_for_room_and_is_short_while_that_is_scarce(self):
+        beta, = self.hosts("beta")
+        filling = []
+        with beta.api() as api:
+            for size in (60_000, 1000, 0):
+                with self.assertRaises(Refused):
+                    while True:
+                        filling.append(api.publish("fill", bytes(size), lifetime=WEEK))
+        run = self.queue("seq 2000")
+        eventually(lambda: any("cannot be sent" in one["text"] for one in beta.call("status")["findings"]), "a finding")
+        beta.call("withdraw", message=filling[0])
+        report = self.kept_report(run)
+        self.assertEqual((report["size"], report["body"][-6:]), (8893, b"\n2000\n"))
+        self.assertLess(len(report["body"]), 300)
 
     def test_orders_wait_for_a_run_table_that_comes_later(self):
         self.hosts()

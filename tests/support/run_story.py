@@ -234,7 +234,7 @@ class RunStory(OrdersCase):
         (service.daemon.state / "readers").unlink(missing_ok=True)
         service.begin()
         self.boot_daemon(name)
-        eventually(lambda: all(name not in one["waiting"] for one in self.a.call("kept", topics=["hearsay/run"])["kept"]),
+        eventually(lambda: not any(name in one["waiting"] for one in self.a.call("kept")["kept"]),
                    "the orders to arrive")
         code, states = self.states("--to", name, *self.noting())
         self.assertEqual(states, {name: "refused"})
