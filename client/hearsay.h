@@ -134,9 +134,10 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
  * slowed it; "": none has. */
 const char* hearsay_slowed(const hearsay_client* handle);
 
-/* To some hosts only: the `count` words of `to`, at most 16, are tags ("app=web"), hosts (a name,
- * a label, a key or how one begins) and roles that the keeper gave ("ops", or "@ops" where a host
- * has that name). Who matches one of them gets the message, and nobody else. */
+/* To some hosts only: the `count` words of `to`, at most 4,096 and 60 KiB together, are tags
+ * ("app=web"), hosts (a name, a label, a key or how one begins), patterns ("web*", "web[01-20]")
+ * and roles that the keeper gave ("ops", or "@ops" where a host has that name). A host that matches
+ * one of them gets the message, if it also matches every "&WORD" and no "!WORD". */
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, size_t count,
                                 const char* topic, const void* payload, size_t size,
                                 const hearsay_publish_options* options, char* message_id);

@@ -173,14 +173,18 @@ void RunCourse::cancel_order() {
     if (!promise_.is_narrowed || order.is_only_for(hosts_)) return order.withdraw(client_);
     if (!order.is_own)
         throw Error(HEARSAY_REFUSED,
-                    "only the host that queued a run can cancel it for some of its hosts",
+                    "only the host that queued a run can cancel it for some of its hosts; a keeper "
+                    "can stop it for all",
                     "not_yours");
     std::vector<std::string> keys;
     for (auto& [id, host] : hosts_) {
         keys.push_back(id);
-        // Both came with the same release.
-        host.obeys_cancel = roster_.member_now(id).opens_sealed;
+        host.obeys_cancel = false;
     }
+    const runs::Selection all = roster_.select({}).value_or(runs::Selection{});
+    for (const runs::Selection::Host& known : all.hosts)
+        if (const auto host = hosts_.find(known.id); host != hosts_.end())
+            host->second.obeys_cancel = known.takes_lists;
     if (!keys.empty()) order.cancel_for(client_, keys);
 }
 
@@ -257,7 +261,9 @@ bool RunCourse::take_one(const Deadline& deadline) {
 
 void RunCourse::take_turn() {
     const auto members = static_cast<int>(plan_.is_rolling() ? 0 : roster_.members().size());
-    next_turn_ = Clock::now() + std::clamp(members * kTurnPerMember, kTurn, kRetry);
+    // The first turns are short all the same, so that the first output comes at once.
+    turn_ = std::clamp(std::min(2 * turn_, members * kTurnPerMember), kTurn, kRetry);
+    next_turn_ = Clock::now() + turn_;
     roster_.watch_daemon();
     // The time to meet the others counts from the daemon's return.
     if (discover_at_ && client_.fd() < 0 && Clock::now() < daemon_lost_at_ + kLostAfter)
@@ -309,9 +315,9 @@ void RunCourse::release_parked(bool is_halted) {
     }
     bool is_withdrawn = false;
     try {
-        if (client_.fd() >= 0) promise_.refresh(client_);
-        if (is_halted && promise_.order) promise_.order->withdraw(client_);
-        is_withdrawn = is_halted;
+        if (client_.fd() >= 0) is_withdrawn = !promise_.refresh(client_);  // by another client
+        if (is_halted && !is_withdrawn && promise_.order) promise_.order->withdraw(client_);
+        is_withdrawn |= is_halted;
     } catch (const Error& error) {
         if (is_halted) warn(std::string("the queued order still stands: ") + error.what());
     }
@@ -526,8 +532,7 @@ void RunCourse::hear_of_command(Host& host, RunReport report) {
     const bool is_live = plan_.order.is_live && host.can_read;
     const bool was_read = host.step == Step::start || host.step == Step::follow;
     if (report.status == "refused") {
-        // It may have been told to start before it lost its trust in this host.
-        if (host.step == Step::follow || host.step == Step::stop) report.status = "lost";
+        if (host.may_have_started) report.status = "lost";
         return only_looks_ ? give_up(host, std::move(report))
                            : set(host, Step::done, std::move(report));
     }
@@ -535,6 +540,7 @@ void RunCourse::hear_of_command(Host& host, RunReport report) {
         return set(host, Step::follow, {"running"});
     pass_output(host, report);
     if (report.status == "running") {
+        host.may_have_started = report.cause != "queued";
         // A plain "start" is as short as a "wait", and older handlers know no more.
         const bool repeats_start =
             host.step == Step::start && !is_live && !plan_.order.needs_exec();
@@ -584,6 +590,7 @@ void RunCourse::miss(Host& host, const std::string& how, const std::string& text
     const runs::Roster::Member member = roster_.member_now(host.id);
     if (host.step == Step::probe) return recover(host, nullptr);
     if (host.step != Step::look && host.step != Step::recheck) {
+        host.may_have_started |= !host.is_queued;
         // A host may reboot before it has said how the command ended.
         const bool may_reboot =
             plan_.is_staged() && !host.is_cancelled &&

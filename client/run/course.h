@@ -92,6 +92,7 @@ private:
     std::optional<Clock::time_point> discover_at_;
     Clock::time_point daemon_lost_at_;
     Clock::time_point next_turn_;
+    runs::Span turn_{0};
     std::vector<std::string> warnings_;
     std::string details_ = "{}";
 };

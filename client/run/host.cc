@@ -14,7 +14,7 @@ bool is_recovering(const RunReport& report) {
     return report.status == "rebooting" || report.status == "checking";
 }
 
-bool may_have_started(const RunReport& report) {
+bool was_told_to_start(const RunReport& report) {
     return report.status == "running" || report.status == "lost";
 }
 
@@ -41,8 +41,10 @@ RunReport Host::state_unheard(RunReport seen) const {
     const bool is_away = seen.status == "off" || seen.status == "silent";
     if (is_away && recorded && (recorded->status == "skipped" || recorded->status == "refused"))
         return *recorded;
-    if (is_away && is_queued) return state_queued(*this);
-    if (recorded && may_have_started(*recorded)) {
+    if (is_queued && (is_away || (is_cancelled && !obeys_cancel))) return state_queued(*this);
+    if (is_cancelled && recorded && (recorded->status == "asked" || recorded->status == "waiting"))
+        return {"silent", "could not be told to stop, and the run's client may still start it"};
+    if (recorded && was_told_to_start(*recorded)) {
         RunReport lost = is_away ? *recorded : std::move(seen);
         lost.status = "lost";
         return lost;

@@ -44,6 +44,7 @@ struct Host {
     Recovery::Before before = {};
     bool can_read = false;
     bool said_new = false;
+    bool may_have_started = false;  // then a refusal only hides how it went
     RunOffsets received = {};
     std::uint64_t dropped = 0;  // bytes of live output
     std::optional<Recovery> recovery = {};

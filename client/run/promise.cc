@@ -70,8 +70,9 @@ void learn_replacements(Promise& promise, Roster& roster) {
             (!promise.order && !known.contains(new_key)))
             continue;
         const std::string label = roster.member_now(new_key).label;
-        Host heir{new_key, label.empty() ? old->second.label : label};
-        known.try_emplace(new_key, std::move(heir)).first->second.is_reinstalled = true;
+        const Host heir{new_key, label.empty() ? old->second.label : label};
+        known.try_emplace(new_key, heir);
+        known.at(new_key).is_reinstalled = true;
         known.erase(old);
         promise.former_keys.insert(old_key);
     }
@@ -145,15 +146,17 @@ std::vector<std::string> Promise::audience(const Plan& plan) const {
     return words.empty() ? plan.to : words;
 }
 
-void Promise::refresh(Client& daemon) {
-    if (!order) return;
-    if (auto fresh = QueuedOrder::find(daemon, order->id)) order = std::move(fresh);
+bool Promise::refresh(Client& daemon) {
+    if (!order) return false;
+    const auto fresh = QueuedOrder::find(daemon, order->id);
+    if (fresh) order = *fresh;
     learn_reports(known, QueuedOrder::reports(daemon, order->id));
     for (auto& [key, host] : hosts) {
         const bool was_queued = host.is_queued;
         inform(host);
         host.is_queued |= was_queued;
     }
+    return fresh.has_value();
 }
 
 Host& Promise::add(const std::string& key, const std::string& label, Secrecy secrecy) {

@@ -32,8 +32,9 @@ struct Promise {
     // The words to publish the order of a new run to: it has to reach every promised host, whatever
     // becomes of its tags, and those that match later.
     std::vector<std::string> audience(const Plan& plan) const;
-    // Brings `known` and `order` up to date, and every host with them. Throws Error.
-    void refresh(Client& daemon);
+    // Brings `known` and `order` up to date, and every host with them. False: the order stands no
+    // more. Throws Error.
+    bool refresh(Client& daemon);
     // A host that was not selected before has what is known of it.
     Host& add(const std::string& key, const std::string& label, Secrecy secrecy);
     void inform(Host& host) const;

@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t kHostsInRequest = 256;
 constexpr std::size_t kStoredSizeMax = 1024;  // of a command or a selection, by the daemon
 constexpr std::size_t kWhySizeMax = 256;
+constexpr std::size_t kCauseSizeMax = 24;
 
 // A command may have any bytes, and a request only UTF-8.
 std::string storable(std::string_view text, std::size_t size_max) {
@@ -41,8 +42,12 @@ std::string state_members(const Host& host, bool is_staged) {
     std::string members = R"("state":)" + json_of(report.status);
     if (report.exit_code >= 0) members += R"(,"exit":)" + std::to_string(report.exit_code);
     if (!report.why.empty()) members += R"(,"why":)" + json_of(storable(report.why, kWhySizeMax));
-    if (is_rolled || !report.cause.empty())
-        members += R"(,"cause":)" + json_of(is_rolled ? "rolling" : storable(report.cause, 24));
+    // Another host wrote the cause, and the daemon refuses a request with any other word.
+    const bool is_word =
+        report.cause.size() <= kCauseSizeMax &&
+        report.cause.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == std::string::npos;
+    if (is_rolled || is_word)
+        members += R"(,"cause":)" + json_of(is_rolled ? "rolling" : report.cause);
     return members;
 }
 

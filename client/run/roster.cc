@@ -44,8 +44,8 @@ std::optional<Selection> Roster::select(const std::vector<std::string>& words, b
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     Selection selection{{}, texts_at(handle->reply, "warnings"), {}};
     for (const std::string_view one : list_at(handle->reply, "hosts"))
-        selection.hosts.push_back(
-            {text_at(one, "id"), text_at(one, "label"), text_at(one, "word")});
+        selection.hosts.push_back({text_at(one, "id"), text_at(one, "label"), text_at(one, "word"),
+                                   false, flag_at(one, "takes_lists")});
     for (const std::string_view one : list_at(handle->reply, "replaced"))
         selection.replaced[text_at(one, "id")] = text_at(one, "by");
     return selection;

@@ -14,8 +14,9 @@ struct Selection {
     struct Host {
         std::string id;
         std::string label;
-        std::string word = {};    // addresses it by key, and its successor by name
-        bool is_too_old = false;  // to open what is sealed
+        std::string word = {};     // addresses it by key, and its successor by name
+        bool is_too_old = false;   // to open what is sealed
+        bool takes_lists = false;  // came with the same release as cancelling for some hosts
     };
     std::vector<Host> hosts;
     std::vector<std::string> warnings;

@@ -1,9 +1,11 @@
 """`hearsay run` in one network with hosts of a release."""
 import getpass
+import json
+import signal
 import subprocess
 import tempfile
 
-from full_host import network
+from full_host import FullHost, network
 from mixed import BuiltHost, join_all, lan
 from release import Build
 from support.api import Listener
@@ -20,6 +22,25 @@ def allow(host: BuiltHost, key: str) -> subprocess.Popen[bytes]:
                             stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
 
 
+def check_new_options(old: FullHost, new: FullHost) -> None:
+    """The new host asks. The old one runs nothing that it would run differently, and waits for its turn."""
+    assert sorted(new.run("run", "--live", "--", "echo", "up").splitlines()) == ["new: up", "old: up"]
+    noted = new.folder / "noted"
+    for options in (["--env", "A=b"], ["--wait-reboot"], ["--later", "7d", "--chdir", "/"]):
+        said = new.command("run", "--to", "old", *options, "--", "touch", noted).stdout
+        assert said == "too old for it, upgrade hearsay: old\n" and not noted.exists(), f"{options}: {said}"
+    halted = new.command("run", "--at-once", "1", "--later", "7d", "--",
+                         "sh", "-c", f"echo ran >> {noted}; sleep 1; false")
+    assert halted.stdout == "new: exit 1\nnot run: old\n" and noted.read_text() == "ran\n", halted
+
+    old.stop(signal.SIGKILL)
+    new.wait_for(old, "failed")
+    queued = json.loads(new.command("run", "--json", "--later", "7d", "--", "true").stdout.splitlines()[-1])["run"]
+    stopped = new.command("run", "--stop", queued, "--to", "old")
+    assert (stopped.returncode, stopped.stdout) == (1, "off, will run it: old\n"), stopped
+    assert new.run("run", "--stop", queued) == "new: exit 0\nnot run: old\n"
+
+
 def run_on_both(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as hosts:
         for host in hosts:
@@ -28,7 +49,12 @@ def run_on_both(old: Build, new: Build) -> str:
             for options in ([], ["--at-once", "1"], ["--later", "7d"]):
                 said = host.run("run", *options, "--", "echo", "up")
                 assert said == "new, old (2 hosts): exit 0\n  up\n", f"{host.name} {options}: {said}"
-    return "at once, rolling and for later: both hosts ran what either ordered"
+        for host, other in (hosts, reversed(hosts)):  # each build's command with the other's daemon
+            lines = host.command("run", "--json", "--later", "7d", "--", "echo", "up", build=other.build).stdout
+            said = host.command("run", "--results", json.loads(lines.splitlines()[-1])["run"], build=other.build)
+            assert (said.returncode, said.stdout) == (0, "new, old (2 hosts): exit 0\n  up\n"), f"{host.name}: {said}"
+        check_new_options(*hosts)
+    return "at once, rolling and for later: both hosts ran what either ordered; the old one took no new option"
 
 
 def run_command(old: Build, new: Build) -> str:

@@ -43,7 +43,8 @@ class Streams(RunCase):
         script.write_bytes(bytes(70_000))
         with open("/dev/zero", "rb") as endless:
             for words, told in ((["--stdin", "cat"], "larger than 1 MiB"), (["--script", "/none"], "No such file"),
-                                (["--script", str(script), "--later", "1h"], "64 KiB"), (["--env", "A", "true"], "NAME=VALUE"),
+                                (["--script", str(script), "--later", "1h"], "64 KiB"),
+                                (["--env", "A", "true"], "NAME=VALUE"),
                                 (["--env", "HEARSAY_USER=root", "true"], "HEARSAY_*")):
                 done = self.with_input(endless, *words)
                 self.assertEqual((done.stdout, done.returncode != 0), ("", True))
@@ -62,7 +63,8 @@ class Streams(RunCase):
         self.assertTrue(shown == "".join(f"beta: {number}\n" for number in range(1, 300_001)), len(shown))
         lines = self.a.command("run", "--live", "--json", "--later", "1h", "--to", "beta", "printf", "a\\n\\377").stdout
         text, raw, result, _ = map(json.loads, lines.splitlines())
-        self.assertEqual((text["line"], text["stream"], raw["line_base64"], result["status"]), ("a", "stdout", "/w==", "ok"))
+        self.assertEqual((text["line"], text["stream"], raw["line_base64"], result["status"]),
+                         ("a", "stdout", "/w==", "ok"))
 
     def test_a_signal_ends_a_live_run_whose_output_never_pauses(self):
         self.hosts("beta")
