@@ -121,7 +121,7 @@ rolls_out() {
 
 has_results() {
     local id
-    id=$(on_root a 'hearsay run --list --json' | grep -oE '"id": ?"[0-9a-f]+"' | head -n 1 | cut -d'"' -f4)
+    id=$(sed -n 's/.*hearsay run --results //p' "$place/run")
     test "$(on_root a "hearsay run --results $id --json" | tee /dev/stderr | grep -cE '"status": ?"ok"')" = 4 &&
         on_root a "hearsay run --results $id"
 }
@@ -133,6 +133,7 @@ late_host() {
     check "web4: has the newer packages" is_upgraded web4
     check "all four serve" soon says '^web1 web2 web3 web4$' web_servers a
     check "a: --results has four successes, and exits with 0" soon has_results
+    check "a: --list has them too" says '"ok": ?4' on_root a 'hearsay run --list --json'
     check "web4: has run the command once" says '^1$' grep -c upgrades "${disk[web4]}/var/log/events"
 }
 
