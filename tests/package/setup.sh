@@ -40,7 +40,7 @@ two_commands() {
     expect "a: gets the role" on a 'sudo hearsay network role ops a' || return 1
     check "run works on all three, as nobody" says '3 hosts.*nobody' \
         on a 'set -o pipefail; sudo hearsay run --to app=web -- id -un | paste -s'
-    check "but not for a host without the role" refuses . on b 'sudo hearsay run --to c -- id'
+    check "but not for a host without the role" refuses 'does not allow it' on b 'sudo hearsay run --to c -- id'
     check "share works" on a 'sudo hearsay share /usr/bin/hearsay'
     for name in a b c; do
         check "$name: has the file" on "$name" 'cmp /usr/bin/hearsay /var/lib/hearsay-files/hearsay'
