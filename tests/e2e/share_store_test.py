@@ -4,11 +4,13 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import time
 import unittest
 
 from support.bad_days import set_clock
+from support.handlers import Handlers
 from support.harness import Case, alive
 from support.host import BUILD
 from support.sharing import MIB, PIECE, SharingCase, noise
@@ -210,6 +212,28 @@ class OwnNetwork(SharingCase):
         beta.service.terminate()
         self.assertEqual(beta.service.wait(PATIENCE), 0)
         self.assertNotIn("no_room", problems(beta))
+
+    def test_a_handler_that_waited_runs_once_after_all_hosts_have_restarted(self):
+        [alpha] = self.hosts(alpha={})
+        alpha.do("share", self.original("before.img"))
+        handlers = Handlers(alpha.daemon)
+        self.addCleanup(handlers.stop)
+        run = json.dumps(["/bin/sh", "-c", f'basename "$HEARSAY_FILE" >>{handlers.ran}'])
+        handlers.write_file("flash", f'[[on]]\nfile = "*.img"\nfrom = ["*"]\nuser = "root"\nrun = {run}\n')
+        handlers.start()
+        alpha.do("share", self.original("done.img"))
+        for name in ("waited.img", "last.img"):
+            eventually(lambda: handlers.has_count("flash", "runs", 1), "the handler")
+            handlers.stop()
+            alpha.do("share", self.original(name))
+            alpha.answers()  # it has told the daemon by now
+            alpha.kill()
+            alpha.daemon.stop(signal.SIGKILL)
+            alpha.daemon.start()
+            alpha.start()
+            handlers.start()
+            eventually(lambda name=name: name in handlers.lines(), "the handler that waited")
+        self.assertEqual(handlers.lines(), ["done.img", "waited.img", "last.img"])
 
     def test_a_clock_that_is_ahead_neither_outranks_nor_expires_a_later_share(self):
         alpha, beta = self.hosts(alpha={}, beta=None)
