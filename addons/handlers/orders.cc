@@ -22,6 +22,8 @@ constexpr const char* kOrderName = Journal::kOrders;
 constexpr std::size_t kRefusalLinesMax = 10;  // a guess: what a person types in a minute
 // A stop does not say how long its order lives, which is 30 days at most.
 constexpr std::uint64_t kOrderLifetimeMaxMs = 30 * 86'400'000ULL;
+// A question lives for five seconds. A sender whose clock is behind is held up for no longer.
+constexpr std::chrono::seconds kReplayWindow{10};
 
 std::string sealed_sender(const Event& event) { return event.is_sealed ? event.publisher : ""; }
 
@@ -81,7 +83,10 @@ Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool, Syst
 void Orders::set_identity(const std::string& key) {
     kept_reports_.set_identity(key);
     if (key == identity_) return;
-    if (!identity_.empty()) {
+    if (identity_.empty()) {
+        state_lost_ms_ = unix_ms();
+        replays_until_ = Clock::now() + kReplayWindow;
+    } else {
         os::log_warning("this host's key was " + identity_ +
                         " before: the runs of that time are no longer reported");
         reports_.clear();
@@ -108,6 +113,8 @@ void Orders::answer(const Event& question, Rule& rule) {
         if (is_new) report.capped_timeout_s = capped_timeout(*order, rule.handler);
         return reply(question.id, std::move(report));
     }
+    // No answer: an initiator that still waits asks again.
+    if (order->starts() && is_new && may_be_replay(question)) return;
     if (order->step == "stop") stop(order->id, question);
     if (order->starts() && is_new) begin(*order, question, rule);
     std::optional<client::RunOffsets> offsets;
@@ -117,6 +124,11 @@ void Orders::answer(const Event& question, Rule& rule) {
         live->second.output.acknowledge(question.publisher, *offsets, Clock::now());
     held_.push_back({question.id, order->id, rule.handler.user, sealed_sender(question),
                      Clock::now() + kHold, offsets, order->read_max});
+}
+
+// Neighbours resend live questions to a host that has lost its state, which may have run them.
+bool Orders::may_be_replay(const Event& question) const {
+    return question.created_ms < state_lost_ms_ && Clock::now() < replays_until_;
 }
 
 void Orders::refuse(const Event& question, const Verdict& verdict) {

@@ -97,6 +97,7 @@ private:
     client::RunReport report_of_new(const std::string& id);
     void save(const std::string& id, const Reports::Entry& entry);
     void settle(const std::string& id, const Reports::Entry& entry, std::uint64_t remembered_ms);
+    bool may_be_replay(const Event& question) const;
     void begin(const client::RunOrder& order, const Event& event, Rule& rule);
     const char* why_not_now(const Event& event);
     os::Job job_for_order(const client::RunOrder& order, const Event& event, Running& running);
@@ -121,6 +122,8 @@ private:
     std::map<std::string, Running> running_;
     std::map<std::string, Live> live_;  // of those that run, and of kRunningMax that have ended
     std::vector<Held> held_;            // the daemon gives 64 questions at most
+    std::uint64_t state_lost_ms_ = 0;   // Unix time when it was found empty; 0: it was not
+    Clock::time_point replays_until_;
     const char* ending_cause_ = nullptr;
     bool has_news_ = false;
 };

@@ -1,10 +1,11 @@
 """What a target does with the orders of docs/RUN-PROTOCOL.md while their initiator is there."""
 import os
 import re
+import shutil
 import signal
 import unittest
 
-from support.orders import OrdersCase, new_id, state_of
+from support.orders import OrdersCase, new_id, order_text, state_of
 from support.waiting import eventually
 
 
@@ -92,6 +93,21 @@ class Orders(OrdersCase):
         self.assertEqual((again["status"], again["exit"], again["why"]), ("failed", 7, "ended with 7"))
         self.assertEqual(state_of(self.finish("start", *noting, run=stopped)), ("skipped", "cancelled"))
         self.assertEqual(self.written(), ["ran"])
+
+    def test_a_start_that_is_older_than_the_hosts_state_is_not_obeyed(self):
+        self.service.stop()
+        shutil.rmtree(self.b.folder / "runs")
+        (self.b.folder / "runs").mkdir()
+        old = order_text("start", new_id(), self.script("echo old >> $OUT"))
+        with self.a.api() as asker:
+            with self.b.api() as holder:  # the daemon passes its question on when it disconnects
+                holder.call("answer", topics=["hearsay/run"])
+                asker.call("ask", old, topic="hearsay/run", to=["beta"], timeout=60)
+                holder.next_event("question")
+                self.service.begin()
+                eventually(lambda: (self.b.folder / "runs/good/run.toml").exists(), "the service to answer")
+            self.finish("start", *self.script("sleep 0.2; echo new >> $OUT"))
+        self.assertEqual(self.written(), ["new"])
 
     def test_after_a_run_has_asked_for_a_reboot_nothing_starts_until_the_next_boot(self):
         self.assertEqual(self.finish("start", "false", reboots=True)["exit"], 1)
