@@ -490,7 +490,10 @@ Instant Kept::deliver_at() const {
                    : std::max(deliver_by_, catching_up_until_ + kPatienceForOffered);
     bool agrees = links_.size() > 0;
     links_.for_each([&](const Link& link) {
-        if (is_compared_with(link) && !comparison_.agrees_with(link)) agrees = false;
+        // One that has yet to say what it reads may hold the withdrawal.
+        const bool is_unknown = link.reads_extras() && !link.reads(wire::Extra::reads);
+        if (is_unknown || (is_compared_with(link) && !comparison_.agrees_with(link)))
+            agrees = false;
     });
     return agrees ? Instant{} : catching_up_until_;
 }
