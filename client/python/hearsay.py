@@ -1461,6 +1461,7 @@ class _RunHost:
     obeys_cancel: bool = True
     # What it has said.
     said_new: bool = False
+    may_have_started: bool = False  # then a refusal only hides how it went
     boot: str = ""
     epoch: int = 0
     recovery: _Recovery | None = None
@@ -1504,8 +1505,10 @@ class _RunHost:
             return seen
         if is_away and known and known.status in ("skipped", "refused"):
             return known
-        if is_away and self.is_queued:
+        if self.is_queued and (is_away or self.is_cancelled and not self.obeys_cancel):
             return self._state_queued()
+        if self.is_cancelled and known and known.status in ("asked", "waiting"):
+            return self.result("silent", "", "could not be told to stop, and the run's client may still start it")
         if known and known.status in ("running", "lost"):
             return dataclasses.replace(known if is_away else seen, status="lost")
         return known if is_away and known and known.status == "off" else seen
@@ -1703,10 +1706,13 @@ class _Promise:
                                   reply["too_old"])
         return self.order
 
-    def refresh(self) -> None:
+    def refresh(self) -> bool:
+        """False: the order stands no more."""
+        before = self.order
         self._read_kept()
         for host in self.hosts.values():
             self._inform(host)
+        return self.order is not before
 
     def _add_selected(self, words: list[str], may_be_gone: bool = False) -> None:
         try:
@@ -2068,8 +2074,8 @@ class Run(Iterator[Result]):
         """A change that has halted the online hosts must not reach the others on their return."""
         is_withdrawn = False
         try:
-            self._promise.refresh()
-            if is_halted:
+            is_withdrawn = not self._promise.refresh()  # by another client
+            if is_halted and not is_withdrawn:
                 self._promise.call("withdraw", message=self.id)
                 is_withdrawn = True
         except Error as error:
@@ -2182,10 +2188,11 @@ class Run(Iterator[Result]):
     def _hear_of_command(self, host: _RunHost, said: Result) -> None:
         only_looks = not self._plan.words
         if said.status == "refused":
-            if host.step in ("follow", "stop"):  # it may have started before it lost its trust in this host
+            if host.may_have_started:
                 said = dataclasses.replace(said, status="lost")
             self._set(host, "done", host.state_unheard(said) if only_looks else said)
         elif said.status == "running":
+            host.may_have_started = said.cause != "queued"
             repeats_start = host.step == "start" == self._plan.step()  # older handlers know no more
             self._set(host, "stop" if host.is_cancelled else "done" if only_looks else
                       "start" if repeats_start else "follow", said)
@@ -2204,6 +2211,7 @@ class Run(Iterator[Result]):
         if host.step == "probe":
             self._recover(host, None)
         elif host.step not in ("look", "recheck"):
+            host.may_have_started |= not host.is_queued
             # A host may reboot before it has said how the command ended.
             may_reboot = plan.is_staged() and not host.is_cancelled and (plan.wait_reboot or plan.mentions_reboot())
             if host.is_missing_for(plan.wait_timeout if may_reboot else _RUN_LOST):
