@@ -200,6 +200,7 @@ private:
     }
 
     void judge() const {
+        if (run_signal == SIGHUP) os::die_of_signal(SIGHUP);  // which systemd takes for a clean end
         if (failure_) throw Stop{failure_->exit_code, failure_->text};
         if (run_signal != 0) throw Stop{128 + run_signal, ""};
         if (tally_.size() == 0)

@@ -161,14 +161,14 @@ void RunCourse::stop() {
 }
 
 void RunCourse::cancel_order() {
-    if (!promise_.order) return;
-    if (promise_.is_narrowed) {  // an older daemon has to find out first who is meant
+    if (promise_.order && promise_.is_narrowed) {  // an older daemon has yet to find who is meant
         while (!knows_all()) {
             if (Clock::now() >= next_turn_) take_turn();
             take_one(std::nullopt);
         }
     }
     promise_.refresh(client_);
+    if (!promise_.order) return;
     const runs::QueuedOrder& order = *promise_.order;
     if (!promise_.is_narrowed || order.is_only_for(hosts_)) return order.withdraw(client_);
     if (!order.is_own)

@@ -37,7 +37,8 @@ RunReport Host::state_unheard(RunReport seen) const {
     if (seen.status == "skipped" && is_reinstalled)
         return with_cause("skipped", "replaced",
                           "was reinstalled, and the order has not passed to its new key");
-    if (seen.status == "skipped") return seen;
+    if (seen.status == "skipped")  // the record may know why
+        return recorded && recorded->status == "refused" && !is_queued ? *recorded : seen;
     const bool is_away = seen.status == "off" || seen.status == "silent";
     if (is_away && recorded && (recorded->status == "skipped" || recorded->status == "refused"))
         return *recorded;

@@ -83,7 +83,7 @@ class Promise(RunCase):
             eventually(lambda more=options: len(self.written()) == 1 + bool(more), "it to begin")
             run.send_signal(signal.SIGHUP)
             errors = run.communicate(timeout=PATIENCE)[1]
-            self.assertEqual(run.returncode, 128 + signal.SIGHUP)
+            self.assertEqual(run.returncode, -signal.SIGHUP)
             self.assertIn(f"hearsay run --stop {self.last_run()}", errors)
         eventually(lambda: self.a.call("kept", message=self.last_run())["kept"][0]["waiting"] == [], "its receipt")
         beta.stop(signal.SIGKILL)
@@ -142,6 +142,8 @@ class Promise(RunCase):
         self.assertRegex(done.stderr, r"hearsay: beta: .*\[\[run\]\] table")
         self.assertRegex(done.stderr, r"hearsay: delta: .*`from`")
         self.assertIn("systemctl start hearsay-handlers", done.stderr)
+        self.services["gamma"].start()
+        self.assertEqual(self.states("--results", self.last_run(), "--to", "gamma"), (1, {"gamma": "refused"}))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """Rolling runs over reboots and health checks. A reboot here restarts a host's programs with a new boot id."""
 import json
+import os
 import pathlib
 import signal
 import unittest
@@ -56,7 +57,7 @@ class Rolling(RunCase):
             self.assertEqual(self.states("--results", self.last_run(), "--to", "beta"), (1, {"beta": "checking"}))
             self.assertEqual(self.written(), ["beta"])
             offer.call("set", key="service/web", value='{"port":80}', while_connected=True)
-            eventually(lambda: (gamma.folder / "system/usr/bin/systemctl").exists(), "gamma's turn")
+            eventually(lambda: os.access(gamma.folder / "system/usr/bin/systemctl", os.X_OK), "gamma's turn")
         self.reboot(gamma)  # which cuts its command off
         with gamma.api() as offer:
             offer.call("set", key="service/web", value='{"port":80}', while_connected=True)

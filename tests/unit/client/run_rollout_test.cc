@@ -34,7 +34,7 @@ struct Fleet {
         }
     }
     Keys admit(Rollout& rollout, Clock::duration at = 0s) {
-        const Keys keys = rollout.admit(hosts, kRunStart + at);
+        Keys keys = rollout.admit(hosts, kRunStart + at);
         for (const std::string& key : keys) hosts.at(key).step = Step::start;
         return keys;
     }
