@@ -801,6 +801,7 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
     if (publish_->kind == Kind::message && !selects && !gossip::is_kept(request.lifetime))
         return std::nullopt;
     gossip::Letter& letter = publish_->letter.emplace();
+    letter.kind = publish_->kind;
     if (internal::is_service_topic(publish_->topic)) letter.user = caller_.user();
     if (auto error = address(request)) return error;
     if (publish_->kind == Kind::question) {
@@ -809,7 +810,6 @@ std::optional<ApiError> Conversation::begin_letter(const ApiRequest& request) {
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
         if (hub_.asked().count_of(*this) >= AskedQuestions::kOpenMax)
             return ApiError{"busy", "64 questions of this connection are open already"};
-        letter.kind = gossip::Letter::Kind::question;
         letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
         publish_->timeout = timeout;
         publish_->lifetime = letter_lifetime(timeout);

@@ -112,6 +112,7 @@ class Selection(Case):
             done = ops.command(*words)
             self.assertEqual(done.returncode, 1)
             self.assertIn("not there to be asked: web2 (failed)", done.stderr)
+        self.assertEqual(ops.command("publish", "--to", "web2", "t", "would be lost").returncode, 1)
 
         web1.stop()  # it hears of it only when it is back
         self.assertEqual(ops.command("forget", "web2").returncode, 0)

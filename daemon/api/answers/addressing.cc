@@ -117,8 +117,10 @@ std::optional<ApiError> address_live(const NodeCommands& target, const Selection
                                      gossip::Letter& letter, std::vector<MeantHost>& meant,
                                      std::vector<std::string>& warnings) {
     const KnownHosts known(target);
-    const Selection selection = select_hosts(known, KnownHosts::Use::live, words);
-    auto error = address_letter(known, KnownHosts::Use::live, selection, letter, meant);
+    const auto use = letter.kind == gossip::Letter::Kind::question ? KnownHosts::Use::live
+                                                                   : KnownHosts::Use::brief;
+    const Selection selection = select_hosts(known, use, words);
+    auto error = address_letter(known, use, selection, letter, meant);
     if (!error) warnings = selection.warnings;
     return error;
 }

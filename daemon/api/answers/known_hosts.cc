@@ -30,11 +30,15 @@ bool is_proved(const KnownHost& host) {
 
 bool is_renamed(const KnownHost& host) { return !host.listed_name.empty() && !is_proved(host); }
 
+bool is_for_sending(HostUse use) {
+    return use == HostUse::live || use == HostUse::brief || use == HostUse::kept;
+}
+
 bool is_within_reach(const KnownHost& host, HostUse use, std::string_view word) {
-    if (use != HostUse::live && use != HostUse::kept) return true;
+    if (!is_for_sending(use)) return true;
     if (host.source == KnownHost::Source::member) return true;
     return host.source == KnownHost::Source::remembered &&
-           (!host.is_replaced || is_called_by_key(host, word));
+           ((use != HostUse::brief && !host.is_replaced) || is_called_by_key(host, word));
 }
 
 // Leaves those that pass, unless none does.
@@ -217,13 +221,14 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
     prefer(found, [&](const Host* host) { return is_within_reach(*host, use, word); });
     prefer(found, [](const Host* host) { return !host->member.is_gone(); });
     prefer(found, [](const Host* host) { return !host->is_replaced; });
-    if (use == Use::live || use == Use::kept)
+    if (is_for_sending(use))
         prefer(found, [](const Host* host) { return host->source == Host::Source::member; });
 
     const Host& host = *found.front();
     // A role or a kept message may await the admission of a host, if its key says which.
-    const bool needs_admission = use == Use::live || ((use == Use::kept || use == Use::grant) &&
-                                                      !is_called_by_key(host, word));
+    const bool needs_admission =
+        use == Use::live || use == Use::brief ||
+        ((use == Use::kept || use == Use::grant) && !is_called_by_key(host, word));
     if (!host.is_in() && needs_admission) return {nullptr, not_admitted(word, host)};
     if (!is_within_reach(host, use, word))
         return {nullptr, ApiError{"no_such_member",

@@ -41,7 +41,8 @@ public:
         bool has_key_prefix(std::string_view word) const;
     };
     enum class Use {
-        live,    // a message or question: members, and hosts that are expected back
+        live,    // a question: members, and hosts that are expected back
+        brief,   // a message that is not kept: the latter only by key, as they will miss it
         kept,    // a kept message: by key also a host that is not admitted
         grant,   // a role: also hosts that only the keeper knows
         revoke,  // the end of a role: also hosts that are not admitted; first those with it
