@@ -87,6 +87,7 @@ constexpr RightsRow kRightsRows[] = {
     {"withdraw", R"("message":"000000")", kRunners},
     {"run.record", R"("run":"abcdef","command":["id"])", kRunners},
     {"runs", "", kAnybody},
+    {"health.report", R"("name":"files")", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
     {"ping", "", kAnybody},
     {"version", "", kAnybody},
     {"status", "", kAnybody},
