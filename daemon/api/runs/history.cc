@@ -248,12 +248,13 @@ void RunHistory::erase(const RecordedRun& run) {
 }
 
 void RunHistory::drop_outputs(std::size_t size_kept) {
-    const std::vector<RecordedRun*> newest_first = list();
+    std::vector<RecordedRun*> oldest_first = list();
+    std::ranges::reverse(oldest_first);
     std::size_t size = 0;
-    for (const RecordedRun* const run : newest_first)
+    for (const RecordedRun* const run : oldest_first)
         for (const auto& [key, host] : run->hosts) size += size_of_report(host);
-    for (auto run = newest_first.rbegin(); run != newest_first.rend(); ++run)
-        for (auto& [key, host] : (*run)->hosts) {
+    for (RecordedRun* const run : oldest_first)
+        for (auto& [key, host] : run->hosts) {
             if (bytes_ <= kBytesMax || size <= size_kept) return;
             size -= size_of_report(host);
             bytes_ -= size_of_report(host);

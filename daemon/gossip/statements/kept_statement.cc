@@ -87,8 +87,7 @@ std::optional<KeptStatement> KeptStatement::parse(Bytes bytes) {
         return std::nullopt;
     read.says.uid = read.kind == Kind::receipt ? place_of_receipt(read.says.publisher)
                                                : crypto::uid_of(kept_head_in(*read.bytes));
-    if (read.is_withdrawal())
-        return body.empty() ? std::optional(std::move(read)) : std::nullopt;
+    if (read.is_withdrawal()) return body.empty() ? std::optional(std::move(read)) : std::nullopt;
     const bool is_good = read.kind == Kind::receipt
                              ? body.size() % kGotSize == 0 && body.size() <= kGotMax * kGotSize
                              : read.kind == Kind::message && read_kept_body(reader, read.says);
