@@ -1501,8 +1501,8 @@ class _RunHost:
             return known
         if seen.status == "skipped" and self.is_reinstalled:
             return self.result("skipped", "replaced", "was reinstalled, and the order has not passed to its new key")
-        if seen.status == "skipped":
-            return seen
+        if seen.status == "skipped":  # the record may know why
+            return known if known and known.status == "refused" and not self.is_queued else seen
         if is_away and known and known.status in ("skipped", "refused"):
             return known
         if self.is_queued and (is_away or self.is_cancelled and not self.obeys_cancel):

@@ -1,16 +1,15 @@
 """The Python module in the scenarios of `hearsay run`, and what only it has. run_parity_long_test.py has the rest."""
 import unittest
 
-import run_promise_test
 from support.module_runs import ThroughModule
 from support.python_client import hearsay
+from support.run_scenarios import QueuedRuns
 from support.runs import RunCase
 from support.waiting import eventually
 
 
-class Scenarios(ThroughModule, RunCase):
-    test_lost_tag = run_promise_test.Promise.test_a_host_that_has_lost_its_tag_is_still_named_and_still_runs_it
-    test_stop_for_one_host = run_promise_test.Promise.test_a_stop_for_one_host_leaves_the_order_to_the_others
+class Scenarios(ThroughModule, QueuedRuns, RunCase):
+    pass
 
 
 class Module(RunCase):
