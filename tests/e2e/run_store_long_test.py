@@ -1,4 +1,4 @@
-"""A daily queued job in a small store. Nothing expires during the test, so each of its days is worse than a real one."""
+"""A daily queued job in a small store. Nothing expires in the test, so its days are worse than real ones."""
 import os
 import unittest
 
