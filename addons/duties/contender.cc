@@ -55,7 +55,7 @@ bool Contender::lets_others_go_first() const {
 // and none of them holds it.
 void Contender::raise_term() {
     if (own_.term == 0 || own_.term >= kMinorityTermMax) return;
-    const std::int64_t term = term_for(lookout_.state(), highest_term_, wall_ms());
+    const std::int64_t term = term_for(lookout_.state(), highest_term_, wall_ms(), last_holder_);
     const bool has_rival = std::ranges::any_of(
         all_, [&](const Standing& each) { return each.term > 0 && each.run != own_.run; });
     if (term <= own_.term || has_rival || !lookout_.is_steady()) return reaches_more_since_.reset();
@@ -87,6 +87,7 @@ void Contender::advance() {
     const std::int64_t urgency = all_.front().urgency + 1;
     if (all_.front().term > 0) {
         highest_term_ = std::max(highest_term_, all_.front().term);
+        last_holder_ = all_.front().host;
         is_heir_ = place == 1 && now - *standing_since_ >= kWellKnownAfter;
         turn_at_.reset();
         own_.urgency = 0;
@@ -132,7 +133,7 @@ std::string Contender::refusal() const {
 
 void Contender::take() {
     own_.urgency = 0;
-    own_.term = term_for(lookout_.state(), highest_term_, wall_ms());
+    own_.term = term_for(lookout_.state(), highest_term_, wall_ms(), last_holder_);
     highest_term_ = std::max(highest_term_, own_.term);
     advance();
 }

@@ -50,6 +50,7 @@ private:
     Standing own_;
     std::vector<Standing> all_;
     std::int64_t highest_term_ = 0;
+    std::string last_holder_;
     std::optional<Moment> standing_since_;  // without a break, in a steady picture
     std::optional<Moment> turn_at_;
     Moment began_ = moment_now();

@@ -1,6 +1,7 @@
 #include "addons/duties/duty.h"
 
 #include <algorithm>
+#include <map>
 
 #include "client/json_scan.h"
 #include "config/text/timestamp.h"
@@ -10,6 +11,8 @@ namespace hearsay::duties {
 namespace {
 
 constexpr std::uint64_t kExitCodeMax = 255;
+// The hosts behind one partition all fail within this: thrice the 18 s of docs/MEMBERSHIP.md.
+constexpr Span kPartitionSpread = 1min;
 
 Fields duty_row(const std::string& key, const std::string& host, const std::string& label,
                 const char* state, const std::string& since) {
@@ -18,14 +21,19 @@ Fields duty_row(const std::string& key, const std::string& host, const std::stri
 }
 
 // Each host that called `once` has a copy of the record, from before or after the command ended.
-std::string last_run_row(const NetworkState& picture, const std::string& key,
-                         const std::vector<Ran>& runs) {
-    Ran last = runs.front();
-    for (const Ran& copy : runs) {
-        if (copy.run != last.run) continue;
-        last.reports_exit |= copy.reports_exit;
-        if (copy.exit_code) last.exit_code = copy.exit_code;
+void complete_copies(std::vector<Ran>& copies) {
+    std::map<std::string, std::optional<int>> exit_codes;  // of the runs that report one
+    for (const Ran& copy : copies)
+        if (copy.reports_exit && !exit_codes[copy.run]) exit_codes[copy.run] = copy.exit_code;
+    for (Ran& copy : copies) {
+        const auto known = exit_codes.find(copy.run);
+        if (known == exit_codes.end()) continue;
+        copy.reports_exit = true;
+        copy.exit_code = known->second;
     }
+}
+
+std::string last_run_row(const NetworkState& picture, const std::string& key, const Ran& last) {
     const char* state = "ran";
     if (last.exit_code.value_or(0) != 0)
         state = "failed";
@@ -70,11 +78,22 @@ std::uint64_t lot_of(std::string_view key, std::string_view host) {
     return hash;
 }
 
-std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms) {
+std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms,
+                      const std::string& last_holder) {
+    const Host& holder = picture.host(last_holder);
+    // Its value may be withdrawn before the list of members says that it has failed.
+    const bool is_holder_lost =
+        picture.hosts().contains(last_holder) &&
+        (holder.state == HostState::failed || holder.state == HostState::suspect);
+    const auto was_offline_before = [&](const Host& host) {
+        return is_holder_lost && host.state == HostState::failed &&
+               holder.since - host.since > kPartitionSpread;
+    };
     std::int64_t reached = 1;
     std::int64_t missing = 0;
     for (const auto& [id, host] : picture.hosts()) {
-        if (id == picture.self() || host.state == HostState::left) continue;
+        if (id == picture.self() || host.state == HostState::left || was_offline_before(host))
+            continue;
         ++(picture.has_link() && host.state == HostState::alive ? reached : missing);
     }
     if (reached == 1 || reached <= missing) return reached;
@@ -106,6 +125,7 @@ std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key) {
             ran.exit_code = static_cast<int>(*code);
         if (!ran.run.empty() && picture.allows(id, key)) all.push_back(ran);
     }
+    complete_copies(all);
     std::ranges::sort(all, std::greater(), &Ran::due_ms);
     return all;
 }
@@ -121,7 +141,7 @@ std::string duties_json(const NetworkState& picture) {
         if (!key.substr(kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
         const std::string duty = key.substr(0, key.size() - kRanSuffix.size());
         if (const std::vector<Ran> runs = runs_in(picture, duty); !runs.empty())
-            rows.push_back(last_run_row(picture, duty, runs));
+            rows.push_back(last_run_row(picture, duty, runs.front()));
     }
     return Fields().json("duties", json_list(rows)).object();
 }

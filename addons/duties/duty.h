@@ -68,11 +68,13 @@ inline constexpr std::int64_t kMinorityTermMax = 1'000'000;
 // The term with which this host would take a duty. Of two holders the higher one stays, in every
 // release. A host that reaches most of the network takes the time, and so displaces a holder that
 // was cut off. Any other takes the number of hosts that it reaches, and so yields when it is back.
-std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms);
+// Hosts that failed well before `last_holder` did are not with it, and count for neither side.
+std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms,
+                      const std::string& last_holder);
 
 // Those that the keeper's rules allow, the next to take it first.
 std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key);
-// As each host remembers it, the latest first.
+// As each host remembers it, the latest first. Every copy has the exit code that any of them has.
 std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key);
 
 // {"duties": [...]}, as `hearsay duties --json` prints it.

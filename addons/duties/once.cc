@@ -54,7 +54,7 @@ public:
                 pollfd entries[] = {{signals, POLLIN, 0}, {lookout_.fd(), POLLIN, 0}};
                 poll(entries, 2, DaemonWatcher::kTick.count());
             },
-            true);
+            /*has_shell_fallback=*/true, /*dies_with_us=*/true);
         ran.exit_code = exit.code;
         if (!save(ran, DaemonWatcher::kStall))
             os::log_warning("hearsay: " + duty_.name + ": hearsayd has not taken the exit code, " +
@@ -83,7 +83,10 @@ private:
             lookout_.advance();
             if (!lookout_.is_answering()) continue;
             const NetworkState& picture = lookout_.state();
-            if (picture.said_by(picture.self(), ran_key_) == ran.value()) return true;
+            const std::string said = picture.said_by(picture.self(), ran_key_);
+            if (said == ran.value()) return true;
+            // The program that runs it may be on this host, and be writing its exit code.
+            if (!ran.exit_code && text_at(said, "run") == ran.run) return true;
             if (is_own(ran) && !is_latest_here(ran)) return true;
             remember(ran);
         }

@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <pwd.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -102,7 +103,9 @@ bool Child::is_over() {
 }
 
 ChildExit run_in_foreground(const std::vector<std::string>& words,
-                            const std::function<void(int fd)>& wait, bool has_shell_fallback) {
+                            const std::function<void(int fd)>& wait, bool has_shell_fallback,
+                            bool dies_with_us) {
+    const pid_t parent = getpid();
     sigset_t inherited;
     sigprocmask(SIG_SETMASK, nullptr, &inherited);
     signal(SIGCHLD, SIG_DFL);  // if it is ignored, the exit code is lost
@@ -110,6 +113,8 @@ ChildExit run_in_foreground(const std::vector<std::string>& words,
     const pid_t pid = fork();
     if (pid < 0) fail_to_start(errno);
     if (pid == 0) {
+        if (dies_with_us && (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent))
+            _exit(1);
         sigprocmask(SIG_SETMASK, &inherited, nullptr);
         const int error = exec_program(words, has_shell_fallback);
         dprintf(STDERR_FILENO, "%s: ", program_invocation_short_name);

@@ -57,6 +57,6 @@ private:
 // `fd` is readable, or returns sooner. Throws std::system_error.
 ChildExit run_in_foreground(const std::vector<std::string>& words,
                             const std::function<void(int fd)>& wait,
-                            bool has_shell_fallback = false);
+                            bool has_shell_fallback = false, bool dies_with_us = false);
 
 }  // namespace hearsay::os

@@ -5,7 +5,7 @@ import signal
 import unittest.mock
 
 from support.bad_days import clock_shim
-from support.serving import Served, lines_of, main, until, wait_for_each_other
+from support.serving import Served, is_running, lines_of, main, until, wait_for_each_other
 
 
 class Once(Served):
@@ -75,6 +75,10 @@ class Once(Served):
         until(lambda: [row["state"] for row in b.listed("duties") if row["duty"] == "slow"] == ["running"], "it runs")
         slow.terminate()
         self.assertEqual(slow.wait(30), -signal.SIGTERM)
+        killed = a.hearsay("once", "killed", "--", "sh", "-c", 'echo $$ >"$0"; exec sleep 60', self.notes)
+        pid, = until(lambda: lines_of(self.notes), "it runs")
+        killed.kill()
+        until(lambda: not is_running(pid), "the command has ended with it")
         a.host.ask(op="network.leave")
         for words, code, said in ((["job", "--", "/no/such"], 127, "cannot run /no/such"), (["job"], 2, "COMMAND"),
                                   (["/bin/echo", "--", "x"], 2, "is no name"), (["job", "--", "true"], 1, "network")):

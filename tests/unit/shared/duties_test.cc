@@ -46,7 +46,7 @@ TEST_CASE("candidates are ranked by term, urgency and preference") {
 
 TEST_CASE("a holder that was alone or in a minority ranks behind one that was not") {
     const auto term = [](const std::vector<std::string>& states, std::int64_t highest = 0) {
-        return term_for(network_of(states), highest, kNowMs);
+        return term_for(network_of(states), highest, kNowMs, "");
     };
     CHECK(term({}) == 1);
     CHECK(term({"failed", "suspect"}, kNowMs) == 1);
@@ -55,6 +55,25 @@ TEST_CASE("a holder that was alone or in a minority ranks behind one that was no
     CHECK(term({"alive", "left", "left"}) == kNowMs);
     CHECK(term({"alive"}, kNowMs + 5) == kNowMs + 6);  // the last holder's clock was ahead
     CHECK(order_of({{"a", "1", 0, 9, term({"failed"}), 0}, {"b", "2", 0, 0, 5000, 0}}) == "ba");
+}
+
+TEST_CASE("hosts that failed long before the holder do not make its successor a minority") {
+    const auto term = [](const char* holder_state, std::int64_t other_age) {
+        const auto member = [](const char* id, const char* state, std::int64_t age) {
+            Fields fields = Fields().text("id", id).text("state", state).number("age", age);
+            return fields.flag("self", *id == 'a').flag("linked", *id == 'b').object();
+        };
+        const std::vector members{
+            member("a", "alive", 900), member("b", "alive", 900), member("holder", holder_state, 1),
+            member("c", "failed", other_age), member("d", "failed", other_age)};
+        NetworkState network;
+        network.take_members(Fields().json("members", json_list(members)).object());
+        return term_for(network, 0, kNowMs, "holder");
+    };
+    CHECK(term("failed", 600) == kNowMs);
+    CHECK(term("suspect", 600) == kNowMs);
+    CHECK(term("failed", 20) == 2);
+    CHECK(term("left", 600) == 2);  // they may be the other side of a partition that goes on
 }
 
 TEST_CASE("the pause doubles from the second failure on, up to an hour") {
@@ -81,6 +100,8 @@ TEST_CASE("the last run is shown by what any copy of its record knows") {
     say(network, "b", "duty/job/ran", ran.value(), false);
     CHECK(state() == (ran.exit_code == 0 ? "ran" : "failed"));
     CHECK(list_at(duties_json(network), "duties").size() == 1);
+    // `once` saves any of the copies as its own host's record.
+    for (const Ran& copy : runs_in(network, "duty/job")) CHECK(copy.value() == ran.value());
 }
 
 }  // namespace
