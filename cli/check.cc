@@ -1,4 +1,5 @@
 // One line for monitoring plugins, with their exit codes.
+#include <algorithm>
 #include <cstdio>
 
 #include "cli/shared/arguments.h"
@@ -66,8 +67,10 @@ Conclusion conclusion_of(const Json& status, int wanted) {
         std::string performance;
         for (const auto& [name, value] : figures.items())
             performance += " " + name + "=" + value.dump();
-        std::printf("%s - %s%s%s\n", kWords[code], found.text.c_str(),
-                    performance.empty() ? "" : " |", performance.c_str());
+        std::string text = found.text;
+        std::ranges::replace(text, '|', '/');  // it would begin the performance data
+        std::printf("%s - %s%s%s\n", kWords[code], text.c_str(), performance.empty() ? "" : " |",
+                    performance.c_str());
     }
     throw Stop{code, ""};
 }

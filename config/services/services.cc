@@ -23,6 +23,9 @@ namespace {
 constexpr std::array<std::string_view, 10> kServiceKeys{
     "name", "port",    "check",    "interval", "timeout",
     "user", "address", "protocol", "headers",  "credentials"};
+// Parts of header names, as in Authorization and X-Api-Key.
+constexpr std::array<std::string_view, 6> kSecretHeaderWords{"auth", "cookie", "key",
+                                                             "pass", "secret", "token"};
 constexpr std::ptrdiff_t kDotsInServiceMax = 4096;  // as in load.cc: the library nests by them
 constexpr const char* kNameRule =
     "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
@@ -181,7 +184,9 @@ std::string why_unusable(const FileText& file) {
 bool has_secret(const Service& service) {
     const std::string_view url = service.check_url;
     const auto is_secret = [](const std::string& header) {
-        return small_letters(header).starts_with("authorization:");
+        const std::string name = small_letters(header.substr(0, header.find(':')));
+        return std::ranges::any_of(kSecretHeaderWords,
+                                   [&](auto word) { return name.find(word) != name.npos; });
     };
     return !service.credentials.empty() || std::ranges::any_of(service.headers, is_secret) ||
            url.find('@') < url.find_first_of("/?", url.find("://") + 3);

@@ -3,9 +3,11 @@
 import base64
 import http.server
 import json
+import os
 import shutil
 import socket
 import ssl
+import struct
 import threading
 
 from support.lab import run
@@ -13,6 +15,8 @@ from support.serving import Served, lines_of, main, needs, until
 
 V6 = "fd81::1"
 SECOND = "10.81.0.51"
+UNFRAMED = {"/reset": b"HTTP/1.0 200 OK\r\n\r\nfine", "/reset-head": b"HTTP/1.0 200 OK\r\nServer: x\r\n",
+            "/reset-chunk": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nfine\r\n"}
 
 
 class Site(http.server.BaseHTTPRequestHandler):
@@ -23,6 +27,11 @@ class Site(http.server.BaseHTTPRequestHandler):
         is_allowed = {"/shop": self.headers["Host"] == "shop.example",
                       "/login": self.headers["Authorization"] == login,
                       "/token": self.headers["Authorization"] == "Bearer t0ken"}.get(self.path, True)
+        if self.path in UNFRAMED:
+            self.wfile.write(UNFRAMED[self.path])
+            self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            os.close(self.connection.detach())  # a reset, without a FIN or close_notify before it
+            return
         body = b"x" * (8 << 20 if self.path == "/large" else 10)
         self.send_response(200 if is_allowed else 403)
         self.send_header("Content-Length", str(len(body) + (self.path in ("/hangs", "/cut"))))
@@ -80,6 +89,7 @@ class Reach(Served):
         self.listen(a, "::", 8011)
         self.listen(a, "0.0.0.0", 8012, socket.SOCK_DGRAM)
         quiet = self.listen(a, "::", 8013)
+        self.listen(a, "0.0.0.0", 8014).setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo")
         for name, keys, result in (
                 ("url", {"port": 8000, "check": "tcp://localhost:8000"}, {a.address}),
                 ("forwarded", {"port": 8010, "check": None}, {a.address}),
@@ -89,6 +99,7 @@ class Reach(Served):
                 ("no-udp", {"port": 8000, "check": None, "protocol": "udp"}, "nothing listens on its UDP port"),
                 ("no-tcp", {"port": 8012, "check": None}, "nothing listens where its check looks"),
                 ("quiet", {"port": 8013}, {a.address, V6}),
+                ("device", {"port": 8014}, loopback.replace("8004", "8014")),
                 ("chosen", {"port": 8000, "check": None, "address": SECOND}, {SECOND}),
                 ("wrong", {"port": 8000, "address": V6}, f"it listens on 0.0.0.0:8000, not on its address {V6}")):
             a.offer(name, **keys)
@@ -131,9 +142,13 @@ class Reach(Served):
         site, tls_names = self.serve_site(a, 8080), []
         self.serve_site(a, 8443, self.tls_that_notes(tls_names))
         url, well = "http://localhost:8080", {a.address}
+        reset = "Failure when receiving data from the peer"
         cases = {"large": ({"check": f"{url}/large"}, well),
                  "hangs": ({"check": f"{url}/hangs", "timeout": "1s"}, "its check took longer than 1s"),
                  "cut": ({"check": f"{url}/cut"}, "Transferred a partial file"),
+                 "reset": ({"check": f"{url}/reset"}, well),
+                 "reset-head": ({"check": f"{url}/reset-head"}, reset),
+                 "reset-chunk": ({"check": f"{url}/reset-chunk"}, reset),
                  "stranger": ({"check": f"{url}/shop"}, "HTTP status 403"),
                  "shop": ({"check": f"{url}/shop", "headers": ["host:  shop.example "]}, well),
                  "tls": ({"check": "https://127.0.0.1:8443/shop", "headers": ["Host: shop.example"]}, well),
@@ -154,6 +169,10 @@ class Reach(Served):
         for mode, is_warned in ((0o644, True), (0o640, False)):
             token.chmod(mode)
             self.assertEqual("chmod o-r" in a.host.command("config", "check", str(token)).stderr, is_warned)
+        for name, is_warned in (("X-Api-Key", True), ("Accept", False)):
+            token.write_text(f'port = 8080\ncheck = "{url}/"\nheaders = {{ {name} = "key" }}\n')
+            token.chmod(0o644)
+            self.assertEqual("chmod o-r" in a.host.command("config", "check", str(token)).stderr, is_warned)
 
     def test_the_health_has_failing_checks_broken_files_and_a_failed_start(self):
         a, = self.lan(1)
@@ -164,16 +183,18 @@ class Reach(Served):
         self.assertEqual(a.serve().wait(30), 1)
         self.assertRegex(findings(), "hearsay-services is not running.*cannot write .*names")
         a.names.parent.unlink()
-        a.offer("web", check=["sh", "-c", "echo no database; exit 3"])
+        a.offer("web", check=["sh", "-c", "echo 'no database | time=1s'; exit 3"])
         a.offer("typo", prot="s3cret")
         checker = a.serve()
-        until(lambda: "web is unhealthy (exit 3: no database)" in findings(), "the failing check")
+        until(lambda: "web is unhealthy (exit 3: no database | time=1s)" in findings(), "the failing check")
         self.assertIn("typo.toml has a mistake", findings())
         self.assertNotIn("s3cret", findings())
         self.assertEqual(a.serve().wait(30), 1)
         self.assertNotIn("is not running", findings(), "a second copy has spoken for the first")
-        a.offer("web")
         (a.folder / "services.d/typo.toml").unlink()
+        until(lambda: "typo.toml" not in findings(), "only the check fails")
+        self.assertRegex(a.host.command("check").stdout, r"^WARNING - [^|]*time=1s[^|]* \| alive=1 [^|]*$")
+        a.offer("web")
         until(lambda: "hearsay-services" not in findings(), "all is well")
         shutil.rmtree(a.names.parent)
         a.offer("more")

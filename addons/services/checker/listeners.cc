@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t kDumpPartMax = 32768;  // the most that the kernel sends at once
 constexpr std::size_t kAddressesInReasonMax = 2;
+constexpr std::uint32_t kLoopbackIndex = 1;  // in every network namespace
 
 // Netlink aligns messages and attributes to 4 bytes.
 ByteView behind(ByteView bytes, std::size_t size) {
@@ -43,6 +44,11 @@ bool is_ipv6_only(ByteView attributes) {
 void add_socket(ByteView message, std::uint16_t port, Addresses& bound) {
     inet_diag_msg about{};
     if (!read_header(message, about) || ntohs(about.id.idiag_sport) != port) return;
+    // With SO_BINDTODEVICE, as by BindToDevice=lo of systemd, the address does not matter.
+    if (about.id.idiag_if == kLoopbackIndex)
+        return bound.push_back(about.idiag_family == AF_INET
+                                   ? Endpoint::ipv4(127, 0, 0, 1, port)
+                                   : os::endpoint_of(in6addr_loopback, port, 0));
     if (about.idiag_family == AF_INET)
         return bound.push_back(os::endpoint_of(in_addr{about.id.idiag_src[0]}, port));
     in6_addr address{};

@@ -34,6 +34,23 @@ curl_socket_t open_if_local(void* has_tried, curlsocktype, curl_sockaddr* at) {
 // It is read to its end: a server that hangs within it fails, and none sees a broken pipe.
 std::size_t discard_body(char*, std::size_t size, std::size_t count, void*) { return size * count; }
 
+// A reply without a stated length ends with its connection (RFC 9112, 6.3). Small servers reset
+// that, having not read the request, or omit the close_notify of TLS.
+struct Framing {
+    bool has_length = false;
+    bool ends_with_connection = false;
+};
+
+std::size_t note_framing(char* bytes, std::size_t size, std::size_t count, void* context) {
+    Framing& framing = *static_cast<Framing*>(context);
+    const std::string line = config::small_letters(config::trimmed({bytes, size * count}));
+    if (line.starts_with("http/")) framing = {.has_length = !line.starts_with("http/1")};
+    if (line.starts_with("content-length:") || line.starts_with("transfer-encoding:"))
+        framing.has_length = true;
+    if (line.empty()) framing.ends_with_connection = !framing.has_length;
+    return size * count;
+}
+
 std::string part_of(CURLU* url, CURLUPart part) {
     char* text = nullptr;
     curl_url_get(url, part, &text, 0);
@@ -78,6 +95,9 @@ int probe_url(const config::Service& service) {
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_if_local);
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &has_tried);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
+    Framing framing;
+    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, note_framing);
+    curl_easy_setopt(curl, CURLOPT_HEADERDATA, &framing);
     add_headers(curl, service);
     // No certificate is made out to localhost, and the connection does not leave this host.
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -87,7 +107,9 @@ int probe_url(const config::Service& service) {
     long status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 400) return fail("HTTP status " + std::to_string(status));
-    if (result != CURLE_OK) return fail(curl_easy_strerror(result));
+    const bool is_whole =
+        result == CURLE_OK || (result == CURLE_RECV_ERROR && framing.ends_with_connection);
+    if (!is_whole) return fail(curl_easy_strerror(result));
     return is_tcp || status >= 200 ? 0 : fail("HTTP status " + std::to_string(status));
 }
 
