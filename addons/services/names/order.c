@@ -23,12 +23,11 @@ static int common_prefix(const uint8_t* a, const uint8_t* b, int bits_max) {
 // socket. SO_DONTROUTE makes that fail for an address behind a gateway.
 static int prefix_shared_with_source(const struct NamedPlace* place, int is_on_link_only) {
     const bool is_v4 = place->family == AF_INET;
-    union AnyAddress at;
-    memset(&at, 0, sizeof at);
+    union AnyAddress at = {.v6 = {0}};  // the largest member
     at.any.sa_family = (sa_family_t)place->family;
     *(is_v4 ? &at.v4.sin_port : &at.v6.sin6_port) = htons(place->port);
     uint8_t* const bytes = is_v4 ? (uint8_t*)&at.v4.sin_addr : at.v6.sin6_addr.s6_addr;
-    memcpy(bytes, place->address, is_v4 ? 4 : 16);
+    for (int i = 0; i < (is_v4 ? 4 : 16); ++i) bytes[i] = place->address[i];
     socklen_t size = is_v4 ? sizeof at.v4 : sizeof at.v6;
 
     const int fd = socket(place->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -66,7 +65,7 @@ static size_t list_routable_hosts(const struct NamedPlaces* places, const int* r
 
 void choose_first_host(struct NamedPlaces* places, unsigned random, RankOfPlace* rank_of) {
     if (places->count < 2) return;
-    int ranks[kPlacesMax];
+    int ranks[kPlacesMax] = {0};
     for (size_t i = 0; i < places->count; ++i) ranks[i] = rank_of(&places->at[i]);
     size_t hosts[kPlacesMax];
     const size_t host_count = list_routable_hosts(places, ranks, hosts);
