@@ -34,7 +34,9 @@ bool has_landed(const Json& record) {
     return record.value("state", "") == "whole" && !record.value("held", false);
 }
 
-void describe_file(const std::string& folder, const Json& record, Event& event) {
+void describe_file(const std::string& folder, Json record, Event& event) {
+    // Who has shared the same content since must neither cancel a handler nor start one.
+    record.update(record.value("origin", Json::object()));
     os::Job& job = event.job;
     event.publisher = record.at("publisher");
     event.label = record.at("label");

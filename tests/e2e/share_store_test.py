@@ -235,6 +235,23 @@ class OwnNetwork(SharingCase):
             eventually(lambda name=name: name in handlers.lines(), "the handler that waited")
         self.assertEqual(handlers.lines(), ["done.img", "waited.img", "last.img"])
 
+    def test_a_handler_that_waits_still_runs_if_another_host_shares_the_same_content(self):
+        alpha, beta = self.hosts(alpha={}, beta={})
+        handlers = Handlers(beta.daemon)
+        self.addCleanup(handlers.stop)
+        run = json.dumps(["/bin/sh", "-c", f'basename "$HEARSAY_FILE" >>{handlers.ran}'])
+        sender = alpha.daemon.call("key")["node"]
+        handlers.write_file("flash", f'[[on]]\nfile = "*.img"\nfrom = ["{sender}"]\nuser = "root"\nrun = {run}\n')
+        for name, first, second in (("other.img", beta, alpha), ("waited.img", alpha, beta)):
+            first.do("share", self.original(name, b"firmware"))
+            second.do("share", self.original(name, b"firmware"))
+        beta.kill()
+        beta.start()
+        beta.do("share", self.original("waited.img", b"firmware"))
+        handlers.start()
+        eventually(handlers.lines, "the handler")
+        self.assertEqual(handlers.lines(), ["waited.img"])
+
     def test_a_clock_that_is_ahead_neither_outranks_nor_expires_a_later_share(self):
         alpha, beta = self.hosts(alpha={}, beta=None)
         beta.daemon.stop()

@@ -9,11 +9,12 @@ constexpr std::uint64_t kQuickEntriesMax = 10'000;  // an lstat each: some tens 
 void note_inspection(Share& share, const Inspection& found, const std::string& failure) {
     using Outcome = Inspection::Outcome;
     if (failure.empty() && found.outcome == Outcome::unsure) {
-        share.is_unverified = true;
+        share.is_unverified |= found.is_written;
         share.inspect_at = {};
         return;
     }
     const bool is_intact = found.outcome == Outcome::intact;
+    const bool has_hashed = share.must_match || found.modified_ms > share.sound_ms;
     share.needs_repair = found.outcome == Outcome::incomplete || (share.must_match && !is_intact);
     share.is_unverified = share.must_match = false;
     if (failure.empty()) share.is_changed = found.outcome == Outcome::changed;
@@ -25,6 +26,11 @@ void note_inspection(Share& share, const Inspection& found, const std::string& f
     if (share.needs_repair) damage.clear();
     if (share.damage.empty() && !damage.empty()) share.log_problem(damage);
     share.damage = std::move(damage);
+    try {
+        if (is_intact && has_hashed) share.save();
+    } catch (const Trouble& trouble) {
+        share.log_problem(trouble.what());  // the next start reads it all again
+    }
 }
 
 }  // namespace

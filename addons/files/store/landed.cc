@@ -66,9 +66,9 @@ bool has_target_of(const Entry& link, const std::string& path) {
 
 }  // namespace
 
-std::uint64_t modified_ms_of(const struct stat& status) {
-    const std::int64_t seconds = std::max<std::int64_t>(status.st_mtim.tv_sec, 0);
-    return static_cast<std::uint64_t>(seconds * 1000 + status.st_mtim.tv_nsec / 1'000'000);
+std::uint64_t unix_ms_of(const timespec& time) {
+    const std::int64_t seconds = std::max<std::int64_t>(time.tv_sec, 0);
+    return static_cast<std::uint64_t>(seconds * 1000 + time.tv_nsec / 1'000'000);
 }
 
 void require_writable(const std::string& directory, const std::string& top) {
@@ -111,6 +111,7 @@ Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms) {
     using Outcome = Inspection::Outcome;
     bool has_gap = false;
     bool has_edit = false;
+    bool is_written = false;
     std::uint64_t modified_ms = 0;
     for_each_entry(version, [&](const Entry& entry) {
         const std::string path = version.places.name + entry.path;
@@ -126,13 +127,26 @@ Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms) {
             has_gap |= entry.size != 0;
         } else if (entry.has_bytes()) {
             has_edit |= std::cmp_not_equal(status.st_size, entry.size);
-            modified_ms = std::max(modified_ms, modified_ms_of(status));
+            modified_ms = std::max(modified_ms, unix_ms_of(status.st_ctim));
+            is_written |= unix_ms_of(status.st_mtim) > sound_ms;
         }
     });
     const bool is_modified = modified_ms > sound_ms;
     if (has_edit || (has_gap && is_modified)) return {Outcome::changed, modified_ms};
     if (has_gap) return {Outcome::incomplete, modified_ms};
-    return {is_modified ? Outcome::unsure : Outcome::intact, modified_ms};
+    return {is_modified ? Outcome::unsure : Outcome::intact, modified_ms, is_written};
+}
+
+bool has_its_modes(const Landed& version) {
+    bool is_same = true;
+    for_each_entry(version, [&](const Entry& entry) {
+        if (!entry.has_bytes()) return;
+        const std::string path = version.places.name + entry.path;
+        struct stat status {};
+        if (lstat(path.c_str(), &status) != 0) fail("cannot read " + path);
+        is_same &= ((status.st_mode & S_IXUSR) != 0) == (entry.kind == Entry::Kind::program);
+    });
+    return is_same;
 }
 
 bool has_its_hashes(const Landed& version) {

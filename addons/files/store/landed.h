@@ -11,7 +11,7 @@
 namespace hearsay::files {
 
 // Milliseconds since 1970.
-std::uint64_t modified_ms_of(const struct stat& status);
+std::uint64_t unix_ms_of(const timespec& time);
 
 // A version as it was received. Its listing is in `places.index()`.
 struct Landed {
@@ -35,12 +35,15 @@ struct Inspection {
         unsure,  // only the hashes can tell
     };
     Outcome outcome = Outcome::intact;
-    std::uint64_t modified_ms = 0;  // the latest of its files
+    std::uint64_t modified_ms = 0;  // the latest ctime of its files: programs can set the mtime
+    bool is_written = false;        // an mtime is later too, which chmod and chown do not cause
 };
 
 // Looks at kinds, sizes and times. Files that were not modified after `sound_ms` count as
 // unchanged. Throws Trouble if it cannot tell.
 Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms);
+// Whether its programs, and no other files, are executable.
+bool has_its_modes(const Landed& version);
 // Reads all of it.
 bool has_its_hashes(const Landed& version);
 

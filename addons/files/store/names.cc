@@ -61,10 +61,7 @@ void Names::land(Share& share) {
         set_read_access(share.pieces->top(), readers_.id);
         share.readers = readers_;
     }
-    if (last != nullptr && share.offer.repeats(last->offer)) {
-        share.notice = last->notice;
-        share.landed_ms = last->landed_ms;
-    }
+    if (last != nullptr && share.offer.repeats(last->offer)) share.continue_arrival_of(*last);
     const bool was_owner = std::exchange(share.owns_name, true);
     try {
         share.save();
@@ -99,6 +96,7 @@ void Names::land(Share& share) {
 void Names::adopt(Share& share, Share& same) {
     Share adopted = same;
     adopted.offer = share.offer;
+    adopted.continue_arrival_of(same);
     adopted.is_offered = share.is_offered;
     adopted.is_own = share.is_own;
     adopted.is_unchanged = adopted.is_unverified = adopted.must_match = true;

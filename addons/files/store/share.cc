@@ -26,6 +26,11 @@ Json facts_of(const Share& share) {
     return json;
 }
 
+Offer::Envelope envelope_in(const Json& json) {
+    return {json.at("message"), json.at("publisher"),        json.at("label"),
+            json.at("created"), json.value("lifetime", 0.0), json.value("user", "")};
+}
+
 // The text, and when it was written.
 std::pair<Bytes, std::uint64_t> read_record(const std::string& path) {
     constexpr off_t kRecordSizeMax = 1 << 20;  // far above a sealed offer's
@@ -36,7 +41,7 @@ std::pair<Bytes, std::uint64_t> read_record(const std::string& path) {
     }
     Bytes text(static_cast<std::size_t>(std::min(status.st_size, kRecordSizeMax)));
     read_at(open_file(path, O_RDONLY), 0, text);
-    return {std::move(text), modified_ms_of(status)};
+    return {std::move(text), unix_ms_of(status.st_mtim)};
 }
 
 }  // namespace
@@ -95,6 +100,9 @@ Inspection Share::inspect(bool may_hash) const {
     using Outcome = Inspection::Outcome;
     const Landed version{places, pieces->shape()};
     Inspection found = inspect_entries(version, sound_ms);
+    // Only then: some file systems have no modes, and times do not show what a disk has damaged.
+    if (must_match && (found.outcome == Outcome::intact || found.outcome == Outcome::unsure))
+        found.outcome = has_its_modes(version) ? Outcome::unsure : Outcome::changed;
     if (found.outcome != Outcome::unsure) return found;
     if (is_changed && found.modified_ms == changed_ms)
         found.outcome = Outcome::changed;
@@ -108,6 +116,12 @@ void Share::forget_inspection() {
     damage.clear();
 }
 
+void Share::continue_arrival_of(const Share& same) {
+    notice = same.notice;
+    landed_ms = same.landed_ms;
+    origin = same.origin.value_or(same.offer.envelope);
+}
+
 void Share::save() const {
     Json json = facts_of(*this);
     json["lifetime"] = offer.envelope.lifetime;
@@ -115,6 +129,13 @@ void Share::save() const {
     json["notice"] = notice;
     json["landed_ms"] = landed_ms;
     json["sound_ms"] = sound_ms;
+    if (must_match) json["must_match"] = true;
+    if (origin)
+        json["origin"] = {{"message", origin->id},
+                          {"publisher", origin->publisher},
+                          {"label", origin->label},
+                          {"created", origin->created},
+                          {"user", origin->user}};
     json["offer"] = offer.payload();
     const std::string record = places.record();
     if (const auto error = os::replace_file(record, line_for(json), 0644, os::Durability::synced))
@@ -127,9 +148,7 @@ Share Share::load(const std::string& work, const std::string& folder) {
     const auto [text, written_ms] = read_record(share.places.record());
     try {
         const Json json = Json::parse(std::string(text_of(text)));
-        share.offer = Offer::read({json.at("message"), json.at("publisher"), json.at("label"),
-                                   json.at("created"), json.at("lifetime"), json.value("user", "")},
-                                  json.at("offer"));
+        share.offer = Offer::read(envelope_in(json), json.at("offer"));
         share.places.name = folder + "/" + share.offer.name;
         share.places.is_private = share.offer.is_sealed();
         share.is_held = json.at("held");
@@ -137,12 +156,14 @@ Share Share::load(const std::string& work, const std::string& folder) {
         share.notice = json.at("notice");
         share.landed_ms = json.value("landed_ms", std::uint64_t{0});
         share.sound_ms = json.value("sound_ms", written_ms);
+        if (json.contains("origin")) share.origin = envelope_in(json.at("origin"));
         share.stage = Stage::removed;
         if (json.at("state") == "removed") return share;
         share.stage = json.at("state") == "whole" ? Stage::whole : Stage::coming;
         share.set_pieces(share.stage == Stage::coming ? Pieces::Found::nothing
                          : share.is_held              ? Pieces::Found::in_part
                                                       : Pieces::Found::under_name);
+        share.is_unverified = share.must_match = json.value("must_match", false);
         return share;
     } catch (const std::bad_alloc&) {
         throw;

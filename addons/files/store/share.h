@@ -42,6 +42,10 @@ struct Share {
     std::uint64_t landed_ms = 0;  // when its content got the name; 0: under an older release
     std::uint64_t sound_ms = 0;   // files that were not modified later are as they were received
 
+    // It was shared again, so all of it is compared and edits are undone.
+    bool must_match = false;
+    std::optional<Offer::Envelope> origin;  // of the offer that brought the content, if another
+
     // Not saved.
     std::shared_ptr<Pieces> pieces;
     std::string problem;  // why it is not taken, or does not go on
@@ -62,7 +66,6 @@ struct Share {
     // Of one that has landed: what inspections have found.
     Clock::time_point inspect_at;
     bool is_unverified = false;  // it is not shown as whole until the next one
-    bool must_match = false;     // it was shared again, so edits are undone
     bool needs_repair = false;
     bool is_changed = false;
     std::uint64_t changed_ms = 0;  // when it was last modified, if so
@@ -87,6 +90,8 @@ struct Share {
     // Of what has its name. Only with `may_hash` is the outcome never `unsure`. Throws Trouble.
     Inspection inspect(bool may_hash) const;
     void forget_inspection();
+    // For handlers it stays the arrival of `same`, whether they have run for it or not.
+    void continue_arrival_of(const Share& same);
 
     // addons/handlers/whole_file.cc reads that record too.
     void save() const;

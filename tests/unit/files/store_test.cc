@@ -31,10 +31,11 @@ std::string text_in(const std::string& path) {
     return text.str();
 }
 
-// As an edit some time after the file has landed.
+// As an edit some time after the file has landed: the kernel stamps files with a coarse clock.
 void edit(const std::string& path, const std::string& text) {
+    const std::uint64_t began_ms = os::unix_ms();
+    for (timespec now{}; unix_ms_of(now) <= began_ms;) clock_gettime(CLOCK_REALTIME_COARSE, &now);
     std::ofstream(path) << text;
-    fs::last_write_time(path, fs::last_write_time(path) + 1s);
 }
 
 // A store, and what its service does for it.
@@ -230,6 +231,47 @@ TEST_CASE_METHOD(TwoStores, "an edit is reported and stays until the content is 
     CHECK(receiver.notices == 1);
 }
 
+TEST_CASE_METHOD(TwoStores, "an edit is found whatever the modification times say") {
+    const std::string other = receiver.folder / "site/style";
+    fs::last_write_time(other, fs::last_write_time(other) + 24h);
+    receiver->inspector().inspect(Inspector::Depth::quick);
+    receiver.work(sender);
+    REQUIRE(receiver.fact(first, "state") == "whole");
+
+    const std::string path = receiver.folder / "site/index";
+    const auto modified = fs::last_write_time(path);
+    edit(path, "FIRST");
+    fs::last_write_time(path, modified);
+    receiver->inspector().inspect(Inspector::Depth::quick);
+    receiver.work(sender);
+    CHECK(receiver.fact(first, "state") == "changed");
+}
+
+TEST_CASE_METHOD(TwoStores, "sharing again restores modes and bytes, also across a restart") {
+    const std::string path = receiver.folder / "site/index";
+    const fs::perms mode = fs::status(path).permissions();
+    if (GENERATE(false, true)) {
+        fs::permissions(path, fs::perms::owner_exec, fs::perm_options::add);
+    } else {
+        edit(path, "FIRST");
+        // No time shows the edit, as after the clock was set back.
+        const fs::path work = fs::directory_iterator(receiver.folder / ".hearsay/shares")->path();
+        Json record = Json::parse(text_in(work / "record"));
+        record["sound_ms"] = os::unix_ms() + 3'600'000;
+        std::ofstream(work / "record") << line_for(record);
+        receiver.restart();
+    }
+    const Offer again = sender.share(sender.new_offer("site"), texts);
+    receiver->hear(again);
+    receiver->settle(receiver.terms);
+    if (GENERATE(false, true)) receiver.restart();
+    CHECK(receiver.fact(again, "state") == "coming");
+    receiver.work_until(again, "whole", sender);
+    CHECK(text_in(path) == "first");
+    CHECK(fs::status(path).permissions() == mode);
+    CHECK(receiver.notices == 1);
+}
+
 TEST_CASE_METHOD(TwoStores, "a file that was only touched stays whole") {
     edit(receiver.folder / "site/index", "first");
     const ino_t inode = receiver.inode_of("site");
@@ -237,6 +279,10 @@ TEST_CASE_METHOD(TwoStores, "a file that was only touched stays whole") {
     receiver.work(sender);
     CHECK(receiver.fact(first, "state") == "whole");
     CHECK(receiver.inode_of("site") == inode);
+
+    receiver.restart();
+    receiver->inspector().inspect(Inspector::Depth::quick);
+    CHECK(receiver.fact(first, "state") == "whole");  // without being read again
 }
 
 TEST_CASE_METHOD(TwoStores, "the same content is not written or announced again, unless forced") {
