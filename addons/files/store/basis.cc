@@ -74,8 +74,9 @@ void Basis::add(Anchor anchor, std::size_t anchors_max) {
 
 void Basis::sort_anchors() {
     std::ranges::sort(anchors_, {}, &Anchor::fingerprint);
-    const auto repeated = std::ranges::unique(anchors_, {}, &Anchor::fingerprint);
-    anchors_.erase(repeated.begin(), repeated.end());
+    // Clang 14 cannot compile libstdc++'s ranges::unique.
+    const auto is_same = [](Anchor a, Anchor b) { return a.fingerprint == b.fingerprint; };
+    anchors_.erase(std::unique(anchors_.begin(), anchors_.end(), is_same), anchors_.end());
 }
 
 std::optional<std::uint64_t> Basis::look_up(const Chunk& chunk) const {
