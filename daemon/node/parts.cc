@@ -20,6 +20,7 @@
 #include "daemon/node/facts.h"
 #include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
+#include "daemon/node/namesakes.h"
 #include "daemon/node/node.h"
 #include "daemon/state/keeper_key.h"
 #include "os/socket_address.h"
@@ -286,15 +287,9 @@ void Node::Parts::write_kept() {
 
 gossip::Snapshot Node::Parts::call_roll() {
     gossip::Snapshot members = engine->snapshot(Loop::both());
-    // Neither a host that is not admitted nor one that has renamed itself is a reinstalled one.
-    std::set<crypto::NodeId> doubted;
-    for (const gossip::KeepingSnapshot::Host& host : engine->keeping().hosts)
-        if (host.standing != gossip::Standing::in ||
-            (!host.listed_name.empty() && host.listed_name != host.name))
-            doubted.insert(host.id);
     roll.note(
         members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall(),
-        doubted);
+        mere_namesakes(members, engine->keeping()));
     return roll.with_absent(std::move(members));
 }
 

@@ -57,6 +57,8 @@ class Selection(Case):
                     ("--except wbe01", 1, "no host and no role is called wbe01"),
                     ("--to role=db --to role=bd", 0, "no host matches role=bd"),
                     ("--to role=db --except env=prdo", 0, "exception env=prdo"),
+                    *((f"--except {word}", 1, "compared exactly")
+                      for word in ("env=prod*", "env!=test", "env==prod", "ENV=prod", "env=prod|dev")),
                     ("--to role=web --where env=test", 0, ""),
                     ("--to web* --dry-run", 0, "2 selected")):
                 with self.subTest(words):
@@ -122,7 +124,7 @@ class Selection(Case):
         ops.stop()
         self.assertNotIn("web2", selected(ops.start()))
 
-    def test_a_reinstalled_host_gets_what_was_kept_for_its_name_once_that_is_signed(self):
+    def test_a_reinstalled_host_gets_what_was_kept_for_its_name_once_it_is_accepted(self):
         ops, web = self.network_of("ops", "web1")
         former = key_of(web)
         keep(ops, b"done before", to=["web1"])
@@ -136,13 +138,14 @@ class Selection(Case):
         web.start().call("network.join", token=ops.call("network.token")["token"])
         link(web, ops)
         eventually(lambda: len(ops.call("members")["members"]) == 3, "the new key")
-        reply = ops.call("select")
-        self.assertEqual([host["id"] for host in reply["hosts"]], [key_of(ops), key_of(web)])
-        self.assertEqual([(one["id"], one["by"]) for one in reply["replaced"]], [(former, key_of(web))])
+        self.assertIn(former, [host["id"] for host in ops.call("select")["hosts"]])
         keep(ops, b"for all")
         self.assertEqual(read(web, b"for all"), [b"for all"])
 
         ops.call("network.accept", member=key_of(web))
+        reply = ops.call("select")
+        self.assertEqual([host["id"] for host in reply["hosts"]], [key_of(ops), key_of(web)])
+        self.assertEqual([(one["id"], one["by"]) for one in reply["replaced"]], [(former, key_of(web))])
         self.assertEqual(read(web, b"by pattern"), [b"by name", b"by pattern"])
         eventually(lambda: not any(one["waiting"] for one in kept(ops)), "the receipt of the new key")
 

@@ -27,23 +27,24 @@ public:
         std::vector<std::string> roles;
         gossip::KeptReceipt has_got;
         bool is_admitted = true;
-        std::string signed_name;
+        std::string accepted_name;
     };
 
     explicit Expected(const NodeCommands& target)
         : target_(target), snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
-        std::map<crypto::NodeId, std::string> signed_names;
+        std::map<crypto::NodeId, std::string> accepted_names;
         std::map<crypto::NodeId, std::vector<std::string>> roles;
         std::set<crypto::NodeId> outsiders;
         for (auto& host : target.keeping().hosts) {
             roles[host.id] = std::move(host.roles);
-            signed_names[host.id] = std::move(host.listed_name);
+            if (host.by == gossip::DecidedBy::person)
+                accepted_names[host.id] = std::move(host.listed_name);
             if (host.standing != gossip::Standing::in) outsiders.insert(host.id);
         }
         for (const gossip::MemberSnapshot& member : snapshot_.members)
             hosts_.push_back({&member, crypto::to_text(member.id), label_of(member.id, ""),
                               roles[member.id], target.receipt_of(member.id),
-                              !outsiders.contains(member.id), signed_names[member.id]});
+                              !outsiders.contains(member.id), accepted_names[member.id]});
     }
 
     const gossip::Snapshot& snapshot() const { return snapshot_; }
@@ -60,7 +61,7 @@ public:
         const auto [found, is_new] = meant_.try_emplace(gossip::encode_letter(letter));
         if (!is_new) return found->second;
         for (const Host& host : hosts_)
-            if ((is_for(host, letter) || letter.key_named(host.signed_name) != nullptr) &&
+            if ((is_for(host, letter) || letter.key_named(host.accepted_name) != nullptr) &&
                 (host.is_admitted || std::ranges::count(letter.to, host.key) > 0))
                 found->second.push_back(&host);
         return found->second;
@@ -69,7 +70,7 @@ public:
     // For a reinstalled host, what its former key has acknowledged counts.
     bool has_got(const Host& host, const gossip::KeptMessage& message) const {
         if (host.has_got(message)) return true;
-        const crypto::NodeId* const former = message.letter.key_named(host.signed_name);
+        const crypto::NodeId* const former = message.letter.key_named(host.accepted_name);
         return former != nullptr && !is_for(host, message.letter) &&
                target_.receipt_of(*former)(message);
     }

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "config/text/glob.h"
+#include "config/text/hint.h"
 #include "config/text/host_pattern.h"
 #include "config/text/host_selector.h"
 #include "config/text/typed.h"
+#include "config/validate.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/gossip/told/letter.h"
 
@@ -22,6 +24,14 @@ std::string unmatched_text(const std::vector<std::string>& words) {
     if (words.size() > kUnmatchedNamedMax)
         text += " and " + std::to_string(words.size() - kUnmatchedNamedMax) + " more";
     return text;
+}
+
+// Such as env=prod*, env!=prod, env==prod, env=~prod or "env = prod".
+bool looks_like_expression(std::string_view tag) {
+    const std::size_t equals = tag.find('=');
+    const std::string_view value = tag.substr(equals + 1);
+    return !config::is_valid_tag_key(tag.substr(0, equals)) ||
+           value.find_first_of("*?[|,") != value.npos || value.find_first_of(" =~") == 0;
 }
 
 // One selection being made.
@@ -186,6 +196,7 @@ private:
 
     void add_pattern(const std::string& pattern) {
         const auto match = [&](const std::string& word) {
+            if (config::has_wildcard(word) && needs_proof_) warn_of_unsigned(word);
             if (config::has_wildcard(word)) return matching_glob(word, needs_proof_);
             const auto [host, error] = needs_proof_ ? known_.find_proved(word)
                                                     : known_.find(word, use_, selection_.warnings);
@@ -199,6 +210,17 @@ private:
             else
                 add_host(*host, true);
         }
+    }
+
+    void warn_of_unsigned(const std::string& glob) {
+        const Hosts proved = matching_glob(glob, true);
+        std::vector<std::string> labels;
+        for (const Host* host : matching_glob(glob, false))
+            if (!proved.contains(host) && !host->is_replaced) labels.push_back(host->label);
+        if (!labels.empty())
+            selection_.warnings.push_back(glob + " leaves out " + unmatched_text(labels) +
+                                          ": sealing needs a signed name. On a keeper: " +
+                                          config::hint::sudo() + "hearsay network accept HOST");
     }
 
     void add_proved(const std::string& word) {
@@ -237,6 +259,11 @@ private:
         Hosts found = is_tag ? with_tag(word) : with_role(role);
         if (!is_tag) found.merge(called(word));
         if (!found.empty()) return found;
+        // As an exception it would exclude nobody, and so select more than was meant.
+        if (is_tag && looks_like_expression(word))
+            fail({"bad_request", "no host has the tag " + word +
+                                     "; a tag is compared exactly: key=VALUE, with the key in "
+                                     "lower case, and without patterns or other operators"});
         if (is_tag || known_.is_role(role))
             selection_.unmatched.push_back(mark + word);
         else
@@ -282,6 +309,31 @@ private:
                                           unmatched_text(excepting) + ", so it excludes none");
     }
 
+    // Of offline hosts whose name has gone to another key.
+    void warn_of_namesakes() {
+        for (const Host* host : chosen_) {
+            if (!host->member.is_gone() || host->is_replaced || host->member.name.empty()) continue;
+            for (const Host* other : known_.namesakes_of(*host))
+                if (other->is_in() && !other->member.is_gone())
+                    selection_.warnings.push_back(
+                        host->label +
+                        " is offline, and another key has its name. If the host was " +
+                        "reinstalled, on a keeper: " + config::hint::sudo() +
+                        "hearsay network accept " + crypto::short_text(other->member.id) +
+                        "; if it is gone for good: " + config::hint::sudo() + "hearsay forget " +
+                        crypto::short_text(host->member.id));
+        }
+        std::vector<std::string> names;
+        for (const Host* host : replaced_)
+            if (std::ranges::none_of(known_.namesakes_of(*host),
+                                     [&](const Host* other) { return chosen_.contains(other); }) &&
+                !chosen_.contains(host))
+                names.push_back(host->member.name);
+        if (!names.empty())
+            selection_.warnings.push_back("reinstalled, and no longer selected: " +
+                                          unmatched_text(names));
+    }
+
     Selection finish(const SelectionWords& words) {
         const bool is_narrowed = !words.where.empty() || !words.except.empty();
         selection_.hosts.assign(chosen_.begin(), chosen_.end());
@@ -293,6 +345,7 @@ private:
             for (const Host* host : chosen_)
                 selection_.words.push_back(crypto::to_text(host->member.id));
         warn_of_unmatched(words.to.size() == 1 && !is_narrowed);
+        warn_of_namesakes();
         return std::move(selection_);
     }
 

@@ -141,7 +141,15 @@ Deciding::Result Deciding::ban(const SeenHost& host) const {
 Deciding::Result Deciding::accept(const SeenHost& host) const {
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
     const bool is_listed = known != nullptr && !known->says.is_out;
-    if (is_listed && (host.name.empty() || host.name == known->says.name))
+    // Signed again, it tells a reinstalled host from one that only has the same name.
+    bool confirms_name = false;
+    if (is_listed && !host.name.empty())
+        decisions_.for_each(About::host, [&](const SignedDecision& other) {
+            confirms_name |=
+                other.says.name == host.name && &other != known &&
+                (known->says.number == 0 || other.says.decided_ms > known->says.decided_ms);
+        });
+    if (is_listed && !confirms_name && (host.name.empty() || host.name == known->says.name))
         return std::vector<Decision>{};
     if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;

@@ -462,7 +462,7 @@ std::optional<Instant> Kept::next_deadline() const {
 bool Kept::is_for_here(const KeptMessage& message) const {
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
     return (is_for({core_.self_id, membership_.own().says().tags, roles}, message.letter) ||
-            inherits(keeping_.decisions().listed_name(core_.self_id), message, shelf_)) &&
+            inherits(keeping_.decisions(), core_.self_id, message, shelf_)) &&
            !unopened_.contains(message.uid);
 }
 
