@@ -105,7 +105,9 @@ void start_run(const Globals& globals, const RunOptions& options) {
     const std::string script = options.script.empty() ? "" : read_run_script(options.script);
     if (options.is_dry_run) {
         Visit visit(globals);
-        return print_selection(visit, options.to, options.is_json, !options.later.empty());
+        return print_selection(
+            visit, options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
+            options.is_json, !options.later.empty());
     }
     if (script.empty())
         check_run_command(options.command);

@@ -23,9 +23,11 @@ namespace {
 volatile sig_atomic_t run_signal = 0;
 
 // Without SA_RESTART: a second one ends the wait for an answer at the terminal.
-void note_run_signals() {
+void note_run_signals(bool is_live) {
     const auto note = [](int number) { run_signal = number; };
     os::on_signals({SIGINT, SIGTERM}, note);
+    // With `| head`, a run that is half done would end without a word.
+    if (is_live) os::on_signals({SIGPIPE}, note);
     struct sigaction inherited {};
     sigaction(SIGHUP, nullptr, &inherited);
     if (inherited.sa_handler != SIG_IGN) os::on_signals({SIGHUP}, note);  // else under nohup
@@ -72,7 +74,7 @@ public:
 
     void attend() {
         warn_of_input();
-        note_run_signals();
+        note_run_signals(request_.is_live);
         visit_.use([&](Client& client) { open(client); });
         visit_.use([&](Client& client) { drive(client); });
         live_.finish();
@@ -201,6 +203,7 @@ private:
 
     void judge() const {
         if (run_signal == SIGHUP) os::die_of_signal(SIGHUP);  // which systemd takes for a clean end
+        if (run_signal == SIGPIPE) os::die_of_signal(SIGPIPE);
         if (failure_) throw Stop{failure_->exit_code, failure_->text};
         if (run_signal != 0) throw Stop{128 + run_signal, ""};
         if (tally_.size() == 0)

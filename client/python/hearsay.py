@@ -1500,7 +1500,8 @@ class _RunHost:
         if known and known.status in ("ok", "failed", "rebooting", "checking"):
             return known
         if seen.status == "skipped" and self.is_reinstalled:
-            return self.result("skipped", "replaced", "was reinstalled, and the order has not passed to its new key")
+            return self.result("skipped", "replaced", "was reinstalled, and the order has not passed to its new key; "
+                               "a keeper passes it on with `hearsay network accept`")
         if seen.status == "skipped":  # the record may know why
             return known if known and known.status == "refused" and not self.is_queued else seen
         if is_away and known and known.status in ("skipped", "refused"):
@@ -1915,10 +1916,8 @@ class Run(Iterator[Result]):
         elif plan.later:
             self._queue_for_offline_hosts()
         self.id = promise.id
-        if promise.order is None:
-            self._line.write_record(True)
-        else:
-            self._write_record(True)  # too late to refuse
+        # With a queued order it is too late to refuse.
+        self._write_record(True, may_refuse=promise.order is None)
 
     def _adopt(self) -> None:
         for host in self._hosts.values():
@@ -2039,10 +2038,13 @@ class Run(Iterator[Result]):
             if not host.is_cancelled:
                 self._cancel(host)
 
-    def _write_record(self, waits_for_disk: bool) -> None:
+    def _write_record(self, waits_for_disk: bool, may_refuse: bool = False) -> None:
         try:
             self._line.write_record(waits_for_disk)
         except Error as error:
+            # A full disk is no reason to refuse: the run may be meant to clean it.
+            if may_refuse and not (isinstance(error, Refused) and error.code == "cannot_write_state"):
+                raise
             if isinstance(error, Refused):
                 self._line.unwritten.clear()
             # While the daemon is away nobody is told to start either, and the next round tries again.

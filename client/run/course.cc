@@ -87,7 +87,7 @@ void RunCourse::begin() {
     if (!has_records_ || (hosts_.empty() && !promise_.order)) return;
     record_.drive(plan_);
     if (promise_.order) return write_record(true);  // too late to refuse
-    record_.write(hosts_, true);
+    write_to_daemon(true);
 }
 
 void RunCourse::look_up(const std::string& id) {
@@ -330,8 +330,16 @@ void RunCourse::release_parked(bool is_halted) {
     }
 }
 
+// A full disk is no reason to refuse: the run may be meant to clean it.
+void RunCourse::write_to_daemon(bool waits_for_disk) {
+    if (!record_.write(hosts_, waits_for_disk))
+        warn(
+            "hearsayd of this host cannot write the record of this run, and loses it if it "
+            "restarts; see its log");
+}
+
 void RunCourse::write_record(bool waits_for_disk) try {
-    record_.write(hosts_, waits_for_disk);
+    write_to_daemon(waits_for_disk);
     if (waits_for_disk && is_over()) record_.release();
 } catch (const Error& error) {
     // While the daemon is away nobody is told to start either, and the next turn tries again.

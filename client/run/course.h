@@ -50,6 +50,7 @@ private:
     void take_turn();
     void let_start();
     void release_parked(bool is_halted);
+    void write_to_daemon(bool waits_for_disk);
     void write_record(bool waits_for_disk);
 
     void discover();

@@ -36,7 +36,8 @@ RunReport Host::state_unheard(RunReport seen) const {
     if (recorded && (is_result(*recorded) || is_recovering(*recorded))) return *recorded;
     if (seen.status == "skipped" && is_reinstalled)
         return with_cause("skipped", "replaced",
-                          "was reinstalled, and the order has not passed to its new key");
+                          "was reinstalled, and the order has not passed to its new key; a keeper "
+                          "passes it on with `hearsay network accept`");
     if (seen.status == "skipped")  // the record may know why
         return recorded && recorded->status == "refused" && !is_queued ? *recorded : seen;
     const bool is_away = seen.status == "off" || seen.status == "silent";

@@ -102,12 +102,12 @@ void RecordWriter::drive(const Plan& plan) {
                                                 : storable_list(words));
 }
 
-void RecordWriter::write(const Hosts& hosts, bool waits_for_disk) {
-    if (id_.empty()) return;
+bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
+    if (id_.empty()) return true;
     const auto is_driving = [&] {
         return opening_.empty() || driving_connection_ == daemon_.get()->opened_at;
     };
-    if (unwritten_.empty() && is_driving()) return;
+    if (unwritten_.empty() && is_driving()) return true;
     if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
     if (!is_driving()) {
         send(opening_ + R"(,"wait":false)");
@@ -131,6 +131,11 @@ void RecordWriter::write(const Hosts& hosts, bool waits_for_disk) {
                  json_list_of(labels) + (waits_for_disk && left == 0 ? "" : R"(,"wait":false)"));
         }
     unwritten_.clear();
+    return true;
+} catch (const Error& error) {
+    if (error.name() != "cannot_write_state") throw;
+    unwritten_.clear();  // only the last request waits for the disk
+    return false;
 }
 
 void RecordWriter::release() {

@@ -37,7 +37,8 @@ public:
 
     void note(const Host& host) { unwritten_.insert(host.id); }
     // Writes the hosts that were noted. Throws Error, and then they stay noted.
-    void write(const Hosts& hosts, bool waits_for_disk);
+    // False: the daemon has it in memory only.
+    bool write(const Hosts& hosts, bool waits_for_disk);
     void release();
 
 private:

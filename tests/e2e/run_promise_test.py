@@ -1,81 +1,14 @@
 """Each host that a run has promised ends in one true state, and exit code 0 speaks for all of them."""
-import shutil
 import signal
 import unittest
 
-from support.bad_days import come_back, link
 from support.handlers import set_role
+from support.run_scenarios import LostHosts, QueuedRuns
 from support.runs import RunCase
 from support.waiting import PATIENCE, eventually
 
 
-class Promise(RunCase):
-    def test_a_host_that_has_lost_its_tag_is_still_named_and_still_runs_it(self):
-        _, gamma = self.hosts("beta", "gamma")
-        self.switch_off(gamma)
-        self.assertEqual(self.states("--to", "kind=web", "true"), (1, {"beta": "ok", "gamma": "off"}))
-        plain = self.last_run()
-        self.assertEqual(self.states("--to", "kind=web", "--later", "7d", *self.script("echo $HOST >> $OUT")),
-                         (1, {"beta": "ok", "gamma": "later"}))
-        queued = self.last_run()
-        self.assertEqual(self.states("--results", queued), (1, {"beta": "ok", "gamma": "later"}))
-        self.switch_on(gamma)
-        self.assertEqual(self.a.members()["gamma"]["tags"], {})
-        for selection in ([], ["--to", "kind=web"]):
-            self.assertEqual(self.states("--results", plain[:8], *selection), (1, {"beta": "ok", "gamma": "skipped"}))
-        eventually(lambda: self.recorded() == {"beta": "ok", "gamma": "ok"}, "gamma's report")
-        self.assertEqual(self.states("--results", queued), (0, {"beta": "ok", "gamma": "ok"}))
-        self.assertEqual(self.written(), ["beta", "gamma"])
-
-    def test_a_dead_host_is_named_after_all_others_have_restarted_and_a_result_outlives_its_host(self):
-        beta, gamma = self.hosts("beta", "gamma")
-        beta.call("tags.set", tags=["kind=web"], persist=True)
-        self.assertEqual(self.on_web("true").returncode, 0)
-        before = self.last_run()
-        self.switch_off(gamma)
-        beta.stop()
-        come_back(self.a)
-        link(beta.start(), self.a)
-        eventually(lambda: self.a.members().get("beta", {}).get("state") == "alive", "beta to be met")
-        self.assertEqual(self.states("--to", "kind=web", "true"), (1, {"beta": "ok", "gamma": "off"}))
-        self.assertEqual(self.states("--results", before), (0, {"beta": "ok", "gamma": "ok"}))
-
-    def test_a_reinstalled_host_answers_under_its_new_key_alone(self):
-        beta, = self.hosts("beta")
-        self.a.call("network.role", member="beta", name="web")  # the keeper signs its name
-        self.switch_off(beta)
-        self.assertEqual(self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT")),
-                         (1, {"beta": "later"}))
-        queued = self.last_run()
-        shutil.rmtree(beta.state)
-        beta.start().call("network.join", token=self.a.call("network.token")["token"], seeds=[self.a.address()])
-        key = beta.call("key")["node"]
-        eventually(lambda: any(one["roles"] for one in beta.call("network.rules")["hosts"]), "the roles")
-        self.services["beta"].start()
-        eventually(lambda: key in [one["id"] for one in self.a.call("members")["members"]], "the new key")
-        code, states = self.states("--results", queued)
-        self.assertEqual((code, list(states.values())), (1, ["skipped"]), "it has only claimed the name")
-        self.a.call("network.role", member=key, name="web")
-        eventually(lambda: self.written() == ["beta"], "the order to pass to the new key")
-        eventually(lambda: self.states("--results", queued)[0] == 0, "its result to count")
-        for selection in ("beta", "b*"):
-            code, states = self.states("--to", selection, "true")
-            self.assertEqual((code, list(states.values())), (0, ["ok"]))
-
-    def test_a_stop_for_one_host_leaves_the_order_to_the_others(self):
-        beta, gamma = self.hosts("beta", "gamma")
-        self.switch_off(beta)
-        self.switch_off(gamma)
-        self.on_web("--later", "7d", *self.script("echo $HOST >> $OUT"))
-        run = self.last_run()
-        self.assertEqual(self.states("--stop", run, "--to", "beta"), (0, {"beta": "skipped"}))
-        self.assertEqual(self.states("--results", run), (1, {"beta": "skipped", "gamma": "later"}))
-        self.switch_on(beta)
-        self.switch_on(gamma)
-        eventually(lambda: self.a.call("kept", topics=[f"hearsay/ran/{run}"])["count"] == 2, "both reports")
-        self.assertEqual(self.states("--results", run), (1, {"beta": "skipped", "gamma": "ok"}))
-        self.assertEqual(self.written(), ["gamma"])
-
+class Promise(QueuedRuns, LostHosts, RunCase):
     def test_a_stop_is_no_success_while_a_host_that_may_have_started_is_offline(self):
         beta, = self.hosts("beta")
         for options in ([], ["--later", "7d"]):
@@ -122,6 +55,10 @@ class Promise(RunCase):
                          ["NAME", "STATE", "beta", "online"])
         self.assertIn("--to kind=web --where env=test",
                       self.a.command("run", "--to", "kind=web,env=test", *noting).stderr)
+        self.a.call("network.accept", member="beta")
+        sealed = self.a.command("run", "--sealed", "--to", "*a", "--except", "alpha", "--dry-run")
+        self.assertEqual(sealed.stdout.split(), ["NAME", "STATE", "beta", "online"])
+        self.assertIn("*a leaves out gamma", sealed.stderr)
         self.assertEqual((self.written(), self.a.call("runs")["runs"]), ([], []))
         run = self.begin("--to", "kind=bd", "--except", "gamma", *self.script("gate; echo $HOST >> $OUT"))
         self.assertIn("no host matches kind=bd", run.stderr.readline())

@@ -22,6 +22,16 @@ class Streams(RunCase):
         os.close(theirs)
         return ours
 
+    def test_a_reader_that_goes_away_is_told_where_the_run_stands(self):
+        self.hosts("beta", "gamma")
+        run = self.begin("--live", "--at-once", "1", *self.script("for i in $(seq 600); do echo; sleep 0.1; done"))
+        run.stdout.readline()
+        run.stdout.close()
+        errors = run.stderr.read()
+        self.assertEqual(run.wait(PATIENCE), -signal.SIGPIPE)
+        self.assertIn("goes on: beta\nnot run: gamma\n", errors)
+        self.assertEqual(self.hinted(errors, "--stop").returncode, 0)
+
     def test_input_script_directory_and_variables_arrive_and_unsent_input_is_left_alone(self):
         self.hosts("beta")
         waiting = self.pipe_of(b"new\n")

@@ -2,6 +2,8 @@
 import json
 import os
 import pathlib
+import re
+import resource
 import shutil
 import signal
 
@@ -30,6 +32,13 @@ class QueuedRuns:
         eventually(lambda: self.recorded() == {"beta": "ok", "gamma": "ok"}, "gamma's report")
         self.assertEqual(self.states("--results", queued), (0, {"beta": "ok", "gamma": "ok"}))
         self.assertEqual(self.written(), ["beta", "gamma"])
+
+    def test_a_full_disk_here_does_not_keep_a_command_from_running(self):
+        self.hosts("beta")
+        resource.prlimit(self.a.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        done = self.on_web(*self.script("echo $HOST >> $OUT"))
+        self.assertEqual((done.returncode, self.written(), self.recorded()), (0, ["beta"], {"beta": "ok"}))
+        self.assertRegex(done.stderr, "record of th.* run")
 
     def test_a_stop_for_one_host_leaves_the_order_to_the_others(self):
         beta, gamma = self.hosts("beta", "gamma")
@@ -60,27 +69,54 @@ class LostHosts:
         self.assertEqual(self.states("--to", "kind=web", "true"), (1, {"beta": "ok", "gamma": "off"}))
         self.assertEqual(self.states("--results", before), (0, {"beta": "ok", "gamma": "ok"}))
 
-    def test_a_reinstalled_host_answers_under_its_new_key_alone(self):
+    def reinstall(self, host, token):
+        """Returns its new key."""
+        shutil.rmtree(host.state)
+        host.start().call("network.join", token=token, seeds=[self.a.address()])
+        key = host.call("key")["node"]
+        eventually(lambda: any(one["roles"] for one in host.call("network.rules")["hosts"]), "the roles")
+        self.services[host.name].start()
+        eventually(lambda: key in [one["id"] for one in self.a.call("members")["members"]], "the new key")
+        return key
+
+    def test_a_host_reinstalled_at_its_address_answers_under_its_new_key_alone(self):
         beta, = self.hosts("beta")
-        self.a.call("network.role", member="beta", name="web")  # the keeper signs its name
+        beta.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {beta.port()}\n')
         self.switch_off(beta)
         self.assertEqual(self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT")),
                          (1, {"beta": "later"}))
         queued = self.last_run()
-        shutil.rmtree(beta.state)
-        beta.start().call("network.join", token=self.a.call("network.token")["token"], seeds=[self.a.address()])
-        key = beta.call("key")["node"]
-        eventually(lambda: any(one["roles"] for one in beta.call("network.rules")["hosts"]), "the roles")
-        self.services["beta"].start()
-        eventually(lambda: key in [one["id"] for one in self.a.call("members")["members"]], "the new key")
-        code, states = self.states("--results", queued)
-        self.assertEqual((code, list(states.values())), (1, ["skipped"]), "it has only claimed the name")
-        self.a.call("network.role", member=key, name="web")
-        eventually(lambda: self.written() == ["beta"], "the order to pass to the new key")
-        eventually(lambda: self.states("--results", queued)[0] == 0, "its result to count")
+        key = self.reinstall(beta, self.a.call("network.token")["token"])
         for selection in ("beta", "b*"):
             code, states = self.states("--to", selection, "true")
             self.assertEqual((code, list(states.values())), (0, ["ok"]))
+        self.assertIn("reinstalled, and no longer selected: beta", self.a.call("select", to=["kind=web"])["warnings"])
+        code, states = self.states("--results", queued)
+        self.assertEqual((code, list(states.values())), (1, ["skipped"]), "it has only claimed the name")
+        self.a.call("network.accept", member=key)
+        eventually(lambda: self.written() == ["beta"], "the order to pass to the new key")
+        eventually(lambda: self.states("--results", queued)[0] == 0, "its result to count")
+
+    def test_an_invited_namesake_replaces_an_offline_host_only_when_a_person_says_so(self):
+        beta, = self.hosts("beta")
+        self.assertEqual(self.a.command("network", "token", "--new").returncode, 0)
+        self.switch_off(beta)
+        self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT"))
+        queued = self.last_run()
+        key = self.reinstall(beta, self.a.call("network.token")["token"])  # another port, so another machine
+        eventually(lambda: any(one["id"] == key and one["listed_name"] for one in beta.call("network.rules")["hosts"]),
+                   "the keeper to sign its name")
+        code, states = self.states("--to", "b*", "true")
+        self.assertEqual((code, sorted(states.values())), (1, ["off", "ok"]))
+        self.assertFalse(eventually(lambda: beta.call("kept", message=queued)["kept"], "the order")[0]["for_here"])
+        code, states = self.states("--results", queued)
+        self.assertEqual((code, list(states.values()), self.written()), (1, ["later"], []))
+
+        advice = re.search(r"hearsay (network accept \w+)", self.a.call("select", to=["kind=web"])["warnings"][0])[1]
+        self.assertEqual(self.a.command(*advice.split()).returncode, 0)
+        eventually(lambda: self.states("--results", queued)[0] == 0, "the new key to run it")
+        code, states = self.states("--to", "b*", "true")
+        self.assertEqual((code, list(states.values()), self.written()), (0, ["ok"], ["beta"]))
 
 
 class Reboots:
