@@ -47,9 +47,9 @@ RunReport Host::state_unheard(RunReport seen) const {
     if (is_cancelled && recorded && (recorded->status == "asked" || recorded->status == "waiting"))
         return {"silent", "could not be told to stop, and the run's client may still start it"};
     if (recorded && was_told_to_start(*recorded)) {
-        RunReport lost = is_away ? *recorded : std::move(seen);
-        lost.status = "lost";
-        return lost;
+        if (is_away) seen = *recorded;
+        seen.status = "lost";
+        return seen;
     }
     return is_away && recorded && recorded->status == "off" ? *recorded : seen;
 }

@@ -141,6 +141,8 @@ class Selection(Case):
         self.assertIn(former, [host["id"] for host in ops.call("select")["hosts"]])
         keep(ops, b"for all")
         self.assertEqual(read(web, b"for all"), [b"for all"])
+        eventually(lambda: [one["waiting_ids"] for one in kept(ops)][-3:] == [[former], [former], []],
+                   "only what names the old key to wait for it")
 
         ops.call("network.accept", member=key_of(web))
         reply = ops.call("select")

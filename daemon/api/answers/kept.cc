@@ -28,6 +28,7 @@ public:
         gossip::KeptReceipt has_got;
         bool is_admitted = true;
         std::string accepted_name;
+        const Host* online_namesake = nullptr;  // of an offline host
     };
 
     explicit Expected(const NodeCommands& target)
@@ -45,6 +46,12 @@ public:
             hosts_.push_back({&member, crypto::to_text(member.id), label_of(member.id, ""),
                               roles[member.id], target.receipt_of(member.id),
                               !outsiders.contains(member.id), accepted_names[member.id]});
+        std::map<std::string_view, const Host*> online;
+        for (const Host& host : hosts_)
+            if (host.is_admitted && !host.member->is_gone()) online[host.member->name] = &host;
+        for (Host& host : hosts_)
+            if (host.member->is_gone() && online.contains(host.member->name))
+                host.online_namesake = online[host.member->name];
     }
 
     const gossip::Snapshot& snapshot() const { return snapshot_; }
@@ -69,13 +76,22 @@ public:
 
     // For a reinstalled host, what its former key has acknowledged counts.
     bool has_got(const Host& host, const gossip::KeptMessage& message) const {
-        if (host.has_got(message)) return true;
+        if (host.has_got(message) || namesake_has_got(host, message)) return true;
         const crypto::NodeId* const former = message.letter.key_named(host.accepted_name);
         return former != nullptr && !is_for(host, message.letter) &&
                target_.receipt_of(*former)(message);
     }
 
 private:
+    // As in release fa1f5ea, a message for a group does not wait for what may be a former key.
+    static bool namesake_has_got(const Host& host, const gossip::KeptMessage& message) {
+        const Host* const other = host.online_namesake;
+        const gossip::Letter& letter = message.letter;
+        return other != nullptr && !letter.is_sealed && letter.more_hosts.empty() &&
+               std::ranges::count(letter.to, host.key) == 0 && is_for(*other, letter) &&
+               other->has_got(message);
+    }
+
     static bool is_for(const Host& host, const gossip::Letter& letter) {
         return gossip::is_for({host.member->id, host.member->tags, host.roles}, letter);
     }
