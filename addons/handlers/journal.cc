@@ -39,7 +39,7 @@ bool write_whole(int fd, const std::string& text) {
 }  // namespace
 
 std::string Journal::Run::lines(const std::string& key) const {
-    const std::string text = lines_of(key, expires_ms, state);
+    std::string text = lines_of(key, expires_ms, state);
     if (outcome.empty()) return text;
     return text + "outcome " + std::to_string(expires_ms) + " " + outcome + " " + key + "\n";
 }

@@ -1,8 +1,5 @@
 #include "addons/handlers/whole_file.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -10,6 +7,7 @@
 #include "addons/files/local/line.h"
 #include "config/text/escape.h"
 #include "os/service_log.h"
+#include "platform/config_folder.h"
 #include "platform/connection.h"
 #include "platform/json.h"
 
@@ -56,18 +54,10 @@ void describe_file(const std::string& folder, Json record, Event& event) {
                        {"HEARSAY_CREATED", record.value("created", "")}};
 }
 
-// By the time of its inode: a file that is moved or unpacked into the folder keeps an older mtime.
 std::uint64_t written_ms_of(const std::string& handlers_folder, const config::Handler& handler) {
-    const std::string path =
-        handlers_folder + "/" + handler.name.substr(0, handler.name.rfind(".toml")) + ".toml";
-    std::int64_t written_ms = 0;
-    for (const int flags : {0, AT_SYMLINK_NOFOLLOW}) {
-        struct stat status {};
-        if (fstatat(AT_FDCWD, path.c_str(), &status, flags) != 0) return UINT64_MAX;  // it has gone
-        written_ms = std::max(written_ms, std::int64_t{status.st_ctim.tv_sec} * 1000 +
-                                              status.st_ctim.tv_nsec / 1'000'000);
-    }
-    return static_cast<std::uint64_t>(written_ms);
+    const std::uint64_t written_ms = platform::written_ms(
+        handlers_folder + "/" + handler.name.substr(0, handler.name.rfind(".toml")) + ".toml");
+    return written_ms == 0 ? UINT64_MAX : written_ms;  // 0: it has gone
 }
 
 std::multimap<std::uint64_t, Json> records_by_landing(const std::string& folder) {

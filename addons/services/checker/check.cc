@@ -156,7 +156,7 @@ void Check::end_probe() {
 
 std::string Check::failure_for(int exit_code) const {
     const std::string_view output = config::trimmed(output_);
-    const std::string line = config::harmless(config::trimmed(output.substr(0, output.find('\n'))));
+    std::string line = config::harmless(config::trimmed(output.substr(0, output.find('\n'))));
     if (service_.check_command.empty() && !line.empty()) return line;
     return "exit " + std::to_string(exit_code) + (line.empty() ? "" : ": " + line);
 }

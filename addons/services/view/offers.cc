@@ -44,7 +44,7 @@ std::string why_not_offered(const NetworkState& picture, const Offer& offer, con
     if (offer.host.state == HostState::failed) return "its host has failed";
     if (offer.host.state == HostState::left) return "its host has left";
     if (!is_checker_running(picture, offer, said)) return "hearsay-services does not run there";
-    const std::string why = text_at(said.text, "why");
+    std::string why = text_at(said.text, "why");
     if (!why.empty() || !offer.addresses.empty()) return why;
     return list_at(said.text, "listens").empty() || offer.host.addresses.empty()
                ? "its host has no address but link-local ones"

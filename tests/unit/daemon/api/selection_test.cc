@@ -83,8 +83,8 @@ TEST_CASE("a selection without a host sends nothing", "[selection]") {
          {R"("to":["www*"])", R"("where":["a=b"])", R"("except":["*"])"}) {
         CHECK(f.select(words).empty());
         for (const std::string lifetime : {"60", "7200"}) {
-            const Json reply = f.request(
-                "publish", R"("topic":"t","size":0,"lifetime":)" + lifetime + "," + words);
+            const std::string keys = R"("topic":"t","size":0,"lifetime":)" + lifetime + ",";
+            const Json reply = f.request("publish", keys + words);
             CHECK(reply["error"]["code"] == "no_such_member");
         }
     }
