@@ -215,7 +215,12 @@ class OwnNetwork(SharingCase):
 
     def test_a_handler_that_waited_runs_once_after_all_hosts_have_restarted(self):
         [alpha] = self.hosts(alpha={})
-        alpha.do("share", self.original("before.img"))
+        with alpha.daemon.api() as listener:
+            listener.call("subscribe", topics=["hearsay/files/whole"])
+            alpha.do("share", self.original("before.img"))
+            listener.next_event("message")
+        noticed = time.time()
+        eventually(lambda: time.time() > noticed + 0.05, "the coarse clock of file times to pass the notice")
         handlers = Handlers(alpha.daemon)
         self.addCleanup(handlers.stop)
         run = json.dumps(["/bin/sh", "-c", f'basename "$HEARSAY_FILE" >>{handlers.ran}'])
