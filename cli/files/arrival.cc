@@ -1,6 +1,7 @@
 #include "cli/files/arrival.h"
 
 #include <algorithm>
+#include <optional>
 #include <sstream>
 
 #include "addons/files/local/line.h"
@@ -23,6 +24,15 @@ std::string bar_for(std::uint64_t part, std::uint64_t all) {
     const auto percent = static_cast<std::size_t>(all == 0 ? 0 : std::min(part, all) * 100 / all);
     return "[" + std::string(percent / 5, '#') + std::string(20 - percent / 5, ' ') + "] " +
            std::to_string(percent) + "%";
+}
+
+bool is_daemon_young(Client& client) try {
+    constexpr double kMeetingSeconds = 11;  // two beacons
+    return Json::parse(client.request(R"({"op":"status"})")).at("self").at("uptime") <
+           kMeetingSeconds;
+} catch (const Error& error) {
+    if (error.code() != HEARSAY_CLOSED) throw;
+    return true;
 }
 
 }  // namespace
@@ -98,6 +108,7 @@ void Arrival::look() {
     if (is_listed_ && to_.empty()) return;
     // A recipient that cannot be asked must not pass for one that has the file.
     const bool must_answer = is_listed_ && about_.contains("message");
+    const std::map<std::string, Host> before = hosts_;
     std::map<std::string, Host> unasked = hosts_;
     if (!ask_hosts(to_, unasked))
         for (const std::string& word : to_)
@@ -110,7 +121,21 @@ void Arrival::look() {
         else if (verdict(host) == Verdict::pending && host.state != "silent")
             hosts_[key] = {host.label, "silent", host.bytes, "", Clock::now()};
     }
+    wait_for_unmet(before);
     find_out_if_ended();
+}
+
+// A daemon that has just started calls the hosts of its roll offline until it has met them again.
+void Arrival::wait_for_unmet(const std::map<std::string, Host>& before) {
+    std::optional<bool> is_young;
+    for (const auto& [key, was] : before) {
+        const auto host = hosts_.find(key);
+        if (host == hosts_.end() || host->second.state != "off" || verdict(was) != Verdict::pending)
+            continue;
+        if (!is_young) is_young = is_daemon_young(visit_.client());
+        if (!*is_young) return;
+        host->second.state = "silent";
+    }
 }
 
 // To a host, an offer that has ended is one that it has not heard of.

@@ -62,6 +62,7 @@ private:
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
     void note(const hearsay_item& answer);
+    void wait_for_unmet(const std::map<std::string, Host>& before);
     void find_out_if_ended();
     std::string words_for(const Host& host) const;
     Verdict verdict(const Host& host) const;

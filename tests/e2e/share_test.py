@@ -4,6 +4,7 @@ import getpass
 import json
 import os
 import pty
+import signal
 import subprocess
 import unittest
 
@@ -32,7 +33,11 @@ class Share(SharingCase):
         self.addCleanup(command.kill)
         beta.wait_for_bytes("a", 3 * PIECE)
         alpha.daemon.stop()
-        alpha.daemon.start().call("connect", address=beta.daemon.address())
+        beta.daemon.process.send_signal(signal.SIGSTOP)  # so that alpha does not meet it at once
+        alpha.daemon.start()
+        self.assertRaises(subprocess.TimeoutExpired, command.wait, 1)
+        beta.daemon.process.send_signal(signal.SIGCONT)
+        alpha.daemon.call("connect", address=beta.daemon.address())
         beta.configure(rate=0)
         self.assertEqual(command.communicate(timeout=3 * PATIENCE)[0], "a 4.0MiB: 2 hosts have it\n")
         self.assert_has(beta, image)
