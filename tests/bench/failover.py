@@ -18,6 +18,8 @@ def boot(machine, notes):
     machine.host.start()
     machine.offer("web")
     machine.serve()
+    machine.host.wait_ready()
+    machine.host.command("unset", "duty/job/tries")  # or a host that is killed again and again backs off
     machine.hold(notes, "--prefer", "h1")
     if not KEEPALIVED:
         return

@@ -3,7 +3,7 @@
 Then, in turn, the same again, ssh to as many addresses, 64 at a time, and clush with its defaults. One sshd serves the
 living ones; the dead refuse at once, which spares ssh its time limit. All hosts share this machine's processors.
 
-With --live: from the start of the command to its first line of output on the living hosts, and the peak memory of
+With --live: from the start of the command to its first line of output on one host and on all, and the peak memory of
 the command and of the target's handlers while one host prints 50 MB."""
 import collections
 import getpass
@@ -84,13 +84,13 @@ def live(asker: Any, *words: str) -> subprocess.Popen[bytes]:
                             preexec_fn=end_with_parent)
 
 
-def first_line(asker: Any) -> float:
+def first_line(asker: Any, *to: str) -> float:
     """The command goes on, so that a line that only comes at its end is late."""
     begun = time.monotonic()
-    with live(asker, "--", "sh", "-c", "echo up; sleep 1") as process:
+    with live(asker, *to, "--", "sh", "-c", "echo up; sleep 1") as process:
         assert process.stdout and process.stdout.readline().endswith(b": up\n")
         took = time.monotonic() - begun
-        assert len(process.stdout.readlines()) == NODES - DEAD - 1
+        assert len(process.stdout.readlines()) == (0 if to else NODES - DEAD - 1)
     return took
 
 
@@ -133,6 +133,7 @@ def run(lab: Any, namespace: Any) -> list[dict[str, Any]]:
                                          by_clush(asker) if SSHD.exists() and CLUSH else 0) for _ in range(ROUNDS)],
                                       strict=True)
         first_line_s = statistics.median(first_line(asker) for _ in range(ROUNDS))
+        first_of_one_s = statistics.median(first_line(asker, "--to", "n1") for _ in range(ROUNDS))
         large = large_output(asker, system.hosts[1], services[1])
     finally:
         for service in services:
@@ -141,7 +142,8 @@ def run(lab: Any, namespace: Any) -> list[dict[str, Any]]:
         system.close()
     return [{"name": "run_all", "nodes": NODES, "dead": DEAD, "just_killed_s": just_killed,
              "known_dead_s": statistics.median(ours), "ssh_s": statistics.median(by_loop) or None,
-             "clush_s": statistics.median(by_rival) or None, "first_line_s": first_line_s, **large}]
+             "clush_s": statistics.median(by_rival) or None, "first_line_s": first_line_s,
+             "first_of_one_s": first_of_one_s, **large}]
 
 
 def targets(rows: list[dict[str, Any]]) -> Iterator[tuple[str, bool]]:
@@ -152,6 +154,7 @@ def targets(rows: list[dict[str, Any]]) -> Iterator[tuple[str, bool]]:
         if row[f"{rival}_s"]:
             factor = row[f"{rival}_s"] / row["known_dead_s"]
             yield f"{rival} slower: {factor:.1f} times", factor > 1
-    yield f"first line of live output within 200 ms: {row['first_line_s'] * 1000:.0f}", row["first_line_s"] < 0.2
+    for key in ("first_of_one_s", "first_line_s"):
+        yield f"first line of live output within 0.2 s: {key} {row[key]:.3f}", row[key] < 0.2
     for key in ("command_mb", "handlers_mb"):
         yield f"50 MB of output in under 32 MB: {key} {row[key]:.1f}", row[key] < 32
