@@ -5,6 +5,7 @@
 #include "cli/run/list.h"
 #include "cli/run/session.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
 #include "cli/verbs.h"
 #include "config/services/services.h"
