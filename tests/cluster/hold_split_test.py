@@ -16,7 +16,11 @@ class Split(Holding):
 
     def test_a_standby_that_was_alone_yields(self):
         a, b, c = self.lan(3)
-        self.hold_everywhere()
+        a.hold(self.notes)
+        self.expect("+h1")  # before the others stand: without --prefer, the lot would decide
+        for standby in (b, c):
+            standby.hold(self.notes)
+        until(lambda: "h1 holds it" in b.said() and "h1 holds it" in c.said(), "the others wait")
         self.lab.unplug("h3")
         self.expect("+h1 +h3")
         self.lab.replug("h3", "br0")
