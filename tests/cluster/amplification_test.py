@@ -21,6 +21,7 @@ TYPES = [0, 1, 2, 3, 4, 5, 6, 7, 8, 255]
 SIZES = [0, 1, 2, 3, 16, 19, 20, 21, 36, 56, 63, 64, 65, 95, 96, 97, 189, 255, 256, 257, 600,
          1200, 1452]
 HELLO_SIZE = 256
+MTU = 1500
 # One HELLO per node in 5 s; less what timers and the taps may be off.
 HELLO_INTERVAL = 4.9
 BEACON_SECONDS = 16
@@ -108,7 +109,8 @@ def handshake_packets(lab):
     wait_for_members(lab)
     packets = {}
     for datagram in seen:
-        packets.setdefault(datagram.payload[1], []).append(datagram.payload)
+        if datagram.size() <= MTU:  # else several that the kernel has yet to split, which cannot be sent as one
+            packets.setdefault(datagram.payload[1], []).append(datagram.payload)
     assert {1, 2, 3, 4, 5, 6} <= packets.keys(), f"only types {sorted(packets)} were seen"
     return [payload for kind in packets.values() for payload in kind[:20]]
 
