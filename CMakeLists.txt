@@ -47,8 +47,8 @@ if(HEARSAY_QUICK)
   add_link_options($<$<BOOL:${GOLD}>:-fuse-ld=gold>)
 endif()
 
-if(HEARSAY_PACKAGE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  # The same three savings, which leave the programs no slower.
+if((HEARSAY_PACKAGE OR HEARSAY_BENCH) AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # The same three savings, which leave the programs no slower. Benchmarks measure what is shipped.
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   add_compile_options(--param=ggc-min-heapsize=500000 -fno-semantic-interposition)
 endif()
@@ -144,8 +144,10 @@ if(HEARSAY_QUICK OR HEARSAY_PACKAGE)
   list(FILTER SOURCES INCLUDE REGEX "/daemon/api/")
   set_source_files_properties(${SOURCES} TARGET_DIRECTORY hearsay_host PROPERTIES UNITY_GROUP api)
 endif()
-if(HEARSAY_PACKAGE)
+if(HEARSAY_PACKAGE OR HEARSAY_BENCH)
   target_compile_options(hearsay_crypto PRIVATE -O3)  # unrolls the hashing of four leaves
+  # g++ 12 then takes an insert into an empty vector for an overflow.
+  target_compile_options(hearsay_crypto PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overflow>)
   foreach(NAME hearsay_config hearsay-codec-check hearsay-handlers hearsay-dns)
     target_compile_options(${NAME} PRIVATE -O1)
   endforeach()

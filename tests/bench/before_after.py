@@ -16,7 +16,6 @@ from load import median, memory_mb, times
 from settings import Setting, daemons_in_turn
 from systems import Hearsay
 
-FIRST_RATE = 64_000  # near the highest on two cores, which saves five trials
 RATIO_MIN = 0.97
 RATE = "flood_max, messages/s"
 
@@ -49,9 +48,8 @@ def figures_of(lab, namespace):
         found["large_message, ms"] = large_message.row_of(system, namespace, 7)["median_ms"]
         living = list(range(system.nodes))
         found["detection, s"] = median([max(detection.trial(system, living, living.pop())[0]) for _ in range(3)])
-    with setting.network(Hearsay, lab, namespace, **flood_max.throughput_sections()) as system:
-        flood_max.offer(system, namespace, [0], FIRST_RATE / 4, 1)  # makes the tree
-        found[RATE], _ = flood_max.highest(system, namespace, [0], seconds, FIRST_RATE)
+    with setting.network(Hearsay, lab, namespace) as system:
+        found[RATE] = flood_max.highest_quickly(system, namespace, seconds)
     return found
 
 

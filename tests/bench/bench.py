@@ -56,7 +56,7 @@ import small_machine  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
 import values  # noqa: E402
-from support.lab import Lab, Skip, end_on_signals
+from support.lab import Lab, Skip, end_on_signals, run as run_command
 from support.waiting import WaitTimeout
 from systems import Serf, version_of  # noqa: E402
 
@@ -76,6 +76,7 @@ WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",
                "large_message"}
+MTU = 1500  # of loopback, so that datagrams are those of ordinary Ethernet
 RESULT = ROOT / "build/bench.json"
 
 
@@ -129,11 +130,13 @@ def run_one(name):
         return benchmark.run(None, None)
     try:
         with Lab() as lab:
-            return benchmark.run(lab, lab.add_namespace("bench"))
+            namespace = lab.add_namespace("bench")
+            run_command("ip", "-n", namespace, "link", "set", "lo", "mtu", str(MTU))
+            return benchmark.run(lab, namespace)
     except Skip as skip:
         if name not in ON_LOOPBACK:
             raise RuntimeError(skip) from None
-        print(f"  {skip}: on this host's own loopback addresses")
+        print(f"  {skip}: on this host's own loopback addresses, with their MTU")
         with Lab(has_namespaces=False) as lab:
             return benchmark.run(lab, None)
 

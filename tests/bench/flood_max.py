@@ -6,36 +6,23 @@ within a tenth of the trial after its end. The rate is doubled (or halved) until
 one is not, then the gap is halved until it is below 5%. Between two trials the systems rest.
 
 HEARSAY_BENCH_TRIAL sets the seconds of a trial (3), HEARSAY_BENCH_ROUNDS how often all is
-repeated (1); figures are medians of the rounds. Throughput is measured with `redundancy` = 1 where
-the daemon has that key."""
-import subprocess
+repeated (1); figures are medians of the rounds."""
 import time
 
 from load import is_whole, load, medians, memory_mb, times
 from rivals import present
-from support.host import COMMAND
 from systems import Hearsay
 
 NODES = 16
 PAYLOAD = 100
 FIRST_RATE = 2000
 RATE_MIN = 60
-RATE_MAX = 1_000_000
+RATE_MAX = 4_000_000
 GAP = 1.05
-REST_SECONDS = 1
+NEAR_STEP = 1.2  # two more trials then close the gap
+REST_SECONDS = 0.25  # a trial has ended only when all was delivered
 PUBLISHERS = {"1": [0], "4": [0, 4, 8, 12]}
 GOALS = {"nats": {"1": 1.5, "4": 1.3}}  # times its rate; of others: as much
-
-
-def has_key(key):
-    """Whether this build's configuration has it."""
-    done = subprocess.run([COMMAND, "config", "show", "/dev/null"],
-                          capture_output=True, text=True, timeout=10)
-    return key in done.stdout
-
-
-def throughput_sections():
-    return {"flood": {"redundancy": 1}} if has_key("redundancy") else {}
 
 
 def offer(system, namespace, publishers, rate, seconds, **options):
@@ -50,8 +37,9 @@ def is_carried(found, seconds):
         and found["drain_seconds"] <= seconds * 0.1
 
 
-def highest(system, namespace, publishers, seconds, rate=FIRST_RATE):
-    """(messages a second, what was found at it); (0, last trial) when even the least is too much."""
+def highest(system, namespace, publishers, seconds, rate=FIRST_RATE, step=2):
+    """(messages a second, what was found at it); (0, last trial) when even the least is too much.
+    A smaller `step` saves trials where `rate` is near."""
     good, best, bad = 0, None, None
     while RATE_MIN <= rate <= RATE_MAX:
         found = offer(system, namespace, publishers, rate, seconds)
@@ -62,9 +50,15 @@ def highest(system, namespace, publishers, seconds, rate=FIRST_RATE):
             time.sleep(REST_SECONDS)
         if good and bad and bad / good < GAP:
             break
-        rate = (good * bad) ** 0.5 if good and bad else rate / 2 if bad else rate * 2
+        rate = (good * bad) ** 0.5 if good and bad else rate / step if bad else rate * step
         time.sleep(REST_SECONDS)
     return (good, best) if best else (0, found)
+
+
+def highest_quickly(system, namespace, seconds):
+    """Of one publisher. The search begins at the rate of an unpaced run, which also warms the system up."""
+    unpaced = load(system, namespace, ["0:0"], seconds=seconds, size=PAYLOAD)["delivered_per_s"]
+    return highest(system, namespace, [0], seconds, max(unpaced, RATE_MIN), NEAR_STEP)[0]
 
 
 def rows_of(system, namespace, seconds, which=PUBLISHERS):
@@ -87,8 +81,7 @@ def run(lab, namespace):
     systems = present(namespace) + [Hearsay]
     for _ in range(times("ROUNDS", 1)):
         for make in systems:
-            sections = throughput_sections() if make is Hearsay else {}
-            system = make(lab, namespace, NODES, **sections)
+            system = make(lab, namespace, NODES)
             try:
                 system.start()
                 time.sleep(2)

@@ -7,9 +7,8 @@ HEARSAY_BENCH_ROUNDS (5), and the order alternates. It measures:
   the bytes received from other nodes for each payload byte
 - the time for 1 MiB to reach all nodes"""
 import pathlib
-import time
 
-from flood_max import FIRST_RATE, highest, offer, throughput_sections
+from flood_max import highest_quickly, offer
 from large_message import row_of as large_message_row
 from load import is_whole, load, medians, memory_mb, times
 from nats_mesh import NatsMesh, NatsTlsMesh
@@ -19,8 +18,8 @@ from support.lab import run as run_command
 from systems import Hearsay
 from zenoh import Zenoh
 
-MTU = 1500
 QUIET_RATE = 50
+QUIET_SECONDS = 1.5
 LINE_BYTES = 200
 LARGE_COUNT = 3
 RATE_GOALS = {"4": 1.25, "16": 1.5}  # times that of NATS
@@ -53,13 +52,12 @@ def costs_of(system, namespace, setting, rate, seconds):
             "wire_per_byte": received / (found["accepted"] * LINE_BYTES * (system.nodes - 1)) if has_wire else None}
 
 
-def figures_of(system, namespace, setting, first_rate):
-    seconds = times("TRIAL", 2.0)
-    quiet = offer(system, namespace, [0], QUIET_RATE, seconds)
+def figures_of(system, namespace, setting):
+    seconds = times("TRIAL", 1.0)
+    quiet = offer(system, namespace, [0], QUIET_RATE, QUIET_SECONDS)
     large = large_message_row(system, namespace, LARGE_COUNT)
-    rate, _ = highest(system, namespace, [0], seconds, first_rate)
+    rate = highest_quickly(system, namespace, seconds)
     memory = memory_mb(system.pids())
-    time.sleep(1)
     return {"rate": rate, "p50_ms": quiet["p50_ms"], **costs_of(system, namespace, setting, max(rate / 4, 1), seconds),
             "large_ms": large["median_ms"], "rss_mb": memory or None}
 
@@ -74,25 +72,24 @@ def contenders(rivals, setting, turn):
     def own():
         for daemon in daemons_in_turn(turn):
             yield daemon, Hearsay, {}
-        yield "hearsay, redundancy 1", Hearsay, throughput_sections()
+        if not setting.mbit:
+            yield "hearsay, redundancy 2", Hearsay, {"flood": {"redundancy": 2}}
 
     for group in (others, own) if turn % 2 else (own, others):
         yield from group()
 
 
 def run(lab, namespace):
-    run_command("ip", "-n", namespace, "link", "set", "lo", "mtu", str(MTU))
     rivals = present(namespace, [NatsMesh, NatsTlsMesh, Zenoh])
     found = {}
     for turn in range(times("ROUNDS", 5)):
         for setting in settings("4,16,4@100,4@1000", namespace):
             for name, make, sections in contenders(rivals, setting, turn):
                 rows = found.setdefault((setting.name, name), [])
-                first_rate = (rows[-1]["rate"] if rows else 0) or 16 * FIRST_RATE
                 with setting.network(make, lab, namespace, **sections) as system:
                     rows.append({"name": "headline", "system": name, "setting": setting.name,
-                                 **figures_of(system, namespace, setting, first_rate)})
-    return [medians(rows, "rate", "p50_ms") for rows in found.values()]
+                                 **figures_of(system, namespace, setting)})
+    return [medians(rows, "rate", "p50_ms", "large_ms") for rows in found.values()]
 
 
 def targets(rows):

@@ -4,7 +4,6 @@ import contextlib
 import pathlib
 import time
 
-from flood_max import throughput_sections
 from load import medians, times
 from support import host
 from systems import Hearsay
@@ -71,7 +70,7 @@ def rounds(name, figures_of, lab, namespace, *spread):
     for turn in range(times("ROUNDS", 1)):
         for setting in settings("4,16,4@100,4@1000", namespace):
             for daemon in daemons_in_turn(turn):
-                with setting.network(Hearsay, lab, namespace, **throughput_sections()) as system:
+                with setting.network(Hearsay, lab, namespace) as system:
                     found.setdefault((setting.name, daemon), []).append(
                         {"name": name, "system": daemon, "setting": setting.name, **figures_of(system, namespace)})
     return [medians(rows, *spread) | {"least_ratio": min(row["least_ratio"] for row in rows)}
