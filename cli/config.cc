@@ -252,6 +252,7 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
         throw Stop{kExitRefused,
                    "hearsayd has a configuration that this command does not understand: they are "
                    "of different versions"};
+    loaded.config.flood.adaptive = reply.value("adaptive", false);  // older daemons do not adapt
     return std::move(loaded.config);
 }
 

@@ -103,6 +103,10 @@ constexpr Key kKeys[] = {
      [](Config& c) -> Field { return &c.flood.redundancy; },
      "Number of neighbours that send this host each message; the others only announce it. 1 uses "
      "the least bandwidth, more reduce latency under packet loss. 0: all."},
+    {"flood", "adaptive", Kind::flag, kNoBound, kReloadable,
+     [](Config& c) -> Field { return &c.flood.adaptive; },
+     "Whether a busy publisher's messages are received only once while links lose no packets. "
+     "Setting flood.redundancy turns this off, unless this is set too."},
     {"flood", "rate", Kind::size, {0, 100 * kGiB}, kReloadable,
      [](Config& c) -> Field { return &c.flood.rate; },
      "Outbound bandwidth limit for messages published on this host, including all copies and "

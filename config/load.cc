@@ -92,6 +92,9 @@ public:
     void add_problem(Problem problem) { loaded_.problems.push_back(std::move(problem)); }
 
     Loaded finish() {
+        // A number of copies that somebody has chosen is kept for every publisher.
+        if (places_.contains("flood.redundancy") && !places_.contains("flood.adaptive"))
+            loaded_.config.flood.adaptive = false;
         cross_check();
         std::ranges::stable_sort(loaded_.problems, {}, [this](const Problem& problem) {
             const auto file = std::ranges::find(loaded_.files, problem.file);

@@ -14,6 +14,11 @@ bool is_new(const Key& key) {
            path == "api.runners" || path == "api.keepers" || path == "api.topic";
 }
 
+// flood.adaptive also changes in files that have only the old key flood.redundancy.
+bool is_left_out(const Key& key, bool has_default) {
+    return key.path() == "flood.adaptive" || (is_new(key) && has_default);
+}
+
 std::string show(const Config& config, bool is_for_any) {
     const Config defaults;
     std::string text;
@@ -21,7 +26,7 @@ std::string show(const Config& config, bool is_for_any) {
     for (const Key& key : keys()) {
         const std::string value = value_text(key, config);
         const std::string usual = value_text(key, defaults);
-        if (is_for_any && is_new(key) && value == usual) continue;
+        if (is_for_any && is_left_out(key, value == usual)) continue;
         if (key.section != section) {
             section = key.section;
             text += (text.empty() ? "[" : "\n[") + std::string(section) + "]\n";

@@ -10,7 +10,8 @@ namespace hearsay::config {
 // the default where the value is another. Loading the text gives the same Config again.
 std::string show(const Config& config);
 // The same for commands of every release, which refuse keys that they do not know: those that came
-// after 9dfde4d are left out while they have their default.
+// after 9dfde4d are left out while they have their default. The text does not tell
+// flood.adaptive: the API says it separately.
 std::string show_to_any(const Config& config);
 
 }  // namespace hearsay::config

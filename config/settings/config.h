@@ -87,6 +87,7 @@ struct Flood {
     Duration clock_skew_max = 5min;               // 1 s to 1 h
     Duration batch_delay = 3ms;                   // 0 to 100 ms
     std::uint32_t redundancy = 2;                 // 1 to 4; 0: everybody tells everybody
+    bool adaptive = true;                         // false if a file sets only `redundancy`
     std::uint64_t rate = 0;                       // bytes a second; 0: no limit
     bool leaf = false;                            // receives `topics` only, and relays nothing
     std::vector<std::string> topics;              // patterns; see kLeafTopicsMax

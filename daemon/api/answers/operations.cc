@@ -49,6 +49,7 @@ void answer_links(const ApiCall& to) {
 void answer_config(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         json.key("text").text(config::show_to_any(to.context.target.config()));
+        json.key("adaptive").flag(to.context.target.config().flood.adaptive);
     });
 }
 

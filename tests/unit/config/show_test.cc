@@ -33,6 +33,18 @@ TEST_CASE("what the first release does not know is not shown to it while it says
     CHECK(show_to_any(config).find("keeper = ") != std::string::npos);
 }
 
+TEST_CASE("a redundancy that is set does not adapt, and released commands can read it",
+          "[config][show]") {
+    const Config fixed = load_text("[flood]\nredundancy = 2\n", "file").config;
+    CHECK_FALSE(fixed.flood.adaptive);
+    CHECK(reloaded(fixed) == fixed);
+    CHECK(show_to_any(fixed).find("adaptive") == std::string::npos);
+    CHECK(show_to_any(Config{}).find("adaptive") == std::string::npos);
+    const Config both = load_text("[flood]\nadaptive = true\nredundancy = 3\n", "file").config;
+    CHECK(both.flood.adaptive);
+    CHECK(reloaded(both) == both);
+}
+
 TEST_CASE("every section and key is shown", "[config][show]") {
     const std::string text = "\n" + show(Config{});
     for (const Key& key : keys()) {
@@ -64,7 +76,7 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
                         false,
                         {{Endpoint::ipv4(10, 1, 2, 0, 0), 24}}};
     config.link = {51ms, 61'001us, 10min / 2};
-    config.flood = {3600s, 1001ms, 0s, 4, 0, true, {"alarm/*", "a\"b"}, "site"};
+    config.flood = {3600s, 1001ms, 0s, 4, false, 0, true, {"alarm/*", "a\"b"}, "site"};
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
     config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, {}, {}, {}, 1, 64 << 10};
