@@ -94,6 +94,68 @@ bool PartialTree::prove(const Hash& leaf, std::size_t index, std::span<const Has
     return true;
 }
 
+bool PartialTree::climb_range(std::span<const Hash> leaves, std::size_t first,
+                              std::span<const Hash>& proof, Found& found) const {
+    if (leaves.empty() || first >= count_ || leaves.size() > count_ - first) return false;
+    const auto take_sibling = [&](std::size_t place) {
+        if (proof.empty()) return false;
+        found.emplace_back(place, proof.front());
+        proof = proof.subspan(1);
+        return true;
+    };
+    found.reserve(2 * (leaves.size() + proof.size()) + kLevelsMax);
+    std::vector<Hash> row(leaves.begin(), leaves.end());
+    for (Climber low{first, count_};; low.climb()) {
+        if (row.size() == 1 && (low.is_root() || !node_at(low.place()).is_zero())) {
+            found.emplace_back(low.place(), row.front());
+            return true;
+        }
+        const std::size_t begin = found.size();
+        const std::size_t end = low.index + row.size();
+        if (low.index % 2 == 1 && !take_sibling(low.sibling())) return false;
+        for (std::size_t i = 0; i < row.size(); ++i) found.emplace_back(low.place() + i, row[i]);
+        if (end % 2 == 1 && end < low.size && !take_sibling(low.begin + end)) return false;
+        row.clear();
+        for (std::size_t i = begin; i < found.size(); i += 2)
+            row.push_back(i + 1 < found.size() ? merkle_node(found[i].second, found[i + 1].second)
+                                               : found[i].second);
+    }
+}
+
+void PartialTree::keep(const Found& found) {
+    for (const auto& [place, hash] : found) (place == nodes_.size() ? root_ : nodes_[place]) = hash;
+}
+
+std::optional<PartialTree> PartialTree::from_range(std::span<const Hash> leaves, std::size_t first,
+                                                   std::size_t count, std::span<const Hash> proof) {
+    if (count == 0) return std::nullopt;
+    PartialTree tree(count, Hash{});
+    Found found;
+    if (!tree.climb_range(leaves, first, proof, found) || !proof.empty()) return std::nullopt;
+    tree.keep(found);
+    return tree;
+}
+
+bool PartialTree::prove_range(std::span<const Hash> leaves, std::size_t first,
+                              std::span<const Hash> proof) {
+    Found found;
+    if (!climb_range(leaves, first, proof, found)) return false;
+    if (node_at(found.back().first) != found.back().second) return false;
+    keep(found);
+    return true;
+}
+
+void PartialTree::range_proof(std::size_t first, std::size_t count,
+                              std::vector<Hash>& proof) const {
+    INSIST(count > 0 && first + count <= count_);
+    proof.clear();
+    Climber high{first + count - 1, count_};
+    for (Climber low{first, count_}; !low.is_root(); low.climb(), high.climb()) {
+        if (low.index % 2 == 1) proof.push_back(nodes_[low.sibling()]);
+        if (high.index % 2 == 0 && high.has_sibling()) proof.push_back(nodes_[high.sibling()]);
+    }
+}
+
 std::span<const Hash> PartialTree::path(std::size_t index, std::span<Hash> space) const {
     INSIST(index < count_);
     std::size_t size = 0;

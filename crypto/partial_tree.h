@@ -20,6 +20,9 @@ public:
     // `count` leaves, as merkle_root_from_path().
     static std::optional<PartialTree> from_path(const Hash& leaf, std::size_t index,
                                                 std::size_t count, std::span<const Hash> path);
+    // The same of consecutive leaves, from the index `first`, and their range_proof().
+    static std::optional<PartialTree> from_range(std::span<const Hash> leaves, std::size_t first,
+                                                 std::size_t count, std::span<const Hash> proof);
 
     const Hash& root() const { return root_; }
     // Whether they lead to the root too; if so they are known from now on, else nothing changes.
@@ -27,9 +30,19 @@ public:
     bool prove(const Hash& leaf, std::size_t index, std::span<const Hash> path);
     // The audit path of a leaf that is known, in `space`, which must hold it.
     std::span<const Hash> path(std::size_t index, std::span<Hash> space) const;
+    // As prove(), for consecutive leaves. What the proof has above a known node is not looked at.
+    bool prove_range(std::span<const Hash> leaves, std::size_t first, std::span<const Hash> proof);
+    // For `count` known leaves from `first`. Level by level from the leaves upwards, it has the
+    // sibling on the left of the range, then the one on its right, where the range lacks them.
+    void range_proof(std::size_t first, std::size_t count, std::vector<Hash>& proof) const;
     std::size_t byte_count() const { return (nodes_.size() + 1) * Hash::kSize; }
 
 private:
+    // Up to the root or a known node; the last of `found` is that one. False: the proof is short.
+    using Found = std::vector<std::pair<std::size_t, Hash>>;  // by place
+    bool climb_range(std::span<const Hash> leaves, std::size_t first, std::span<const Hash>& proof,
+                     Found& found) const;
+    void keep(const Found& found);
     const Hash& node_at(std::size_t place) const {
         return place == nodes_.size() ? root_ : nodes_[place];
     }

@@ -25,6 +25,7 @@ enum class Extra : std::uint8_t {
     value_parts = 10,   // of one of them: bucket u8 | 64 parts, u64 each
     // Never sent: its bit says that pieces of large messages may come with short paths.
     short_paths = 11,
+    fragment = 12,  // of a bundle: wire/bundle.h
     // A new secret of the network (gossip::Secrets):
     secret_wanted = 16,  // its print[16] | u64, the digest of the decisions held
     secret = 17,
@@ -52,7 +53,7 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::forget) | bit_of(Extra::letters) | bit_of(Extra::value) |
     bit_of(Extra::value_digest) | bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) |
     bit_of(Extra::short_paths) | bit_of(Extra::secret_wanted) | bit_of(Extra::secret) |
-    bit_of(Extra::kept_digest);
+    bit_of(Extra::fragment) | bit_of(Extra::kept_digest);
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;
@@ -94,10 +95,10 @@ public:
     std::size_t room() const { return buffer_.size() - used_; }
     bool is_empty() const { return used_ == 0; }
     ByteView written() const { return buffer_.first(used_); }
-
-private:
     // The longest frame that may be added now; 0 when none.
     std::size_t frame_room() const;
+
+private:
     bool add_frame(ByteView frame, std::uint8_t extra);
     void close_frame(std::size_t size, std::uint8_t extra);
 

@@ -68,9 +68,13 @@ void write_signed_bytes(const crypto::NetworkId& network, const BatchHeader& hea
     writer.bytes(bytes_of(header.topic));
 }
 
-bool is_consistent(const BatchHeader& header, const Chunk& chunk) {
+bool is_consistent_but_path(const BatchHeader& header, const Chunk& chunk) {
     if (!is_header_consistent(header) || chunk.index >= header.chunk_count) return false;
-    return is_size_consistent(header, chunk) && is_place_consistent(header, chunk) &&
+    return is_size_consistent(header, chunk) && is_place_consistent(header, chunk);
+}
+
+bool is_consistent(const BatchHeader& header, const Chunk& chunk) {
+    return is_consistent_but_path(header, chunk) &&
            chunk.path.size() == crypto::merkle_path_size(chunk.index, header.chunk_count);
 }
 

@@ -20,6 +20,8 @@ void write_signed_bytes(const crypto::NetworkId& network, const BatchHeader& hea
 // anything is hashed. A batch of records has one chunk; in a batch of several none is empty.
 // Does not look at times, signatures or the meaning of the body.
 bool is_consistent(const BatchHeader& header, const Chunk& chunk);
+// For a chunk of a bundle, which has no path of its own.
+bool is_consistent_but_path(const BatchHeader& header, const Chunk& chunk);
 
 // Well-formed UTF-8 without control characters (C0, DEL), 1 to 255 bytes.
 bool is_valid_topic(std::string_view topic);

@@ -4,7 +4,7 @@
 #include "tests/fuzz/program.h"
 #include "tests/unit/gossip/stage.h"
 
-// Chunks of batches that publisher 5 has signed, in any order, from neighbours of which some change
+// Chunks and bundles that publisher 5 has signed, in any order, from neighbours of which some alter
 // them. Of a batch exactly what was published is delivered, once, or nothing; and whatever came
 // before, all is delivered once an honest neighbour has sent the genuine chunks.
 namespace hearsay::gossip {
@@ -65,7 +65,10 @@ private:
         const auto from = static_cast<unsigned>(2 + program_.below(3));
         const Batch& batch = batches_[program_.below(batches_.size())];
         const std::size_t index = program_.below(batch.built.chunks.size());
-        switch (program_.below(8)) {
+        switch (program_.below(10)) {
+            case 8:
+            case 9:
+                return receive_bundle(from, batch, index);
             case 0:
             case 1: return receive(from, batch.chunk(index), program_.coin());
             case 2: return receive(from, batch.short_chunk(index), program_.coin());
@@ -115,15 +118,46 @@ private:
         receive(from, chunk, program_.coin());
     }
 
+    // Through its encoding and fragments, of which some bytes may be changed.
+    void receive_bundle(unsigned from, const Batch& batch, std::size_t first) {
+        wire::Codec& codec = *stage_.core.codecs->all().front();
+        const std::size_t count = 1 + program_.below(batch.built.chunks.size() - first);
+        Bytes bytes;
+        INSIST(wire::encode_bundle(batch.bundle(first, count), codec, bytes));
+        for (std::size_t changes = program_.below(3); changes > 0; --changes)
+            bytes[program_.below(program_.coin() ? 8 : bytes.size())] ^= program_.byte();
+        const auto number = static_cast<std::uint16_t>(program_.number());
+        for (std::size_t at = 0, size = 0; at < bytes.size(); at += size) {
+            size = std::min(bytes.size() - at, 1'100 - program_.below(1'000));
+            Bytes encoded;
+            wire::encode_fragment(
+                {number, static_cast<std::uint16_t>(at), static_cast<std::uint16_t>(bytes.size()),
+                 ByteView(bytes).subspan(at, size)},
+                encoded);
+            if (program_.below(16) == 1) encoded[program_.below(6)] ^= program_.byte();
+            const auto fragment = wire::decode_fragment(encoded);
+            const ByteView whole =
+                fragment ? link(from).bundles_received().add(*fragment) : ByteView();
+            wire::Bundle bundle;
+            arena_.reset();
+            if (wire::decode_bundle(whole, codec, arena_, bundle))
+                stage_.intake.handle_bundle(link(from), bundle, now());
+        }
+    }
+
     // A neighbour that was sent away is back at once.
-    void receive(unsigned from, const wire::Chunk& chunk, bool is_checked_at_once) {
+    Link& link(unsigned from) {
         for (const ClosedLink& closed : stage_.links.take_closed()) {
             stage_.repair.handle_link_down(closed.slot);
             stage_.tree.handle_link_down(closed.slot);
             stage_.backpressure.handle_link_down(closed.slot);
         }
         if (stage_.links.find(node_of(from)) == nullptr) stage_.add_link(from, now());
-        stage_.receive(from, chunk, now());
+        return stage_.link(from);
+    }
+
+    void receive(unsigned from, const wire::Chunk& chunk, bool is_checked_at_once) {
+        stage_.intake.handle_chunk(link(from), chunk, now());
         if (is_checked_at_once) stage_.run_checks(now());
     }
 
@@ -145,6 +179,7 @@ private:
 
     fuzz::Program program_;
     Stage stage_;
+    wire::FrameArena arena_;
     Duration elapsed_{};
     std::vector<Batch> batches_;
     std::map<Place, std::string> published_;

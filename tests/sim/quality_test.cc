@@ -34,6 +34,7 @@ using Figures = std::vector<std::pair<std::string, double>>;
 Figures measure(const Case& wanted) {
     config::Gossip config;
     config.flood.redundancy = wanted.redundancy;
+    config.flood.adaptive = false;
     std::map<std::size_t, Lie> liars;
     if (wanted.has_silent_relay) liars[1] = Lie::silent_relay;
     Network network({.nodes = wanted.nodes,

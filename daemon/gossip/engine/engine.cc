@@ -206,7 +206,8 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         lifetime > (may_be_kept ? KeptMessage::kLifetimeMsMax : wire::kLifetimeMsMax))
         return refusals::kBadLifetime;
     if (parts.leave_asked) return refusals::kLeaving;
-    if (is_clock_skewed()) {
+    if (!parts.skew_found) parts.skew_found = is_clock_skewed();
+    if (*parts.skew_found) {
         parts.core.count(Counter::clock_refused_publish);
         return refusals::kClockSkewed;
     }
@@ -226,6 +227,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
 
 void Engine::configure(const config::Gossip& config) {
     parts_->core.config = config;
+    parts_->skew_found.reset();
     parts_->desk.configure();
     parts_->intake.configure();
     parts_->gate.configure();

@@ -194,6 +194,7 @@ void Engine::Parts::handle_timeout(Now now) {
     filters.handle_timeout(now.monotonic);
     inventory.handle_timeout(now.monotonic);
     gaps.handle_timeout(now.monotonic);
+    tree.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
     handshakes.handle_timeout(now.monotonic);
@@ -286,6 +287,7 @@ void Engine::Parts::settle(Now now) {
 
 void Engine::Parts::begin(Now now) {
     core.outbox.begin();
+    skew_found.reset();
     is_deadline_known = false;
     // We were asleep or starved: what the neighbours sent meanwhile waits to be read, so their
     // silence proves nothing (Lifeguard). Some heartbeat is due within its interval of any call.
@@ -339,6 +341,7 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
     wire::PlaintextReader reader(plaintext, *codec, arena);
     wire::Frame frame;
     bool elicits_ack = false;
+    bool is_acknowledged = true;
     const crypto::NodeId peer = link.id();
     while (true) {
         const auto step = reader.next(frame);
@@ -351,6 +354,11 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
             core.count(Counter::refused_malformed_frames);
             continue;
         }
+        if (step == wire::PlaintextReader::Step::extra && reader.extra() == wire::Extra::fragment) {
+            elicits_ack = true;
+            is_acknowledged &= handle_fragment(link, *codec, reader.extra_bytes(), now);
+            continue;
+        }
         if (step == wire::PlaintextReader::Step::extra) {
             handle_extra(link, reader.extra(), reader.extra_bytes(), now);
             continue;
@@ -360,7 +368,20 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
         // A Close, or what made us close, ends the link and all that is left of the datagram.
         if (links.find(peer) != &link) return;
     }
-    channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic);
+    if (is_acknowledged)
+        channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic);
+}
+
+bool Engine::Parts::handle_fragment(Link& link, wire::Codec& codec, ByteView bytes, Now now) {
+    if (link.service() == Link::Service::nothing) return true;
+    const auto fragment = wire::decode_fragment(bytes);
+    const ByteView whole = fragment ? link.bundles_received().add(*fragment) : ByteView();
+    if (fragment && whole.empty()) return !fragment->is_last();
+    if (fragment && wire::decode_bundle(whole, codec, arena, bundle))
+        intake.handle_bundle(link, bundle, now);
+    else
+        core.count(Counter::refused_malformed_frames);
+    return true;
 }
 
 void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now) {

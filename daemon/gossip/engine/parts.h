@@ -40,6 +40,8 @@ struct Engine::Parts {
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
                           ByteView plaintext, Now now);
     void handle_frame(Link& link, Channel& channel, const wire::Frame& frame, Now now);
+    // False: the packet is not to be acknowledged (neighbour/bundles.h).
+    bool handle_fragment(Link& link, wire::Codec& codec, ByteView bytes, Now now);
     void handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now);
     bool handle_delivery_extra(Link& link, wire::Extra extra, ByteView bytes, Instant now);
     void handle_forget(Link& from, ByteView bytes, Instant now);
@@ -108,6 +110,7 @@ struct Engine::Parts {
     Scan scan;
     SourceBuckets sources;
     wire::FrameArena arena;
+    wire::Bundle bundle;  // scratch
 
     // Commands: they act at the next timeout.
     PublishGate gate{core, pace, backpressure, fetch, throttle};
@@ -144,6 +147,7 @@ struct Engine::Parts {
     bool is_deadline_known = false;   // nothing has changed since `deadline` was found
     std::optional<Instant> deadline;
     std::optional<Instant> expected;  // when handle_timeout() is due
+    std::optional<bool> skew_found;   // of the clock, once for the publishes between two inputs
     Instant clock_told_at;
     ClockWatch clock_watch;
 };

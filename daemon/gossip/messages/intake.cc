@@ -47,13 +47,13 @@ void Intake::handle_chunk(Link& from, const wire::Chunk& chunk, Now now) {
                                                    : Counter::refused_unknown_batch);
         return;
     }
-    if (!wire::is_consistent(chunk.header, chunk)) {
+    if (!proofs_.is_consistent(chunk)) {
         core_.count(Counter::refused_inconsistent);
         return;
     }
     if (check_known(from, chunk, now) == Gate::refused) return;
     if (PendingBatch* pending = pending_.find(chunk.header, chunk.signature)) {
-        if (!pending->tree.prove(leaves_.of(chunk), chunk.index, chunk.path))
+        if (!proofs_.prove(pending->tree, chunk))
             core_.count(Counter::refused_bad_path);
         else if (!pending_.park(*pending, chunk, from.slot()))
             core_.count(Counter::refused_verify_busy);
@@ -63,8 +63,14 @@ void Intake::handle_chunk(Link& from, const wire::Chunk& chunk, Now now) {
     start_check(from, chunk, now);
 }
 
+void Intake::handle_bundle(Link& from, const wire::Bundle& bundle, Now now) {
+    proofs_.begin_bundle(bundle);
+    for (const wire::Chunk& chunk : bundle.chunks) handle_chunk(from, chunk, now);
+    proofs_.end_bundle();
+}
+
 void Intake::look_ahead(ByteView plaintext, wire::Codec& codec, wire::FrameArena& arena) {
-    leaves_.begin();
+    proofs_.begin();
     if (plaintext.size() <= wire::kPlaintextSizeDefault) return;  // a chunk or little ones
     wire::PlaintextReader reader(plaintext, codec, arena);
     wire::Frame frame;
@@ -73,8 +79,8 @@ void Intake::look_ahead(ByteView plaintext, wire::Codec& codec, wire::FrameArena
          step = reader.next(frame))
         if (step == Step::frame)
             if (const auto* chunk = std::get_if<wire::Chunk>(&frame); chunk && is_news(*chunk))
-                leaves_.add(*chunk);
-    leaves_.hash();
+                proofs_.add(*chunk);
+    proofs_.hash();
 }
 
 // To guess wrong costs a hash, now or later.
@@ -173,8 +179,7 @@ Intake::Gate Intake::check_record(Link& from, const wire::Chunk& chunk, Instant 
 // ---- the signature ------------------------------------------------------------------------------
 
 void Intake::start_check(Link& from, const wire::Chunk& chunk, Now now) {
-    auto tree = crypto::PartialTree::from_path(leaves_.of(chunk), chunk.index,
-                                               chunk.header.chunk_count, chunk.path);
+    auto tree = proofs_.tree_of(chunk);
     if (!tree) {
         core_.count(Counter::refused_inconsistent);
         return;
@@ -328,11 +333,9 @@ void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chun
         return;
     }
     const std::size_t bytes_max = wire::chunk_bytes_max(batch.topic.size(), batch.chunks.size());
-    if (chunk.bytes.size() > bytes_max ||
-        !batch.tree.prove(leaves_.of(chunk), chunk.index, chunk.path)) {
+    if (chunk.bytes.size() > bytes_max || !proofs_.prove(batch.tree, chunk)) {
         // What its short path leans on was lost or is late.
-        if (!chunk.has_header &&
-            chunk.path.size() < crypto::merkle_path_size(chunk.index, batch.chunks.size()) &&
+        if (proofs_.has_short_path(chunk, batch.chunks.size()) &&
             from.ask_whole_paths(now.monotonic)) {
             core_.count(Counter::pieces_early);
             return parts_.fetch.note_useless(batch, chunk.index, from);

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "crypto/leaves/leaf_hashes.h"
 #include "daemon/gossip/core/verify_desk.h"
 #include "daemon/gossip/messages/backpressure.h"
 #include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/chunk_proofs.h"
 #include "daemon/gossip/messages/dedup_cache.h"
 #include "daemon/gossip/messages/deliverer.h"
 #include "daemon/gossip/messages/fetch.h"
@@ -16,37 +16,6 @@
 #include "daemon/gossip/store/streams.h"
 
 namespace hearsay::gossip {
-
-// Hashes of the chunks of one datagram, made together before they are handled one by one: several
-// at once take less than half of the time.
-class LeavesAhead {
-public:
-    void begin() {
-        leaves_.clear();
-        hashes_.clear();
-    }
-    void add(const wire::Chunk& chunk) {
-        leaves_.push_back({{chunk.index, chunk.first_message, chunk.lead}, chunk.bytes});
-    }
-    void hash() {
-        hashes_.resize(leaves_.size());
-        crypto::hash_leaves(leaves_, hashes_);
-    }
-    crypto::Hash of(const wire::Chunk& chunk) const {
-        const crypto::LeafPosition position{chunk.index, chunk.first_message, chunk.lead};
-        for (std::size_t i = 0; i < hashes_.size(); ++i) {
-            const crypto::Leaf& leaf = leaves_[i];
-            if (leaf.bytes.data() == chunk.bytes.data() &&
-                leaf.bytes.size() == chunk.bytes.size() && leaf.position == position)
-                return hashes_[i];
-        }
-        return crypto::leaf_hash(position, chunk.bytes);
-    }
-
-private:
-    std::vector<crypto::Leaf> leaves_;
-    std::vector<crypto::Hash> hashes_;
-};
 
 // The parts a batch passes through; the engine owns them.
 struct MessageParts {
@@ -99,6 +68,7 @@ public:
     // more.
     void look_ahead(ByteView plaintext, wire::Codec& codec, wire::FrameArena& arena);
     void handle_chunk(Link& from, const wire::Chunk& chunk, Now now);
+    void handle_bundle(Link& from, const wire::Bundle& bundle, Now now);
     void handle_verdict(std::uint64_t pending, bool is_valid, Now now);
     // The verdict never came. That is nobody's fault: the batch may come again.
     void forget_check(std::uint64_t pending);
@@ -167,7 +137,7 @@ private:
     PendingBatches pending_;
     DedupCache dedup_;
     FloodRates rates_;
-    LeavesAhead leaves_;
+    ChunkProofs proofs_;
     TokenBucket equivocation_bucket_;
     std::uint64_t own_seq_ = 0;
     std::uint64_t own_letter_seq_ = 0;

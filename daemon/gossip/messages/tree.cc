@@ -10,7 +10,10 @@ std::size_t count(LinkMask links) { return static_cast<std::size_t>(std::popcoun
 }  // namespace
 
 Tree::Branch& Tree::branch_of(const crypto::NodeId& publisher) {
-    if (branches_.size() >= kPublishersMax && !branches_.contains(publisher)) branches_.clear();
+    if (branches_.size() >= kPublishersMax && !branches_.contains(publisher)) {
+        branches_.clear();
+        with_spares_.clear();
+    }
     return branches_[publisher];
 }
 
@@ -31,6 +34,27 @@ LinkMask Tree::pruned(const crypto::NodeId& publisher) const {
     return found == branches_.end() ? 0 : found->second.pruned;
 }
 
+void Tree::note_volume(Branch& branch, const wire::BatchHeader& header, Instant now) {
+    if (header.chunk_count > wire::kFloodedChunksMax) return;  // it is fetched, and comes once
+    if (now - branch.bytes_since >= std::chrono::seconds(1)) {
+        branch.bytes_since = now;
+        branch.bytes = 0;
+    }
+    branch.bytes += header.body_size;
+    if (branch.bytes >= kBusyBytes) branch.busy_until = now + kBusyFor;
+}
+
+// Loss behind a backlog is congestion, which a second copy would make worse.
+std::size_t Tree::parents_wanted(const Branch& branch, Instant now) const {
+    if (!core_.config.flood.adaptive || branch.busy_until <= now) return redundancy();
+    bool is_lossy = false;
+    links_.for_each([&](const Link& link) {
+        is_lossy |= (branch.parents & link.mask()) != 0 && link.is_inbound_lossy() &&
+                    link.backlog_until <= now;
+    });
+    return is_lossy ? redundancy() : 1;
+}
+
 void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier,
                       Instant now) {
     const crypto::NodeId& publisher = header.publisher;
@@ -39,7 +63,8 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
     branch.heard_at = now;
     std::uint8_t& late = branch.late[from.slot()];
     earlier &= ~from.mask();
-    if (count(earlier) < redundancy()) {
+    if (earlier == 0) note_volume(branch, header, now);
+    if (count(earlier) < parents_wanted(branch, now)) {
         late = 0;
         if ((branch.pruned & from.mask()) != 0)
             return earlier == 0 ? note_repaired(from, branch, publisher, now) : void();
@@ -50,7 +75,11 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
     const std::size_t batches = 1 + header.chunk_count / kChunksPerBatch;
     late = static_cast<std::uint8_t>(std::min<std::size_t>(late + batches, kLateBatches));
     // Queues of different lengths can make each of two parents late in turn: one has to stay.
-    if (late == kLateBatches && branch.parents != from.mask()) prune(from, branch, publisher);
+    if (late < kLateBatches || branch.parents == from.mask()) return;
+    prune(from, branch, publisher);
+    if (count(earlier) >= redundancy()) return;
+    branch.spares |= branch.pruned & from.mask();
+    with_spares_.insert(publisher);
 }
 
 void Tree::prune(Link& link, Branch& branch, const crypto::NodeId& publisher) {
@@ -65,6 +94,7 @@ void Tree::prune(Link& link, Branch& branch, const crypto::NodeId& publisher) {
 void Tree::graft(Link& link, Branch& branch, const crypto::NodeId& publisher) {
     branch.late[link.slot()] = 0;
     branch.pruned &= ~link.mask();
+    branch.spares &= ~link.mask();
     branch.parents |= link.mask();
     branch.repaired = 0;
     core_.count(Counter::grafts_sent);
@@ -84,7 +114,8 @@ void Tree::handle_link_up(Link& link, Instant now) {
     if (is_off()) return;
     std::size_t left = kPrunedAtOnceMax;
     for (auto& [publisher, branch] : branches_) {
-        if (now - branch.heard_at >= kSpeaksFor || count(branch.parents) < redundancy()) continue;
+        if (now - branch.heard_at >= kSpeaksFor) continue;
+        if (count(branch.parents) < parents_wanted(branch, now)) continue;
         prune(link, branch, publisher);
         if (--left == 0) return;
     }
@@ -116,12 +147,25 @@ void Tree::handle_link_down(std::size_t slot) {
         make_eager(branch, slot);
         branch.late[slot] = 0;
         branch.pruned &= ~gone;
+        branch.spares &= ~gone;
         if ((branch.parents & gone) == 0) continue;
         branch.parents &= ~gone;
         if (count(branch.parents) >= redundancy() || branch.pruned == 0) continue;
         // Any of them has the messages, or it would not have been pruned.
-        if (Link* const link = oldest_of(branch.pruned)) graft(*link, branch, publisher);
+        if (Link* const link = oldest_of(branch.spares != 0 ? branch.spares : branch.pruned))
+            graft(*link, branch, publisher);
     }
+}
+
+void Tree::handle_timeout(Instant now) {
+    std::erase_if(with_spares_, [&](const crypto::NodeId& publisher) {
+        Branch& branch = branches_.at(publisher);
+        if (parents_wanted(branch, now) == 1) return branch.spares == 0;
+        links_.for_each([&](Link& link) {
+            if ((branch.spares & link.mask()) != 0) graft(link, branch, publisher);
+        });
+        return true;
+    });
 }
 
 // The one most likely to stay.
@@ -139,6 +183,7 @@ void Tree::check_invariants() const {
     for (const auto& [publisher, branch] : branches_) {
         INSIST(count(branch.lazy) == branch.lapses.size());
         INSIST((branch.pruned & branch.parents) == 0);
+        INSIST((branch.spares & ~branch.pruned) == 0);
     }
 }
 

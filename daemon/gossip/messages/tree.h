@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "daemon/gossip/neighbour/links.h"
 
@@ -24,6 +25,9 @@ namespace hearsay::gossip {
 //      by repair: the eager ones fail); or a parent's link went and fewer than `redundancy` are
 //      left.
 //   5. A leaf prunes nobody (LeafFilters), and nobody prunes a trunk between sites (Sites).
+//   6. With `flood.adaptive`, a busy publisher has one parent while its parents' links lose
+//      nothing: each link repairs its own losses, and a second copy doubles the cost of a flood.
+//      The other parents become spares, and are grafted when it is quiet or a parent is lossy.
 //
 // Prune and Graft are not acknowledged. A lost Prune is repeated after as many late batches, a
 // lost Graft after as many repairs, and whatever both sides think, repair delivers.
@@ -42,6 +46,9 @@ public:
     static constexpr std::size_t kPrunedAtOnceMax = 64;  // publishers, of a new link
     // With fewer links there is nothing to save.
     static constexpr std::size_t kLinksMin = 3;
+    // A publisher is busy for kBusyFor after so many flooded bytes within a second.
+    static constexpr std::size_t kBusyBytes = 50'000;
+    static constexpr Duration kBusyFor = std::chrono::seconds(2);
 
     Tree(Core& core, Links& links) : core_(core), links_(links) {}
 
@@ -56,6 +63,8 @@ public:
     void handle_prune(const Link& from, const crypto::NodeId& publisher, Instant now);
     void handle_graft(const Link& from, const crypto::NodeId& publisher);
     void handle_link_down(std::size_t slot);
+    // Needs no deadline: heartbeats make turns often enough.
+    void handle_timeout(Instant now);
 
     std::size_t size() const { return branches_.size(); }
     void check_invariants() const;
@@ -65,14 +74,20 @@ private:
         LinkMask lazy = 0;     // they asked us
         LinkMask pruned = 0;   // we asked them
         LinkMask parents = 0;  // have lately been among the first
+        LinkMask spares = 0;   // of `pruned`: only because the publisher is busy
         std::array<std::uint8_t, kLinksMax> late{};  // batches in a row
         std::vector<std::pair<std::size_t, Instant>> lapses;  // of `lazy`, by slot
         Instant heard_at{};
         unsigned repaired = 0;
         Instant repaired_since;
+        std::size_t bytes = 0;
+        Instant bytes_since{};
+        Instant busy_until{};
     };
 
     std::size_t redundancy() const { return core_.config.flood.redundancy; }
+    std::size_t parents_wanted(const Branch& branch, Instant now) const;
+    static void note_volume(Branch& branch, const wire::BatchHeader& header, Instant now);
     bool is_off() const {
         return redundancy() == 0 || links_.size() < kLinksMin || links_.acts_as_leaf();
     }
@@ -86,6 +101,7 @@ private:
     Core& core_;
     Links& links_;
     std::map<crypto::NodeId, Branch> branches_;
+    std::set<crypto::NodeId> with_spares_;
 };
 
 }  // namespace hearsay::gossip

@@ -26,6 +26,8 @@ Result<std::size_t, crypto::OpenError> Channel::open(const wire::Sealed& packet,
 
 void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now) {
     if (received_.empty() || number > received_.largest()) largest_at_ = now;
+    gaps_.note_packet();
+    if (!received_.empty() && number > received_.largest() + 1) gaps_.note_loss();
     received_.add(number);
     if (!elicits_ack) return;
     if (unacked_ == 0) oldest_unacked_at_ = now;

@@ -89,6 +89,9 @@ public:
     // After open() of the same packet: takes its number into account for acks.
     void note_received(std::uint64_t number, bool elicits_ack, Instant now);
 
+    // By the gaps in the numbers that arrive.
+    bool is_inbound_lossy() const { return gaps_.is_lossy(); }
+
     // Seals `plaintext` as a datagram into `out`; returns its size. `number` is the packet's.
     std::size_t seal(ByteView plaintext, MutableBytes out, std::uint64_t& number);
 
@@ -125,6 +128,7 @@ private:
     Instant auth_again_at_;
 
     PacketRanges received_;
+    LossMeter gaps_;
     std::size_t opened_weight_ = 0;   // of the packet opened last
     std::size_t unacked_ = 0;         // ack-eliciting packets since the last ack, by weight
     Instant oldest_unacked_at_;

@@ -47,6 +47,7 @@ void Link::add_channel(Established established, Instant now) {
     touch();
     reading_since_ = now;
     wants_whole_paths_ = false;
+    bundles_received_.reset();  // the neighbour may count its bundles anew
     const Established& old = current().facts();
     const bool met = now - current().opened_at() < kMeetingTime &&
                      old.is_initiator != established.is_initiator && old.at == established.at;
@@ -479,8 +480,8 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
 // Hosts of every release acknowledge a packet with a chunk or padding, and those before it with it.
 void Link::elicit_ack(wire::PlaintextWriter& writer) {
     const bool has_room = writer.size() + wire::kFrameHeaderSize <= wire::kPlaintextSizeDefault;
-    if (sending_.empty() && has_room) writer.pad(wire::kFrameHeaderSize);
-    wants_ack_ = sending_.empty() && !has_room;
+    if (sending_bytes_ == 0 && has_room) writer.pad(wire::kFrameHeaderSize);
+    wants_ack_ = sending_bytes_ == 0 && !has_room;
     reply_due_ |= wants_ack_ && !extras_.has_waiting();  // a packet more, which has room
 }
 
@@ -491,29 +492,68 @@ void Link::fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEn
         lane = chunks_.next_filled(preferred().recovery());
 }
 
+// No bundle is begun on a lossy link, where each lost datagram would take one with it. Nor on a
+// narrow one, whose rate and queue times are measured in single chunks.
+OutgoingBundle* Link::bundle_for(const SendQueue::Lane& lane, const StoredBatch& batch,
+                                 Instant now) {
+    if (batch.chunks.size() == 1 || !batch.is_message()) return nullptr;
+    if (OutgoingBundle* const begun = bundles_sent_.find(lane)) return begun;
+    if (!reads(wire::Extra::fragment) || preferred().recovery().is_lossy() || drain_.is_narrow(now))
+        return nullptr;
+    return bundles_sent_.open(chunks_, lane, batch, mask(), *preferred().facts().codec);
+}
+
 bool Link::fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, ChunkStore& store,
                      ChunkEncodings& encodings, Instant now) {
     wire::Codec& codec = *preferred().facts().codec;
     while (!lane.empty()) {
         const ChunkRef ref = lane.front();
         StoredBatch* batch = store.find(ref);
+        if (auto* const bundle = batch == nullptr ? nullptr : bundle_for(lane, *batch, now)) {
+            if (!fill_bundle(*bundle, lane, *batch, writer)) break;
+            continue;
+        }
         if (batch != nullptr && (batch->chunks[ref.index].held_by & mask()) == 0) {
             const bool has_short_path = ref.is_bulk && reads(wire::Extra::short_paths);
             const ByteView encoded = encodings.get(codec, *batch, ref.index, has_short_path);
             if (writer.add_encoded(encoded)) {
-                sending_.push_back(ref);
-                drain_.note_sent(batch->chunks[ref.index].bytes.size());
-                core_.count(Counter::chunks_sent);
-                if (batch->is_message() && batch->first_from == 0) ++sending_own_;
+                note_written(*batch, encoded.size());
+                note_sending(*batch, ref);
             } else if (!writer.is_empty()) {
-                path_.want_larger(now);
-                return false;  // it opens the next datagram
+                break;  // it opens the next datagram
             }
         }
         if (batch != nullptr) batch->chunks[ref.index].queued_for &= ~mask();
         lane.pop_front();
     }
+    if (!lane.empty()) path_.want_larger(now);
+    return lane.empty();
+}
+
+bool Link::fill_bundle(OutgoingBundle& bundle, SendQueue::Lane& lane, StoredBatch& batch,
+                       wire::PlaintextWriter& writer) {
+    const std::size_t before = writer.size();
+    const bool is_sent = bundles_sent_.fill(bundle, writer);
+    note_written(batch, writer.size() - before);
+    if (!is_sent) return false;
+    for (const ChunkRef& ref : bundle.chunks) {
+        note_sending(batch, ref);
+        batch.chunks[ref.index].queued_for &= ~mask();
+        lane.pop_front();
+    }
+    bundle.chunks.clear();
     return true;
+}
+
+void Link::note_written(const StoredBatch& batch, std::size_t bytes) {
+    sending_bytes_ += bytes;
+    if (batch.is_message() && batch.first_from == 0) sending_own_ += bytes;
+}
+
+void Link::note_sending(const StoredBatch& batch, const ChunkRef& chunk) {
+    sending_.push_back(chunk);
+    drain_.note_sent(batch.chunks[chunk.index].bytes.size());
+    core_.count(Counter::chunks_sent);
 }
 
 std::uint64_t Link::send(Channel& channel, ByteView plaintext) {
@@ -558,7 +598,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         wire::PlaintextWriter writer(MutableBytes(plain).first(wire::kPlaintextSizeDefault));
         fill_control(writer, now);
         sending_.clear();
-        sending_own_ = 0;
+        sending_bytes_ = sending_own_ = 0;
         if (may_send_chunks(now.monotonic)) {
             // Only chunks are acknowledged: whatever is larger holds some, or its loss went unseen.
             writer.widen(MutableBytes(plain).first(path_.size() - wire::kSealedOverhead));
@@ -567,9 +607,9 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         if (writer.is_empty()) continue;
         if (wants_ack_) elicit_ack(writer);
         const std::uint64_t number = send(channel, writer.written());
-        if (sending_.empty()) continue;
+        if (sending_bytes_ == 0) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
-        core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_.size();
+        core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_bytes_;
         channel.recovery().note_sent({number, now.monotonic, size, sending_});
         pacer_.note_sent(weight_of(size), channel.recovery().window(), round_trip_, now.monotonic);
     }

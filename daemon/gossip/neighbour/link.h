@@ -3,6 +3,7 @@
 #include <deque>
 #include <memory>
 
+#include "daemon/gossip/neighbour/bundles.h"
 #include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/neighbour/drain_meter.h"
 #include "daemon/gossip/neighbour/extra_queue.h"
@@ -86,6 +87,8 @@ public:
 
     // Any packet that opened is a sign of life.
     void note_received(std::size_t bytes, Instant now);
+    BundleReceiver& bundles_received() { return bundles_received_; }
+    bool is_inbound_lossy() const { return preferred().is_inbound_lossy(); }
     void handle_ack(Channel& channel, const wire::Ack& ack, Instant now);
     void handle_heartbeat(const wire::Heartbeat& heartbeat, Now now);
     // The kernel would not send a datagram of that size to it.
@@ -193,6 +196,12 @@ private:
     // False when the datagram is full.
     bool fill_from(SendQueue::Lane& lane, wire::PlaintextWriter& writer, ChunkStore& store,
                    ChunkEncodings& encodings, Instant now);
+    OutgoingBundle* bundle_for(const SendQueue::Lane& lane, const StoredBatch& batch, Instant now);
+    // False when the datagram is full.
+    bool fill_bundle(OutgoingBundle& bundle, SendQueue::Lane& lane, StoredBatch& batch,
+                     wire::PlaintextWriter& writer);
+    void note_written(const StoredBatch& batch, std::size_t bytes);
+    void note_sending(const StoredBatch& batch, const ChunkRef& chunk);
     void elicit_ack(wire::PlaintextWriter& writer);
     void send_size_probe(Now now);
     // Returns the packet's number.
@@ -215,6 +224,8 @@ private:
     DrainMeter drain_;
 
     SendQueue chunks_;
+    BundleSender bundles_sent_;
+    BundleReceiver bundles_received_;
     std::deque<Bytes> controls_;  // encoded
     ExtraQueue extras_;
     bool wants_ack_ = false;             // extras have left, and nothing since that elicits one
@@ -244,7 +255,8 @@ private:
     std::uint64_t bytes_received_ = 0;
     std::vector<ChunkRef> lost_;     // scratch
     std::vector<ChunkRef> sending_;  // likewise: the chunks of one datagram
-    std::size_t sending_own_ = 0;    // how many of them this node has published
+    std::size_t sending_bytes_ = 0;  // of its chunks and fragments
+    std::size_t sending_own_ = 0;    // of those, what this node has published
 };
 
 }  // namespace hearsay::gossip

@@ -89,6 +89,7 @@ void LossRecovery::note_sent(const SentPacket& packet) {
                      static_cast<std::uint16_t>(packet.size)});
     chunks_.insert(chunks_.end(), packet.chunks.begin(), packet.chunks.end());
     weight_ += weight_of(packet.size);
+    losses_.note_packet();
 }
 
 void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Instant now,
@@ -172,6 +173,7 @@ void LossRecovery::find_lost(const RoundTrip& round_trip, Instant now,
     }
     if (count == 0) return;
     forget_first(count);
+    losses_.note_loss();
     window_.handle_lost(newest_lost, round_trip, now);
 }
 
@@ -208,7 +210,8 @@ std::optional<Instant> LossRecovery::next_deadline(const RoundTrip& round_trip) 
 }
 
 // A probe sends the two oldest packets' chunks again rather than a ping: on a LAN a spare copy
-// costs less than another round trip (RFC 9002 6.2.4 allows both).
+// costs less than another round trip (RFC 9002 6.2.4 allows both). Only the last
+// packet of a bundle has its chunks, so it may take more packets to find any.
 void LossRecovery::handle_timeout(const RoundTrip& round_trip, Instant now,
                                   std::vector<ChunkRef>& lost) {
     fates_ = {};
@@ -218,7 +221,9 @@ void LossRecovery::handle_timeout(const RoundTrip& round_trip, Instant now,
     if (sent_.empty() || probe_deadline(round_trip) > now) return;
     ++probe_count_;
     probed_at_ = now;
-    for (int i = 0; i < 2 && !sent_.empty(); ++i) {
+    losses_.note_loss();
+    const std::size_t before = lost.size();
+    for (int i = 0; (i < 2 || lost.size() == before) && !sent_.empty(); ++i) {
         give_up(sent_.front(), lost);
         forget_first(1);
     }

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "base/time.h"
+#include "daemon/gossip/neighbour/loss_meter.h"
 #include "daemon/gossip/store/chunk_ref.h"
 #include "wire/frame.h"
 #include "wire/limits.h"
@@ -119,7 +120,7 @@ constexpr std::size_t weight_of(std::size_t datagram_size) {
 // Which of the packets sent in one session have arrived, by the acks that come back: loss
 // detection and probe timeout of RFC 9002 section 6.
 //
-// Only packets with chunks are kept here, so in_flight() never exceeds the window's
+// Only packets with chunks or fragments are kept here, so in_flight() never exceeds the window's
 // maximum, whatever the peer acknowledges. An ack for a packet never sent (or already settled)
 // changes nothing: it cannot raise the largest acknowledged number above what was sent.
 class LossRecovery {
@@ -158,6 +159,7 @@ public:
     // The same, as it counts against the window: weight_of() each.
     std::size_t weight() const { return weight_; }
     std::uint64_t lost_count() const { return lost_count_; }
+    bool is_lossy() const { return losses_.is_lossy(); }
     const Fates& fates() const { return fates_; }
 
     // Precondition: has_room(), and numbers rise.
@@ -205,6 +207,7 @@ private:
     unsigned probe_count_ = 0;
     Instant probed_at_;
     std::uint64_t lost_count_ = 0;
+    LossMeter losses_;
 };
 
 }  // namespace hearsay::gossip

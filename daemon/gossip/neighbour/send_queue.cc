@@ -33,6 +33,13 @@ SendQueue::Lane& SendQueue::quick_lane_of(const ChunkRef& chunk) {
     return free->lane;
 }
 
+bool SendQueue::is_next(const ChunkRef& chunk) const {
+    const auto leads = [&](const Lane& lane) { return !lane.empty() && lane.front() == chunk; };
+    return leads(bulk_) || std::ranges::any_of(quick_, [&](const Flow& flow) {
+               return std::ranges::any_of(flow.topics, leads, &Topic::lane);
+           });
+}
+
 SendQueue::Lane* SendQueue::next_quick(const LossRecovery& recovery) {
     for (std::size_t flows = quick_.size(); flows > 0; --flows) {
         if (++turn_ >= quick_.size()) turn_ = 0;

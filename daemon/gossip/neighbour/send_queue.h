@@ -40,6 +40,8 @@ public:
     Lane& lane_of(const ChunkRef& chunk) {
         return chunk.is_bulk ? bulk_ : quick_lane_of(chunk);
     }
+    // Whether it is at the front of a lane.
+    bool is_next(const ChunkRef& chunk) const;
     std::size_t quick_size() const {
         std::size_t size = 0;
         for (const Flow& flow : quick_) size += flow.size();

@@ -18,7 +18,7 @@ constexpr std::size_t kGoneMax = 1024;
 
 }  // namespace
 
-wire::Chunk StoredBatch::frame(std::uint16_t index, bool has_short_path, PathSpace& path) const {
+wire::Chunk StoredBatch::frame_without_path(std::uint16_t index) const {
     const StoredChunk& stored = chunks[index];
     wire::Chunk chunk;
     chunk.has_header = !(is_large() && index > 0);
@@ -30,6 +30,11 @@ wire::Chunk StoredBatch::frame(std::uint16_t index, bool has_short_path, PathSpa
     chunk.lead = stored.lead;
     chunk.hops = hops;
     chunk.bytes = stored.bytes;
+    return chunk;
+}
+
+wire::Chunk StoredBatch::frame(std::uint16_t index, bool has_short_path, PathSpace& path) const {
+    wire::Chunk chunk = frame_without_path(index);
     chunk.path = tree.path(index, path);
     if (has_short_path && !chunk.has_header)
         chunk.path = chunk.path.first(std::min(chunk.path.size(), wire::short_path_size(index)));

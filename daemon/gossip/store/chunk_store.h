@@ -134,6 +134,7 @@ struct StoredBatch {
     // those.
     using PathSpace = std::array<crypto::Hash, wire::kPathSizeMax>;
     wire::Chunk frame(std::uint16_t index, bool has_short_path, PathSpace& path) const;
+    wire::Chunk frame_without_path(std::uint16_t index) const;
 };
 
 // What left the store on its own.

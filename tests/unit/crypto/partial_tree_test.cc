@@ -38,6 +38,57 @@ TEST_CASE("a tree made of all leaves has their root and paths, for every count t
     }
 }
 
+TEST_CASE("a range of leaves is proven, and gives each its path") {
+    HEARSAY_RANDOM(random);
+    for (const std::size_t count : {1U, 2U, 3U, 5U, 6U, 7U, 8U, 11U, 13U, 16U, 17U, 20U, 67U}) {
+        const std::vector<Hash> leaves = random_leaves(random, count);
+        const PartialTree whole(leaves);
+        std::size_t problems = 0;
+        for (std::size_t first = 0; first < count; ++first)
+            for (std::size_t size = 1; size <= std::min<std::size_t>(count - first, 17); ++size) {
+                const auto range = std::span(leaves).subspan(first, size);
+                std::vector<Hash> proof;
+                whole.range_proof(first, size, proof);
+                const auto made = PartialTree::from_range(range, first, count, proof);
+                PartialTree known(count, whole.root());
+                const std::size_t other = random.below(count);
+                known.prove(leaves[other], other, merkle_path(leaves, other));
+                problems += made && made->root() == whole.root() ? 0 : 1;
+                problems += known.prove_range(range, first, proof) ? 0 : 1;
+                for (std::size_t i = first; made && i < first + size; ++i) {
+                    const std::vector<Hash> path = path_in(whole, i);
+                    problems += path_in(*made, i) == path && path_in(known, i) == path ? 0 : 1;
+                }
+            }
+        CAPTURE(count);
+        CHECK(problems == 0);
+    }
+}
+
+TEST_CASE("a damaged range is refused and leaves nothing behind") {
+    HEARSAY_RANDOM(random);
+    const std::vector<Hash> leaves = random_leaves(random, 45);
+    const PartialTree whole(leaves);
+    std::vector<Hash> range(leaves.begin() + 5, leaves.begin() + 19);
+    std::vector<Hash> proof;
+    whole.range_proof(5, range.size(), proof);
+    PartialTree tree(leaves.size(), whole.root());
+    for (auto* hashes : {&range, &proof})
+        for (Hash& hash : *hashes) {
+            hash.bytes[7] ^= 1;
+            CHECK_FALSE(tree.prove_range(range, 5, proof));
+            CHECK_FALSE(tree.prove(range[0], 5, {}));
+            hash.bytes[7] ^= 1;
+        }
+    CHECK_FALSE(tree.prove_range(range, 6, proof));
+    CHECK_FALSE(tree.prove_range(range, 40, proof));
+    CHECK_FALSE(tree.prove_range({}, 5, proof));
+    CHECK_FALSE(tree.prove_range(range, 5, std::span(proof).first(proof.size() - 1)));
+    CHECK(tree.prove_range(range, 5, proof));
+    proof.emplace_back();
+    CHECK_FALSE(PartialTree::from_range(range, 5, leaves.size(), proof));
+}
+
 // Goal: in whatever order leaves come, what is true is proven and keeps its path, and what is
 // false is refused and leaves nothing behind.
 // Method: before each true leaf one with a flipped bit, in the leaf or anywhere in its path.

@@ -194,6 +194,14 @@ wire::Chunk Batch::chunk(std::size_t index) const {
     return chunk;
 }
 
+wire::Bundle Batch::bundle(std::size_t first, std::size_t count) const {
+    wire::Bundle result;
+    for (std::size_t i = first; i < first + count; ++i)
+        result.chunks.emplace_back(chunk(i)).path = {};
+    built.tree.range_proof(first, count, result.proof);
+    return result;
+}
+
 wire::Chunk Batch::short_chunk(std::size_t index) const {
     wire::Chunk result = chunk(index);
     result.has_header = false;

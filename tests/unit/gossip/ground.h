@@ -8,6 +8,7 @@
 #include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/statements/presence.h"
 #include "tests/sim/world/cheap_crypto.h"
+#include "wire/bundle.h"
 #include "wire/plaintext.h"
 
 // What tests of the engine's parts stand on: a core without an engine, publishers that sign, and
@@ -130,6 +131,7 @@ struct Batch {
     // Views into this.
     wire::Chunk chunk(std::size_t index = 0) const;
     wire::Chunk short_chunk(std::size_t index) const;  // without the header
+    wire::Bundle bundle(std::size_t first, std::size_t count) const;
 };
 
 struct BatchFacts {

@@ -14,6 +14,9 @@ using ground::Stage;
 
 const std::string kLarge(600'000, 'x');  // 1,103 chunks, and paths of 11 hashes
 
+// Pieces go one by one to those that read no bundles, and on lossy links.
+constexpr std::uint64_t kWithoutBundles = wire::kExtrasRead & ~wire::bit_of(wire::Extra::fragment);
+
 // What neighbour 2 is sent of a large message when it asks for the end of one row and the next.
 std::vector<wire::Chunk> pieces_to(Stage& stage) {
     const wire::WantedChunks wanted{stage.publish(kLarge, after(0s)).uid, 60, 100};
@@ -30,7 +33,7 @@ std::vector<wire::Chunk> pieces_to(Stage& stage) {
 
 TEST_CASE("who reads short paths is sent each hash about once", "[fetch]") {
     Stage stage;
-    stage.add_link(2).set_extras_read(wire::kExtrasRead);
+    stage.add_link(2).set_extras_read(kWithoutBundles);
     const auto chunks = pieces_to(stage);
     std::size_t hashes = 0;
     for (const wire::Chunk& chunk : chunks) hashes += chunk.path.size();
@@ -41,7 +44,7 @@ TEST_CASE("who reads short paths is sent each hash about once", "[fetch]") {
 
 TEST_CASE("who does not say that it reads short paths is sent whole ones", "[fetch]") {
     Stage stage;
-    stage.add_link(2).set_extras_read(wire::kExtrasRead & ~wire::bit_of(wire::Extra::short_paths));
+    stage.add_link(2).set_extras_read(kWithoutBundles & ~wire::bit_of(wire::Extra::short_paths));
     for (const wire::Chunk& chunk : pieces_to(stage)) CHECK(chunk.path.size() == 11);
 }
 
@@ -83,7 +86,7 @@ TEST_CASE("a lost piece takes those that lean on it along, once", "[fetch]") {
     lan.publish(1, kLarge);
     REQUIRE(lan.run_until([&] { return lan.payloads(2).size() == 1; }));
     CHECK(early() == 0);
-    lose_one_of(40);
+    lose_one_of(20);  // too many for bundles
     lan.publish(1, kLarge);
     REQUIRE(lan.run_until([&] { return lan.payloads(2).size() == 2; }));
     const std::uint64_t once = early();

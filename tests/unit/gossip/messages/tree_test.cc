@@ -13,6 +13,7 @@ const crypto::NodeId kPublisher = node_of(50);
 config::Gossip with_redundancy(std::uint32_t redundancy) {
     config::Gossip config;
     config.flood.redundancy = redundancy;
+    config.flood.adaptive = false;
     return config;
 }
 
@@ -20,6 +21,7 @@ wire::BatchHeader batch_by(const crypto::NodeId& publisher, std::uint16_t chunk_
     wire::BatchHeader header;
     header.publisher = publisher;
     header.chunk_count = chunk_count;
+    header.body_size = 700U * chunk_count;
     return header;
 }
 
@@ -92,6 +94,55 @@ TEST_CASE("as many are kept as the redundancy says", "[tree]") {
     for (unsigned i = 0; i < 2 * Tree::kLateBatches; ++i) scene.batch({2, 3, 4, 5, 6, 7});
     for (unsigned number = 2; number < 8; ++number)
         CHECK((scene.told<wire::Prune>(number) > 0) == (number >= 2 + redundancy));
+}
+
+TEST_CASE("a busy publisher has one parent until it is quiet or that is lossy", "[tree]") {
+    Scene scene(2);
+    scene.core.config.flood.adaptive = true;
+    for (unsigned i = 0; i < 2 * Tree::kLateBatches; ++i) scene.batch({2, 3, 4, 5});
+    REQUIRE(scene.told<wire::Prune>(4) > 0);
+    REQUIRE(scene.told<wire::Prune>(3) == 0);
+    scene.batch({2, 3}, 1s, 64);
+    REQUIRE(scene.told<wire::Prune>(3) == 1);
+    scene.tree.handle_timeout(after(2s).monotonic);
+    REQUIRE(scene.told<wire::Graft>(3) == 0);
+
+    const auto lose_from_parent = [&] {
+        Channel& channel = *scene.link(2).channel(scene.link(2).current().facts().our_session);
+        for (std::uint64_t number = 1; number < 50; ++number)
+            if (number % 10 != 0) channel.note_received(number, true, after(2s).monotonic);
+    };
+    std::size_t grafts = 1;
+    SECTION("quiet") { scene.tree.handle_timeout(after(1s + Tree::kBusyFor).monotonic); }
+    SECTION("lossy") {
+        lose_from_parent();
+        scene.tree.handle_timeout(after(2s).monotonic);
+        scene.batch({2, 3}, 2s, 64);
+        scene.batch({2, 3}, 2s, 64);
+        CHECK(scene.tree.pruned(kPublisher) == (scene.link(4).mask() | scene.link(5).mask()));
+    }
+    SECTION("a congested link gets no second copy") {
+        lose_from_parent();
+        scene.link(2).backlog_until = after(3s).monotonic;
+        scene.tree.handle_timeout(after(2s).monotonic);
+        grafts = 0;
+    }
+    SECTION("the parent is gone") { scene.tree.handle_link_down(scene.link(2).slot()); }
+    SECTION("turned off by a reload") {
+        scene.core.config.flood.adaptive = false;
+        scene.tree.handle_timeout(after(2s).monotonic);
+    }
+    CHECK(scene.told<wire::Graft>(3) == grafts);
+    CHECK(scene.told<wire::Graft>(4) == 0);
+    scene.tree.check_invariants();
+}
+
+TEST_CASE("a fixed redundancy holds for a busy publisher, and for large messages", "[tree]") {
+    Scene scene(2);
+    const bool is_large = GENERATE(false, true);
+    scene.core.config.flood.adaptive = is_large;
+    for (int i = 0; i < 20; ++i) scene.batch({2, 3, 4}, 1s, is_large ? 1000 : 64);
+    CHECK(scene.tree.pruned(kPublisher) == scene.link(4).mask());
 }
 
 TEST_CASE("nothing is pruned with two links, or with redundancy 0", "[tree]") {
