@@ -21,7 +21,8 @@ void write_many(ApiReply& reply, const ApiPublish& publish) {
     json.key("accepted").number(publish.ids.size() - publish.refused);
     json.key("refused").number(publish.refused);
     json.key("messages").begin_array();
-    for (const auto& id : publish.ids) id ? json.text(message_id_text(*id)) : json.null();
+    MessageIdWriter ids;
+    for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
     json.end_array();
 }
 
@@ -431,7 +432,10 @@ bool Conversation::admits(const gossip::Delivery& delivery) {
 }
 
 void Conversation::deliver(const gossip::Delivery& delivery) {
-    if (place_ || !topics_.match(delivery.topic) || !admits(delivery)) return;
+    if (place_) return;
+    // A run is of one signed batch, so of one topic that has been admitted.
+    const bool is_in_run = wants_runs_ && batch_.continues(delivery);
+    if (!is_in_run && (!topics_.match(delivery.topic) || !admits(delivery))) return;
     if (wants_batches_) {
         add_to_batch(delivery);
     } else {

@@ -94,8 +94,16 @@ void ApiHub::wake_followers() {
 }
 
 void ApiHub::await(gossip::PublishTicket ticket, Conversation& conversation,
-                   std::shared_ptr<ApiPublish> publish, std::size_t index) {
-    waiting_.insert_or_assign(ticket, Waiting{&conversation, std::move(publish), index});
+                   const std::shared_ptr<ApiPublish>& publish, std::size_t index) {
+    if (!waiting_.empty()) {
+        auto& [first, last] = *waiting_.rbegin();
+        if (last.publish == publish && first + last.count == ticket &&
+            last.first_index + last.count == index) {
+            ++last.count;
+            return;
+        }
+    }
+    waiting_.insert_or_assign(ticket, Waiting{&conversation, publish, index});
 }
 
 void ApiHub::await_ping(gossip::PublishTicket ticket, Conversation& conversation,
@@ -222,11 +230,13 @@ const ApiMessage& ApiHub::written(const gossip::Delivery& delivery) {
 }
 
 void ApiHub::handle_accepted(const gossip::Event& event) {
-    const auto found = waiting_.find(event.ticket);
-    if (found == waiting_.end()) return;  // whoever published it has gone
-    const Waiting waiting = std::move(found->second);
-    waiting_.erase(found);
-    waiting.conversation->accept(*waiting.publish, waiting.index, event.id);
+    auto found = waiting_.upper_bound(event.ticket);
+    if (found == waiting_.begin()) return;
+    auto& [first, waiting] = *--found;
+    if (event.ticket - first >= waiting.count) return;  // whoever published it has gone
+    const std::size_t index = waiting.first_index + static_cast<std::size_t>(event.ticket - first);
+    waiting.conversation->accept(*waiting.publish, index, event.id);
+    if (++waiting.accepted == waiting.count) waiting_.erase(found);
 }
 
 void ApiHub::handle_pinged(const gossip::Event& event) {

@@ -65,7 +65,7 @@ public:
     std::uint8_t free_program() const;
     const std::vector<Conversation*>& conversations() const { return conversations_; }
     void await(gossip::PublishTicket ticket, Conversation& conversation,
-               std::shared_ptr<ApiPublish> publish, std::size_t index);
+               const std::shared_ptr<ApiPublish>& publish, std::size_t index);
     void await_ping(gossip::PublishTicket ticket, Conversation& conversation,
                     const std::string& id);
     // The delivery under way as it is written, once for all who want it; until the next one.
@@ -123,10 +123,13 @@ public:
     Now now() const { return environment_.now(); }
 
 private:
+    // Consecutive tickets of consecutive messages of one request.
     struct Waiting {
         Conversation* conversation;
         std::shared_ptr<ApiPublish> publish;
-        std::size_t index;
+        std::size_t first_index;
+        std::size_t count = 1;
+        std::size_t accepted = 0;
     };
 
     struct Names {
@@ -148,7 +151,7 @@ private:
     LocalAccess access_;
     Components components_;
     std::vector<Conversation*> conversations_;
-    std::unordered_map<gossip::PublishTicket, Waiting> waiting_;
+    std::map<gossip::PublishTicket, Waiting> waiting_;  // by the first ticket
     // A request that is answered later.
     struct Asked {
         Conversation* conversation;

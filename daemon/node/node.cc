@@ -78,7 +78,8 @@ std::optional<Refusal> Node::publish(std::string_view topic, ByteView payload,
     if (!p.engine || !p.network) return refusals::kNoNetwork;
     const bool is_kept = gossip::is_kept(options.lifetime);
     if (is_kept) p.write_kept();  // what is not of this message
-    const auto accepted = p.engine->publish(topic, payload, options, Loop::both());
+    if (!p.published_at) p.published_at = Loop::both();
+    const auto accepted = p.engine->publish(topic, payload, options, *p.published_at);
     if (accepted && is_kept && !p.kept_file->try_append(p.engine->take_kept_records())) {
         p.engine->take_back_kept();
         return refusals::kCannotWriteState;

@@ -41,6 +41,11 @@ crypto::ShortHashKey short_hash_key(crypto::Random& random) {
 // all it can (16 daemons on 2 cores).
 constexpr int kRoundsMax = 2;
 
+// A signature that came with so many datagrams is checked before the next: the rest of its batch
+// then need not be parked, and no worker has to be woken for a flood. It adds at most a third to
+// the time that those datagrams take.
+constexpr std::size_t kDatagramsPerCheck = 8;
+
 // The goodbye is a few datagrams, which must be acknowledged; who does not answer in this time
 // will find out by silence. Node::stop() promises a second in all.
 constexpr Duration kLeaveTime = 700ms;
@@ -105,7 +110,10 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
 // ---- one turn: inputs into the engine, its outputs into the world -------------------------------
 
 void Node::Parts::handle_datagram(const Endpoint& from, ByteView datagram) {
-    if (engine) act(engine->handle_datagram(from, datagram, Loop::both()));
+    if (!engine) return;
+    act(engine->handle_datagram(from, datagram, Loop::both()));
+    if (++datagrams % kDatagramsPerCheck == 0 && jobs.size() == 1)
+        handle_verdicts(pool->submit(jobs));
 }
 
 void Node::Parts::handle_verdicts(std::span<const Verdict> verdicts) {
@@ -141,6 +149,8 @@ void Node::Parts::act(const gossip::Outputs& outputs) {
 }
 
 void Node::Parts::end_turn() {
+    published_at.reset();
+    datagrams = 0;
     if (!std::exchange(is_dirty, false)) return;
     if (engine) run_engine();
     sockets.flush();

@@ -127,6 +127,8 @@ struct Node::Parts {
     Bytes saved_roll;
     Instant roll_saved{};
     std::vector<gossip::VerifyJob> jobs;  // collected in this turn
+    std::size_t datagrams = 0;            // received in this turn
+    std::optional<Now> published_at;      // one look at the clock does for the messages of a turn
 
     enum class Leaving { no, network, for_good };
     Leaving leaving = Leaving::no;

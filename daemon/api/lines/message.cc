@@ -40,6 +40,17 @@ std::string message_id_text(const gossip::MessageId& id) {
     return text;
 }
 
+std::string_view MessageIdWriter::quoted(const gossip::MessageId& id) {
+    constexpr std::size_t kIndexAt = 2 * crypto::Uid::kSize + 2;
+    if (text_.empty() || id.uid != uid_) {
+        uid_ = id.uid;
+        text_ = '"' + message_id_text(id);
+    }
+    text_.resize(kIndexAt);
+    append_number(text_, std::uint64_t{id.index});
+    return text_ += '"';
+}
+
 std::optional<gossip::MessageId> message_id_from(std::string_view text) {
     const auto slash = text.find('/');
     if (slash == std::string_view::npos) return std::nullopt;

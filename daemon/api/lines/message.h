@@ -13,6 +13,17 @@ namespace hearsay::host {
 std::string message_id_text(const gossip::MessageId& id);
 std::optional<gossip::MessageId> message_id_from(std::string_view text);
 
+// For lists of ids, of which most have the UID of the one before.
+class MessageIdWriter {
+public:
+    // As a JSON string; valid until the next call.
+    std::string_view quoted(const gossip::MessageId& id);
+
+private:
+    crypto::Uid uid_;
+    std::string text_;
+};
+
 // What a message is on the wire of the API, written once for all who get it.
 struct ApiMessage {
     std::string line;                // {"event":"message",...,"size":N}\n

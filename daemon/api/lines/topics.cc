@@ -5,11 +5,14 @@
 namespace hearsay::host {
 
 void RecentTopics::note(std::string_view topic, std::size_t bytes, Instant now) {
-    const auto found = topics_.find(topic);
-    if (found != topics_.end()) {
-        ++found->second.messages;
-        found->second.bytes += bytes;
-        found->second.last_seen = now;
+    if (last_ == nullptr || last_->first != topic) {
+        const auto found = topics_.find(topic);
+        last_ = found == topics_.end() ? nullptr : &*found;
+    }
+    if (last_ != nullptr) {
+        ++last_->second.messages;
+        last_->second.bytes += bytes;
+        last_->second.last_seen = now;
         return;
     }
     if (topics_.size() >= kCountMax) {

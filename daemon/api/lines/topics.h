@@ -42,6 +42,7 @@ private:
         Instant last_seen;
     };
     std::unordered_map<std::string, Seen, TextHash, std::equal_to<>> topics_;
+    std::pair<const std::string, Seen>* last_ = nullptr;  // most have the topic of the one before
 };
 
 }  // namespace hearsay::host
