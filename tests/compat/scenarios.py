@@ -11,6 +11,7 @@ from closed_network import kept_state, places_and_journal, roles_and_rules, secr
 from conversation import broken_answers
 from exit_codes import exit_codes
 from file_store import file_store
+from floods import floods_in_both_codecs
 from kept_messages import kept_messages
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import leaf_host
@@ -131,4 +132,4 @@ def programs(old: Build, new: Build) -> str:
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed,
-             selection, file_store]
+             selection, file_store, floods_in_both_codecs]

@@ -42,6 +42,16 @@ TEST_CASE("many messages of one publish are answered together, in their order") 
     CHECK(reply["messages"][2] == "00000000000000000000000000000003/0");
 }
 
+TEST_CASE("ids in a list are whole, whether they share a batch or not") {
+    MessageIdWriter ids;
+    gossip::MessageId id;
+    for (const std::uint32_t index : {9U, 10U, 0U, 12'345U, 1U}) {
+        id.uid.bytes[0] = index < 11 ? 1 : 2;
+        id.index = index;
+        CHECK(ids.quoted(id) == '"' + message_id_text(id) + '"');
+    }
+}
+
 TEST_CASE("the lifetime of a publish reaches the engine") {
     Fixture f;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0,\"lifetime\":2.5}\n");
