@@ -354,17 +354,15 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
             core.count(Counter::refused_malformed_frames);
             continue;
         }
-        if (step == wire::PlaintextReader::Step::extra && reader.extra() == wire::Extra::fragment) {
+        if (step == wire::PlaintextReader::Step::frame) {
+            elicits_ack |= std::holds_alternative<wire::Chunk>(frame);
+            handle_frame(link, channel, frame, now);
+        } else if (reader.extra() == wire::Extra::fragment) {
             elicits_ack = true;
             is_acknowledged &= handle_fragment(link, *codec, reader.extra_bytes(), now);
-            continue;
-        }
-        if (step == wire::PlaintextReader::Step::extra) {
+        } else {
             handle_extra(link, reader.extra(), reader.extra_bytes(), now);
-            continue;
         }
-        elicits_ack |= std::holds_alternative<wire::Chunk>(frame);
-        handle_frame(link, channel, frame, now);
         // A Close, or what made us close, ends the link and all that is left of the datagram.
         if (links.find(peer) != &link) return;
     }

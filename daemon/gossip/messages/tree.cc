@@ -12,7 +12,7 @@ std::size_t count(LinkMask links) { return static_cast<std::size_t>(std::popcoun
 Tree::Branch& Tree::branch_of(const crypto::NodeId& publisher) {
     if (branches_.size() >= kPublishersMax && !branches_.contains(publisher)) {
         branches_.clear();
-        with_spares_.clear();
+        thinned_.clear();
     }
     return branches_[publisher];
 }
@@ -64,7 +64,9 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
     std::uint8_t& late = branch.late[from.slot()];
     earlier &= ~from.mask();
     if (earlier == 0) note_volume(branch, header, now);
-    if (count(earlier) < parents_wanted(branch, now)) {
+    const std::size_t wanted = parents_wanted(branch, now);
+    if (wanted < redundancy()) thinned_.insert(publisher);
+    if (count(earlier) < wanted) {
         late = 0;
         if ((branch.pruned & from.mask()) != 0)
             return earlier == 0 ? note_repaired(from, branch, publisher, now) : void();
@@ -77,9 +79,7 @@ void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earl
     // Queues of different lengths can make each of two parents late in turn: one has to stay.
     if (late < kLateBatches || branch.parents == from.mask()) return;
     prune(from, branch, publisher);
-    if (count(earlier) >= redundancy()) return;
-    branch.spares |= branch.pruned & from.mask();
-    with_spares_.insert(publisher);
+    if (count(earlier) < redundancy()) branch.spares |= branch.pruned & from.mask();
 }
 
 void Tree::prune(Link& link, Branch& branch, const crypto::NodeId& publisher) {
@@ -158,11 +158,13 @@ void Tree::handle_link_down(std::size_t slot) {
 }
 
 void Tree::handle_timeout(Instant now) {
-    std::erase_if(with_spares_, [&](const crypto::NodeId& publisher) {
+    std::erase_if(thinned_, [&](const crypto::NodeId& publisher) {
         Branch& branch = branches_.at(publisher);
-        if (parents_wanted(branch, now) == 1) return branch.spares == 0;
+        if (parents_wanted(branch, now) < redundancy()) return false;
+        const bool has_enough = count(branch.parents | branch.spares) >= redundancy();
+        const LinkMask wanted = has_enough ? branch.spares : branch.pruned;
         links_.for_each([&](Link& link) {
-            if ((branch.spares & link.mask()) != 0) graft(link, branch, publisher);
+            if ((wanted & link.mask()) != 0) graft(link, branch, publisher);
         });
         return true;
     });

@@ -28,6 +28,7 @@ namespace hearsay::gossip {
 //   6. With `flood.adaptive`, a busy publisher has one parent while its parents' links lose
 //      nothing: each link repairs its own losses, and a second copy doubles the cost of a flood.
 //      The other parents become spares, and are grafted when it is quiet or a parent is lossy.
+//      If too few of them are left, all links are.
 //
 // Prune and Graft are not acknowledged. A lost Prune is repeated after as many late batches, a
 // lost Graft after as many repairs, and whatever both sides think, repair delivers.
@@ -101,7 +102,7 @@ private:
     Core& core_;
     Links& links_;
     std::map<crypto::NodeId, Branch> branches_;
-    std::set<crypto::NodeId> with_spares_;
+    std::set<crypto::NodeId> thinned_;  // publishers for which one parent has been enough
 };
 
 }  // namespace hearsay::gossip

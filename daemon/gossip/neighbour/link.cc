@@ -542,6 +542,7 @@ bool Link::fill_bundle(OutgoingBundle& bundle, SendQueue::Lane& lane, StoredBatc
         lane.pop_front();
     }
     bundle.chunks.clear();
+    is_ending_bundle_ = true;
     return true;
 }
 
@@ -599,6 +600,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         fill_control(writer, now);
         sending_.clear();
         sending_bytes_ = sending_own_ = 0;
+        is_ending_bundle_ = false;
         if (may_send_chunks(now.monotonic)) {
             // Only chunks are acknowledged: whatever is larger holds some, or its loss went unseen.
             writer.widen(MutableBytes(plain).first(path_.size() - wire::kSealedOverhead));
@@ -610,7 +612,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         if (sending_bytes_ == 0) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
         core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_bytes_;
-        channel.recovery().note_sent({number, now.monotonic, size, sending_});
+        channel.recovery().note_sent({number, now.monotonic, size, sending_, is_ending_bundle_});
         pacer_.note_sent(weight_of(size), channel.recovery().window(), round_trip_, now.monotonic);
     }
     return false;

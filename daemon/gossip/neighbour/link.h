@@ -257,6 +257,7 @@ private:
     std::vector<ChunkRef> sending_;  // likewise: the chunks of one datagram
     std::size_t sending_bytes_ = 0;  // of its chunks and fragments
     std::size_t sending_own_ = 0;    // of those, what this node has published
+    bool is_ending_bundle_ = false;
 };
 
 }  // namespace hearsay::gossip

@@ -86,7 +86,7 @@ void LossRecovery::note_sent(const SentPacket& packet) {
     if (sent_.empty() && probe_count_ == 0) progress_at_ = packet.sent_at;
     sent_.push_back({packet.number, packet.sent_at, chunks_begin_ + chunks_.size(),
                      static_cast<std::uint16_t>(packet.chunks.size()),
-                     static_cast<std::uint16_t>(packet.size)});
+                     static_cast<std::uint16_t>(packet.size), packet.ends_bundle});
     chunks_.insert(chunks_.end(), packet.chunks.begin(), packet.chunks.end());
     weight_ += weight_of(packet.size);
     losses_.note_packet();
@@ -181,9 +181,11 @@ void LossRecovery::find_lost(const RoundTrip& round_trip, Instant now,
 void LossRecovery::give_up(const Sent& packet, std::vector<ChunkRef>& lost) {
     ++lost_count_;
     weight_ -= weight_of(packet.size);
+    copy_chunks(packet, lost);
+    // The short end of a bundle may well have arrived, and must not hide that large ones do not.
+    if (packet.ends_bundle && packet.size <= wire::kDatagramSizeDefault) return;
     std::size_t& smallest = fates_.smallest_lost;
     smallest = smallest == 0 ? packet.size : std::min<std::size_t>(smallest, packet.size);
-    copy_chunks(packet, lost);
 }
 
 void LossRecovery::copy_chunks(const Sent& packet, std::vector<ChunkRef>& chunks) const {

@@ -134,6 +134,7 @@ public:
         Instant sent_at;
         std::size_t size = 0;              // of the datagram
         std::span<const ChunkRef> chunks;  // copied
+        bool ends_bundle = false;          // not acknowledged if an earlier packet was lost
     };
     // What the last handle_ack() or handle_timeout() found, by the size of the datagrams; 0: none.
     struct Fates {
@@ -182,6 +183,7 @@ private:
         std::uint64_t first_chunk = 0;
         std::uint16_t chunk_count = 0;
         std::uint16_t size = 0;
+        bool ends_bundle = false;
     };
     static_assert(wire::kDatagramSizeMax <= UINT16_MAX);
 

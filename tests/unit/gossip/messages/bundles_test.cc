@@ -18,7 +18,7 @@ using ground::Stage;
 struct BundlePair : Lan {
     BundlePair() {
         loses = [this](unsigned from, unsigned, ByteView datagram) {
-            if (datagram.size() > 1472) return true;
+            if (datagram.size() > path_size) return true;
             if (from != 1) return false;
             bytes += datagram.size() + 42;  // Ethernet, IPv4, UDP
             return datagram.size() > 1000 && is_lost && is_lost(++full_datagrams);
@@ -40,6 +40,7 @@ struct BundlePair : Lan {
     bool has_all_once() const { return std::ranges::is_permutation(payloads(2), lines); }
 
     std::vector<std::string> lines;
+    std::size_t path_size = 1472;
     std::size_t bytes = 0;
     std::size_t full_datagrams = 0;
     std::function<bool(std::size_t)> is_lost;
@@ -94,6 +95,14 @@ TEST_CASE("a lossy link goes back to single chunks, and a clean one to bundles",
     pair.bytes = 0;
     pair.send_lines(500);
     CHECK(pair.bytes < 500 * 200 * 130 / 100);
+    CHECK(pair.has_all_once());
+}
+
+TEST_CASE("a path that shrinks is noticed although the ends of bundles pass", "[bundles]") {
+    BundlePair pair;
+    pair.path_size = 1392;  // WireGuard
+    for (int i = 0; i < 4; ++i) pair.send_lines(7);
+    CHECK(pair.counted(1, Counter::paths_narrowed) == 1);
     CHECK(pair.has_all_once());
 }
 

@@ -137,6 +137,19 @@ TEST_CASE("a busy publisher has one parent until it is quiet or that is lossy", 
     scene.tree.check_invariants();
 }
 
+TEST_CASE("a publisher whose spare has gone has two parents again when it is quiet", "[tree]") {
+    Scene scene(2);
+    scene.core.config.flood.adaptive = true;
+    for (int i = 0; i < 2; ++i) scene.batch({2, 3, 4, 5}, 1s, 64);
+    scene.batch({2, 3}, 1s, 64);
+    scene.tree.handle_link_down(scene.link(GENERATE(2U, 3U)).slot());
+    scene.tree.handle_timeout(after(2s).monotonic);
+    CHECK(scene.told<wire::Graft>(4) == 0);
+    scene.tree.handle_timeout(after(1s + Tree::kBusyFor).monotonic);
+    CHECK(scene.told<wire::Graft>(4) == 1);
+    CHECK(scene.tree.pruned(kPublisher) == 0);
+}
+
 TEST_CASE("a fixed redundancy holds for a busy publisher, and for large messages", "[tree]") {
     Scene scene(2);
     const bool is_large = GENERATE(false, true);
