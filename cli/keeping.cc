@@ -195,7 +195,7 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
                      printed(claim["keeper"]).c_str());
     if (options.is_recovery)
         advise(
-            "The line is right, and this host keeps the network. To put out a host that was "
+            "The line is right, and this host keeps the network. To revoke a host that was "
             "lost: " +
             config::hint::sudo() + "hearsay network ban HOST\n");
     if (options.step == "create" && !reply["proven"].get<bool>())

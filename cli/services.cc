@@ -22,7 +22,7 @@ namespace hearsay::client {
 namespace {
 
 constexpr const char* kNoLock =
-    "This is no lock: when the network is split each side has its own. Never use it for payments "
+    "This is not a lock: in a partition each side runs the command. Never use it for payments "
     "or shared disks.";
 
 struct ListingOptions {

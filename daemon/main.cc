@@ -33,8 +33,8 @@ constexpr const char* kUsage =
     "The gossip daemon. See hearsayd(8); to talk to it: hearsay(1).\n"
     "  --user         for this user alone, without root: ~/.config/hearsay/hearsay.toml,\n"
     "                 ~/.local/state/hearsay, and a socket that `hearsay` finds by itself\n"
-    "  --config FILE  read this instead of /etc/hearsay/hearsay.toml; FILE's folder may have a\n"
-    "                 conf.d with more\n"
+    "  --config FILE  read this instead of /etc/hearsay/hearsay.toml; FILE's directory may\n"
+    "                 have a conf.d with more\n"
     "  --check        check the configuration and exit: 0, or 78 with every problem\n"
     "  --version, --help\n";
 

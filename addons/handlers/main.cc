@@ -13,7 +13,7 @@ namespace hearsay::handlers {
 namespace {
 
 constexpr const char* kUsage =
-    "Usage: hearsay-handlers [--user] [--handlers FOLDER] [--state FOLDER] [--run FOLDER]\n"
+    "Usage: hearsay-handlers [--user] [--handlers DIR] [--state DIR] [--run DIR]\n"
     "                        [--socket PATH]\n"
     "Runs the commands of /etc/hearsay/handlers.d for messages. See hearsay-handlers(8).\n";
 

@@ -120,13 +120,13 @@ private:
                    config::hint::sudo() + "hearsay network leave && " + config::hint::sudo() +
                        "hearsay network join   # on the other"});
         if (is_fresh(seen.wrong_secret, kMemberShown))
-            error(
-                "wrong_secret",
-                config::to_text(seen.wrong_secret->at) +
-                    " speaks for this network, but under another secret: it was rotated there "
-                    "or here only",
-                {config::hint::sudo() + "hearsay network token   # on a host with the new secret",
-                 config::hint::sudo() + "hearsay network join    # on the other, with that token"});
+            error("wrong_secret",
+                  config::to_text(seen.wrong_secret->at) +
+                      " speaks for this network, but under another secret: it was rotated there "
+                      "or here only",
+                  {config::hint::sudo() + "hearsay network token   # on a host with the new secret",
+                   config::hint::sudo() + "hearsay network join    # on the other, with that "
+                                          "token, unless it is banned"});
         if (is_fresh(seen.no_common_codec, kMemberShown))
             error(
                 "no_common_codec",

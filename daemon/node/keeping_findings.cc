@@ -45,7 +45,7 @@ void judge_this_host(const KeepingSnapshot& keeping, const crypto::NodeId& self,
     if (keeping.own == gossip::Standing::out)
         findings.push_back({"banned",
                             Severity::error,
-                            "this host was put out of the network" +
+                            "this host was banned from the network" +
                                 day_of_decision(keeping, self) + ", and nobody talks to it",
                             {config::hint::sudo() + "hearsay network unban HOST   # " + where}});
     if (keeping.own == gossip::Standing::waiting)

@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is cut off or loses messages ({{ $labels.code }})"
-          description: "There: sudo hearsay doctor says why and what mends it"
+          description: "On that host, sudo hearsay doctor gives the cause and the fix"
 
       - alert: HearsayComponentDown
         expr: hearsay_component_up == 0
@@ -45,7 +45,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Hosts of network {{ $labels.network }} do not agree who is alive: it is split"
+          summary: "Hosts of network {{ $labels.network }} do not agree who is alive: it is partitioned"
           description: "On a host that sees few members: sudo hearsay doctor"
 
       - alert: HearsayMemberFailed
@@ -54,7 +54,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} hosts of network {{ $labels.network }} went away without a goodbye"
+          summary: "{{ $value }} hosts of network {{ $labels.network }} have failed"
           description: "hearsay members names them. They are listed for a day"
 
       - alert: HearsayDatagramsDropped

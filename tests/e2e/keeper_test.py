@@ -37,7 +37,7 @@ class Keeper(Case):
         eventually(lambda: self.standing(b, "gamma") == "out", "beta to know")
         self.assertNotIn("gamma", b.members())
         eventually(lambda: c.call("status")["links"] == 0, "gamma to be alone")
-        self.assertRegex(c.command("status").stdout, r"put out of the\s+network on\s+20")
+        self.assertRegex(c.command("status").stdout, r"banned from the\s+network on\s+20")
         with self.assertRaises(Refused) as refused:
             c.call("publish", b"x", topic="t")
         self.assertEqual(refused.exception.code, "not_in")

@@ -57,8 +57,8 @@ try() {
         "old processor") "${in_root[@]}" "$here/units.sh" "$built" "$arch" vectors qemu-x86_64-static -cpu qemu64 ;;
         "no sandbox") "${check[@]}" sandbox ;;
         "dashboard by its schema") "$here/grafana.sh" ;;
-        "the folder") "$here/folder.sh" "$folder"/hearsay-*-"$arch.tar.gz" bare ;;
-        "the folder on an old system") "$here/folder.sh" "$folder"/hearsay-*-"$arch.tar.gz" old ;;
+        "portable archive") "$here/folder.sh" "$folder"/hearsay-*-"$arch.tar.gz" bare ;;
+        "portable archive on an old system") "$here/folder.sh" "$folder"/hearsay-*-"$arch.tar.gz" old ;;
         "FetchContent and pip") on_its_processor "${in_root[@]}" "$here/libraries.sh" "$built" "$arch" ;;
         "one network") "$here/world.sh" python3 "$here/mixed.py" "$release" ;;
         *) echo "docs/PLATFORMS.md names a trial that $0 does not know"; return 1 ;;

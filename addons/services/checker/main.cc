@@ -17,7 +17,7 @@ namespace {
 constexpr unsigned kTurnSecondsMax = 60;
 
 constexpr const char* kUsage =
-    "Usage: hearsay-services [--user] [--services FOLDER] [--state FOLDER] [--names FILE]\n"
+    "Usage: hearsay-services [--user] [--services DIR] [--state DIR] [--names FILE]\n"
     "                        [--socket PATH]\n"
     "Checks and offers what /etc/hearsay/services.d names, and keeps the names of all services of\n"
     "the network for this host. See hearsay-services(8).\n";

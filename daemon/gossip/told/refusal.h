@@ -192,8 +192,8 @@ inline constexpr Refusal kNoOffer{"no_offer",
                                   "no new secret is on its way, or who belongs has changed since: "
                                   "run `{sudo}hearsay network rotate` again"};
 inline constexpr Refusal kStillThere{"still_there",
-                                     "only a host that has left or failed can be forgotten: put "
-                                     "one that lives out with `{sudo}hearsay network ban`"};
+                                     "only a host that has left or failed can be forgotten: "
+                                     "revoke a live one with `{sudo}hearsay network ban`"};
 
 }  // namespace refusals
 }  // namespace hearsay::gossip
