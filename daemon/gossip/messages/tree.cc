@@ -150,22 +150,23 @@ void Tree::handle_link_down(std::size_t slot) {
         branch.spares &= ~gone;
         if ((branch.parents & gone) == 0) continue;
         branch.parents &= ~gone;
-        if (count(branch.parents) >= redundancy() || branch.pruned == 0) continue;
-        // Any of them has the messages, or it would not have been pruned.
-        if (Link* const link = oldest_of(branch.spares != 0 ? branch.spares : branch.pruned))
-            graft(*link, branch, publisher);
+        if (count(branch.parents) < redundancy()) graft_one(branch, publisher);
     }
+}
+
+// Any of them has the messages, or it would not have been pruned.
+bool Tree::graft_one(Branch& branch, const crypto::NodeId& publisher) {
+    Link* const link = oldest_of(branch.spares != 0 ? branch.spares : branch.pruned);
+    if (link != nullptr) graft(*link, branch, publisher);
+    return link != nullptr;
 }
 
 void Tree::handle_timeout(Instant now) {
     std::erase_if(thinned_, [&](const crypto::NodeId& publisher) {
         Branch& branch = branches_.at(publisher);
         if (parents_wanted(branch, now) < redundancy()) return false;
-        const bool has_enough = count(branch.parents | branch.spares) >= redundancy();
-        const LinkMask wanted = has_enough ? branch.spares : branch.pruned;
-        links_.for_each([&](Link& link) {
-            if ((wanted & link.mask()) != 0) graft(link, branch, publisher);
-        });
+        while (count(branch.parents) < redundancy() && graft_one(branch, publisher)) continue;
+        branch.spares = 0;
         return true;
     });
 }

@@ -28,7 +28,7 @@ namespace hearsay::gossip {
 //   6. With `flood.adaptive`, a busy publisher has one parent while its parents' links lose
 //      nothing: each link repairs its own losses, and a second copy doubles the cost of a flood.
 //      The other parents become spares, and are grafted when it is quiet or a parent is lossy.
-//      If too few of them are left, all links are.
+//      No more are grafted than are missing: the link may be congested.
 //
 // Prune and Graft are not acknowledged. A lost Prune is repeated after as many late batches, a
 // lost Graft after as many repairs, and whatever both sides think, repair delivers.
@@ -95,6 +95,8 @@ private:
     Branch& branch_of(const crypto::NodeId& publisher);
     void prune(Link& link, Branch& branch, const crypto::NodeId& publisher);
     void graft(Link& link, Branch& branch, const crypto::NodeId& publisher);
+    // False: no link is pruned.
+    bool graft_one(Branch& branch, const crypto::NodeId& publisher);
     void note_repaired(Link& from, Branch& branch, const crypto::NodeId& publisher, Instant now);
     Link* oldest_of(LinkMask mask) const;
     static void make_eager(Branch& branch, std::size_t slot);

@@ -147,7 +147,7 @@ TEST_CASE("a publisher whose spare has gone has two parents again when it is qui
     CHECK(scene.told<wire::Graft>(4) == 0);
     scene.tree.handle_timeout(after(1s + Tree::kBusyFor).monotonic);
     CHECK(scene.told<wire::Graft>(4) == 1);
-    CHECK(scene.tree.pruned(kPublisher) == 0);
+    CHECK(scene.tree.pruned(kPublisher) == scene.link(5).mask());
 }
 
 TEST_CASE("a fixed redundancy holds for a busy publisher, and for large messages", "[tree]") {
