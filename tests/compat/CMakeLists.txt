@@ -9,3 +9,4 @@ CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER};HEARSAY_SANITIZE=${HEARSAY_SANI
 endforeach()
 set_tests_properties(compat_vectors_test PROPERTIES LABELS unit)
 set_property(TEST compat_command_test APPEND PROPERTY LABELS later)  # ./dev test --asan
+set_tests_properties(compat_command_test PROPERTIES TIMEOUT 600)  # 50 s of a core under the sanitizers

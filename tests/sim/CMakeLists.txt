@@ -39,12 +39,12 @@ set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]
 sim_part(sim_tests sim ${OTHERS}
   HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
-sim_part(sim_liars "sim;later" "[liars]~[long]" HEARSAY_SIM_MESSAGES=100)  # ./dev test --asan
+sim_part(sim_liars "sim;later" "[liars]~[long]" HEARSAY_SIM_MESSAGES=100)  # .ci/run
 sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=1)
-sim_part(sim_chaos "sim;later" "[chaos][even]")  # ./dev test --asan
+sim_part(sim_chaos "sim;later" "[chaos][even]")  # .ci/run
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
 sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
-sim_part(sim_slow_links "sim;later" "[slow_links]")  # ./dev test --asan
+sim_part(sim_slow_links "sim;later" "[slow_links]")  # .ci/run
 
 # The same code with more seeds, hosts and hours: for what is rare.
 sim_part(sim_long "sim;long" "[long]")
