@@ -15,7 +15,7 @@ class Command(Promises):
             for line in (release / "command.txt").read_text().splitlines():
                 promised, name, *words = line.split(" ")
                 done = run(PROGRAMS[name], words, 0.3 if int(promised) == WAITS else 20)
-                # `hearsay check` says "critical" with the 2 of a command line not understood.
+                # Some verbs have another use for the 2 of a line not understood: ALSO_END_WITH_2.
                 if done.returncode != int(promised) or promised == "2" and "See: " in done.stderr:
                     broken.append(f"`{name} {' '.join(words)}` ended with {promised} without a "
                                   f"daemon, now with {done.returncode}: {done.stderr.strip()}")

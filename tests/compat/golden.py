@@ -18,12 +18,27 @@ class Promises(Case):
         self.assertTrue(RELEASES, "no golden files: see make_released.py")
         return RELEASES
 
+    def recorded(self, name):
+        """That file or folder of each release that has it."""
+        paths = [release / name for release in self.releases() if (release / name).exists()]
+        self.assertTrue(paths, f"no release has {name}")
+        return paths
+
     def keep(self, release, broken):
         """Fails when there is any sentence about what is broken."""
         broken = list(dict.fromkeys(broken))
         if broken:
             self.fail(f"release {release.name} promised what this tree breaks "
                       "(docs/COMPATIBILITY.md):\n  " + "\n  ".join(broken))
+
+
+def as_recorded(value, recorded):
+    """`value` without the keys that it has gained since the recording."""
+    if isinstance(value, dict) and isinstance(recorded, dict):
+        return {key: as_recorded(value[key], recorded[key]) for key in recorded if key in value}
+    if isinstance(value, list) and isinstance(recorded, list) and len(value) == len(recorded):
+        return [as_recorded(*pair) for pair in zip(value, recorded)]
+    return value
 
 
 def output_of(*words, **options):

@@ -4,9 +4,9 @@
     tests/compat/make_released.py COMMIT
 
 builds that commit from the git history (release.py), lets its own programs do everything that this
-folder records, and writes released/COMMIT. Run it once for a release, from the tree of that release,
-and commit the result. Golden files are added, never edited or made anew: an edited one would promise
-less than users were given.
+folder records, and writes released/COMMIT. Run it once for a release, as root, from the tree of that
+release, and commit the result. Golden files are added, never edited or made anew: an edited one would
+promise less than users were given.
 """
 import json
 import os
@@ -59,9 +59,11 @@ def main() -> None:
     build = release(commit)
     # What talks to daemons looks these up when it is imported.
     os.environ.update(HEARSAYD=str(build.daemon), HEARSAY=str(build.command))
+    from record_bundles import record_bundles
     from record_command import record_command
     from record_config import record_config
     from record_library import record_library
+    from record_restart import record_restart
     from record_state import record_state, record_tokens
     from record_stores import record_stores
     from vectors import digests_of
@@ -70,6 +72,8 @@ def main() -> None:
     folder.mkdir()
     record_state(folder / "state")
     record_stores(build, folder / "stores")
+    record_restart(build, folder / "restart")
+    record_bundles(build, folder / "bundles.json")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")
     record_command(build, folder / "command.txt")

@@ -11,8 +11,11 @@ from release import Build
 SAMPLES = {"DURATION": "1s", "N": "1", "ID|DURATION": "1min", "COMMAND": "true", "PATH": "/nothing",
            "FILE": "/nothing/hearsay.toml", "KEY=VALUE": "role=web", "TAG": "role=web"}
 WAITS = 124  # stands for the exit code of a line that waits for a daemon, as in timeout(1)
-# What would wait for long by itself.
-ALWAYS = {"wait": {"--members": "1", "--timeout": "100ms"}}
+# Options on every line of a verb that would wait for long, or change this machine without a daemon.
+ALWAYS = {"wait": [["--members", "1"], ["--timeout", "100ms"]],
+          **dict.fromkeys(("setup", "prepare-image", "harden"), [["--dry-run"]])}
+# These also end with 2 for a line that they understand: "critical", or a socket that is not their configuration's.
+ALSO_END_WITH_2 = ("check", "setup", "prepare-image")
 OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["--socket", "/nothing", "--color", "never", "status"],
                ["status", "--socket=/nothing", "--color=always"],
@@ -20,7 +23,14 @@ OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["subscribe", "something", "--since", "1min"], ["run", "--later", "7d", "true"],
                ["answer", "something", "--exec-jobs", "1", "--exec", "true"],
                ["files", "--remove", "something", "--everywhere"],
-               ["network", "token", "--new", "--role", "web", "--expires", "1h", "--passing"]]
+               ["network", "token", "--new", "--role", "web", "--expires", "1h", "--passing"],
+               *([verb, *options, "--", *places]
+                 for verb, *places in (["publish", "t", "x"], ["ask", "t"], ["run", "true"], ["share", "/nothing"])
+                 for options in (["--sealed", "--to", "@ops"], ["--to-file", "/dev/null", "--to", "web1"])),
+               ["run", "--at-once", "25%", "--pause", "1s", "--max-failures", "1", "--wait-reboot",
+                "--wait-timeout", "1s", "true"],
+               ["members", "--to-file", "/dev/null", "--to", "web1"],
+               ["setup", "--dry-run", "--allow-run", "@ops", "--run-as", "nobody"]]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]
 
@@ -39,7 +49,7 @@ class Verb:
                               capture_output=True).stdout
         sections = dict(re.findall(r"^(\w[\w -]*):\n((?:  .*\n)+)", text, re.M))
         self.verbs = [verb for title, lines in sections.items() if title not in ("Options", "Positionals")
-                      for verb in re.findall(r"^  (\w+)", lines, re.M)]
+                      for verb in re.findall(r"^  (\w[\w-]*)", lines, re.M)]
         self.is_half = re.search(r"^Usage: .* SUBCOMMAND$", text, re.M) is not None
         self.demanded, self.places = [], []
         for name, rest in re.findall(r"^  (\S+)(.*)", sections.get("Positionals", ""), re.M):
@@ -65,13 +75,12 @@ class Verb:
         does not call required."""
         if self.is_half:
             return
-        always = ALWAYS.get(self.words[-1] if self.words else "", {})
+        always = ALWAYS.get(self.words[-1] if self.words else "", [])
         for option in [[], *self.options]:
-            others = [word for name, value in always.items() if name not in option
-                      for word in (name, value)]
+            others = [word for other in always if other[0] not in option for word in other]
             yield [[*self.words, *places, *others, *option]
-                   for places in (self.demanded, self.places)] + [[*self.words, *option, *self.places]]
-        yield [[*self.words, *self.places]]
+                   for places in (self.demanded, self.places)] + [[*self.words, *others, *option, *self.places]]
+        yield [[*self.words, *(word for other in always for word in other), *self.places]]
 
 
 def lines_of(command: pathlib.Path, words: list[str]) -> Iterator[list[str]]:
@@ -97,12 +106,13 @@ def run(program: pathlib.Path | str, words: list[str], seconds: float = 3) -> su
 
 def is_understood(command: pathlib.Path, words: list[str]) -> bool:
     done = run(command, words, 1)
-    is_critical = words[0] == "check" and "See: " not in done.stderr  # it means that by 2
-    return done.returncode != 2 or is_critical
+    return done.returncode != 2 or words[0] in ALSO_END_WITH_2 and "See: " not in done.stderr
 
 
 def record_command(build: Build, file: pathlib.Path) -> None:
     lines = [(build.command, "hearsay", words) for words in lines_of(build.command, [])]
+    refused = [words for words in OTHER_LINES if not is_understood(build.command, words)]
+    assert not refused, f"the release does not understand these of OTHER_LINES: {refused}"
     lines += [(build.command, "hearsay", words) for words in OTHER_LINES]
     lines += [(build.daemon, "hearsayd", words) for words in DAEMON_LINES]
     file.write_text("".join(dict.fromkeys(

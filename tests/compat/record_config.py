@@ -25,7 +25,7 @@ USUAL = {
     "discovery.remember": False, "discovery.scan": ["127.1.2.0/24", "127.2.0.0/16"],
     "link.heartbeat_interval": "1s", "link.probe_after": "1500ms", "link.dead_after": "4s",
     "flood.lifetime": "1h", "flood.clock_skew_max": "90s", "flood.batch_delay": "5ms",
-    "flood.redundancy": 1, "limits.links": 8, "limits.members": 100, "limits.store": "1GiB",
+    "flood.redundancy": 1, "flood.adaptive": False, "limits.links": 8, "limits.members": 100, "limits.store": "1GiB",
     "limits.dedup_entries": 2048, "limits.streams": 99, "limits.verify_per_second": 1000,
     "limits.publisher_rate": 500, "limits.workers": 2, "wire.codecs": ["protobuf", "flatbuffers"],
     "wire.plugins": ["/usr/lib/hearsay/codec-protobuf.so"], "wire.datagram_size": 1452,

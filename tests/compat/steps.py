@@ -161,6 +161,38 @@ KEPT_MESSAGES = [
     ask("alpha", "withdraw", message="$kept"),
     run("alpha", "publish", "later", "v5", "--lifetime", "7d", "--json"),
 ]
+SELECTIONS_AND_SEALING = [
+    ask("beta", "tags.set", tags=["site=berlin"], persist=True),
+    ask("beta", "key", keep={"beta_key": "node"}),
+    ask("alpha", "select", to=["site=berlin", "site=none"], until={"unmatched": ["site=none"]}),
+    ask("alpha", "publish", "x", topic="narrow", where=["site=berlin"], **{"except": ["alpha"]}),
+    run("alpha", "publish", "narrow", "x", "--where", "site=berlin", "--dry-run", "--json"),
+    ask("alpha", "recipients", to=["$beta_key"]),
+    ask("alpha", "publish.sealed", "x", topic="secret", to=["site=berlin"]),
+    ask("beta/sealed", "subscribe", topics=["secret"]),
+    ask("alpha", "publish.sealed", "x", topic="secret", to=["$beta_key"]),
+    hear("beta/sealed", "message"),
+    ask("alpha/asker", "ask.sealed", "now?", topic="load", to=["$beta_key"], keep={"question": "question"}),
+    hear("beta/worker", "question"),
+    ask("beta/worker", "reply", "0.7", question="$question"),
+    hear("alpha/asker", "answer"),
+    hear("alpha/asker", "asked"),
+    ask("beta", "tags.remove", tags=["site"]),
+]
+RUNS_AND_COMPONENTS = [
+    ask("alpha", "runs", run="9f3c1a7be2d04c55"),
+    ask("alpha", "run.record", run="9f3c1a7be2d04c55", command=["true"], to=["beta"], hosts=["$beta_key"],
+        labels=["beta"], state="failed", exit=1),
+    ask("alpha", "run.record", run="9f3c1a7be2d04c55", on=False),
+    ask("alpha", "runs", run="9f3c1a7be2d04c55", payloads=True),
+    run("alpha", "run", "--list", "--json"),
+    ask("alpha", "network.pin"),
+    ask("alpha", "network.trust"),
+    ask("alpha", "network.rules"),
+    ask("alpha", "health.report", name="services", key="5c1f"),
+    ask("alpha", "status"),
+    ask("alpha", "health.report", name="services", key="5c1f", on=False),
+]
 CHANGES = [
     {"configure": "alpha", "config": QUEUE + '[flood]\nlifetime = "30s"\n[limits]\nlinks = 9\n'},
     ask("alpha", "reload"),
@@ -209,4 +241,4 @@ PARTING = [
     ask("alpha", "doctor", until={"duplicate": "*"}),
 ]
 STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
-         + CHANGES + PARTING)
+         + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + CHANGES + PARTING)

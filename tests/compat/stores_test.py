@@ -7,7 +7,7 @@ import time
 import unittest
 from unittest.mock import ANY
 
-from golden import ROOT, Promises
+from golden import ROOT, Promises, as_recorded
 from full_host import FullHost
 from record_stores import offer_service, results_in
 from release import run, this_tree
@@ -18,9 +18,7 @@ from support.waiting import eventually
 class Stores(Promises):
     def opened(self):
         """A host and what it must hold, for each release. Its clock is set back, because all of it expires."""
-        folders = [release / "stores" for release in self.releases() if (release / "stores").exists()]
-        self.assertTrue(folders)
-        for folder in folders:
+        for folder in self.recorded("stores"):
             holds = json.loads((folder / "holds.json").read_text())
             place = pathlib.Path(self.folder, folder.parent.name)
             place.mkdir()
@@ -40,7 +38,7 @@ class Stores(Promises):
 
     def assert_rows(self, rows, recorded):
         """Rows may have gained keys."""
-        self.assertEqual([{key: row.get(key) for key in recorded[0]} for row in rows], recorded)
+        self.assertEqual(as_recorded(rows, recorded), recorded)
 
     def test_kept_messages_and_the_hosts_that_they_wait_for(self):
         for host, holds in self.opened():

@@ -82,13 +82,14 @@ class Side:
         self.identity = identity
         self.network = network
         self.epoch = epoch
+        self.flags = 0       # of our payload
         self.session = None  # once it is made
         self.peer = None     # the payload of the other side, once its signature is checked
 
     def sealed_payload(self, role, ephemerals, transcript, key):
         signature = self.identity.sign(signed_by(role, self.network.id, *ephemerals, transcript))
         payload = packets.AuthPayload(self.identity.id, signature, self.epoch, DATAGRAM_SIZE,
-                                      bytes([FLATBUFFERS]))
+                                      bytes([FLATBUFFERS]), self.flags)
         return seal(key, payload.encoded(), transcript)
 
     def accept_payload(self, role, ephemerals, transcript, key, ciphertext):
