@@ -37,35 +37,58 @@ def kept_bytes(host: BuiltHost) -> int:
     return int(host.ask(op="status")["kept"]["bytes"])
 
 
-def withdrawals_wait_for_the_upgrade(old: Build, new: Build) -> None:
-    """A release cannot read a summary, so there is none until it is upgraded, also while it is offline."""
-    def withdraw_many() -> None:
-        with publisher.api() as api:
-            for _ in range(350):  # a store of 4 MiB is summarised at 341
-                api.call("withdraw", message=api.publish("t", b"x", lifetime=86400))
+def shrink_store(host: BuiltHost) -> None:
+    host.stop()
+    with (host.folder / "hearsay.toml").open("a") as config:
+        config.write('\n[limits]\nstore = "4MiB"\n')
+    host.start()
+    host.wait_ready()
 
+
+def withdraw_many(publisher: BuiltHost) -> None:
+    with publisher.api() as api:
+        for _ in range(350):  # a store of 4 MiB is summarised at 341
+            api.call("withdraw", message=api.publish("t", b"x", lifetime=86400))
+
+
+def summary_is_read(publishing: Build, reading: Build) -> None:
+    """The other host is offline until the summary has replaced the withdrawal of a message that it has."""
+    with lan({"publisher": publishing, "other": reading}) as hosts:
+        join_all(hosts)
+        publisher, other = hosts
+        shrink_store(publisher)
+        meet(hosts)
+        sent = json.loads(publisher.run("publish", "t", "x", "--lifetime", "1d", "--json"))
+        eventually(lambda: other.ask(op="kept")["kept"], "both have the message", 20)
+        other.stop()
+        publisher.ask(op="withdraw", message=sent["message"])
+        withdraw_many(publisher)
+        other.start()
+        other.wait_ready()
+        eventually(lambda: not other.ask(op="kept")["kept"] and kept_bytes(publisher) == kept_bytes(other) < 50_000,
+                   "both have the summary in place of the message", 30)
+
+
+def withdrawals_wait_for_the_upgrade(old: Build, new: Build) -> None:
+    """fa1f5ea cannot read a summary, so there is none until it is upgraded, also while it is offline."""
     with lan({"publisher": new, "other": old}) as hosts:
         join_all(hosts)
         publisher, other = hosts
-        publisher.stop()
-        with (publisher.folder / "hearsay.toml").open("a") as config:
-            config.write('\n[limits]\nstore = "4MiB"\n')
-        publisher.start()
-        publisher.wait_ready()
+        shrink_store(publisher)
         meet(hosts)
-        withdraw_many()
+        withdraw_many(publisher)
         eventually(lambda: 300_000 < kept_bytes(publisher) == kept_bytes(other), "both have every withdrawal", 30)
         for host in (other, publisher):
             host.stop()
         publisher.start()
         publisher.wait_ready()
-        withdraw_many()
+        withdraw_many(publisher)
         assert kept_bytes(publisher) > 600_000, kept_bytes(publisher)
         other.build = new
         other.start()
         other.wait_ready()
         meet(hosts)
-        withdraw_many()
+        withdraw_many(publisher)
         eventually(lambda: kept_bytes(publisher) == kept_bytes(other) < 350_000, "both have the summary", 30)
 
 
@@ -73,7 +96,11 @@ def kept_messages(old: Build, new: Build) -> str:
     if old.keeps_messages:
         handed_on(old, new)
         handed_on(new, old)
-        withdrawals_wait_for_the_upgrade(old, new)
+        if old.seals:
+            summary_is_read(old, new)
+            summary_is_read(new, old)
+        else:
+            withdrawals_wait_for_the_upgrade(old, new)
         return "each build stored a message of the other, handed it on, and withdrew it from the other's state folder"
     with lan({"new1": new, "old1": old, "new2": new, "old2": old, "new3": new}) as hosts:
         join_all(hosts)

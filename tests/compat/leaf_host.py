@@ -1,12 +1,15 @@
-"""A leaf among hosts of a release, which cannot be its hubs."""
+"""Leaves and hubs of different builds. Hosts of a release before 0.2.0 can be neither."""
 import contextlib
 import time
 
 from mixed import BuiltHost, join_all, lan, meet
 from release import Build
+from support.api import Listener
 from support.topologies import counter, has_finding, neighbours
 from support.traffic import Publisher, Reader, account, is_exactly_once
 from support.waiting import eventually
+
+LEAF_IS_SERVED = "messages to and from the leaf came once, also by tag, by name and as a hub failed"
 
 
 def exchange(hosts: list[BuiltHost], topic: str, meanwhile=lambda: None) -> None:
@@ -26,7 +29,91 @@ def exchange(hosts: list[BuiltHost], topic: str, meanwhile=lambda: None) -> None
     assert is_exactly_once(found), f"{topic}: {found}"
 
 
+def make_leaf(host: BuiltHost) -> None:
+    host.stop()
+    with (host.folder / "hearsay.toml").open("a") as config:
+        config.write('[flood]\nleaf = true\ntopics = ["alarm/*"]\n')
+    host.start()
+    host.wait_ready()
+
+
+def require_filtered(leaf: BuiltHost, others: list[BuiltHost]) -> int:
+    """The bytes that the leaf receives while the others exchange 1 MB outside its filter."""
+    before = counter(leaf, "bytes_received")
+    exchange(others, "logs")
+    unwanted = counter(leaf, "bytes_received") - before
+    assert unwanted < 50_000, f"the leaf received {unwanted} bytes while others exchanged 1 MB of logs"
+    return unwanted
+
+
+def require_addressed(leaf: BuiltHost, senders: list[BuiltHost]) -> None:
+    """Outside its filter, the leaf gets what is addressed to its tag or its name, and nothing else."""
+    leaf.run("tags", "set", "role=kiosk")
+    senders[0].run("tags", "set", "role=db")
+    eventually(lambda: all(sum(bool(member["tags"]) for member in host.ask(op="members")["members"]) == 2
+                           for host in senders), "all see the tags", 15)
+    listener = Listener(leaf.name, leaf.socket, ["orders"])
+    expected = []
+    for sender in senders:
+        sender.run("publish", "orders", "for all")
+        sender.run("publish", "orders", "for another tag", "--to", "role=db")
+        for whom in ("role=kiosk", leaf.name):
+            for padding in (0, 8000):  # one chunk, and several
+                text = f"{sender.name} to {whom}".ljust(padding)
+                sender.run("publish", "orders", text, "--to", whom)
+                expected.append(text.encode())
+    eventually(lambda: listener.receive() or len(listener.messages) >= len(expected), "the addressed messages", 20)
+    time.sleep(2)  # for second copies, and for gaps, which follow an inquiry after a second
+    listener.receive()
+    got = sorted(payload for _, payload in listener.messages)
+    assert got == sorted(expected), [payload.strip() for payload in got]
+    assert listener.events == [], listener.events
+
+
+def require_no_refusals(hosts: list[BuiltHost]) -> None:
+    for host in hosts:
+        for name in ("refused_bad_signature", "refused_malformed_frames", "refused_bad_record"):
+            assert counter(host, name) == 0, f"{host.name}: {name}"
+
+
+def leaf_on_hubs(of_leaf: Build, of_hubs: Build) -> int:
+    """A full host of the leaf's build joins late, so that it is no hub until one fails."""
+    with lan({"hub1": of_hubs, "hub2": of_hubs, "leaf": of_leaf, "far": of_leaf}) as hosts:
+        hub1, hub2, leaf, far = hosts
+
+        def wait_for_hubs(*names):
+            eventually(lambda: neighbours(leaf) == set(names)
+                       == {hub["label"] for hub in leaf.ask(op="status")["delivery"]["hubs"]},
+                       f"the leaf has the hubs {names} and no other link", 30)
+
+        def kill_hub():
+            hub1.kill()
+            wait_for_hubs("hub2", "far")
+
+        make_leaf(leaf)
+        join_all(hosts[:3])
+        wait_for_hubs("hub1", "hub2")
+        far.run("network", "join", input=hub1.run("network", "token").split()[-1])
+        meet(hosts)
+        wait_for_hubs("hub1", "hub2")
+        exchange(hosts, "alarm/with-hubs")
+        unwanted = require_filtered(leaf, [hub1, hub2, far])
+        require_addressed(leaf, [hub1, far])
+        wait_for_hubs("hub1", "hub2")
+        exchange(hosts[1:], "alarm/hub-fails", kill_hub)
+        require_no_refusals(hosts[1:])
+        return unwanted
+
+
+def leaf_of_release(old: Build, new: Build) -> str:
+    if not old.seals:
+        return "nothing to show: the release has no leaves"
+    return f"on hubs of this tree: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(old, new)} bytes"
+
+
 def leaf_host(old: Build, new: Build) -> str:
+    if old.seals:
+        return f"on hubs of the release: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(new, old)} bytes"
     with lan({"old1": old, "old2": old, "leaf": new, "hub": new}) as hosts:
         old1, old2, leaf, hub = hosts
 
@@ -43,11 +130,7 @@ def leaf_host(old: Build, new: Build) -> str:
             hub.kill()
             eventually(lambda: neighbours(leaf) == {"old1", "old2"}, "the leaf falls back on the old hosts", 30)
 
-        leaf.stop()
-        with (leaf.folder / "hearsay.toml").open("a") as config:
-            config.write('[flood]\nleaf = true\ntopics = ["alarm/*"]\n')
-        leaf.start()
-        leaf.wait_ready()
+        make_leaf(leaf)
         join_all(hosts[:3])
         exchange(hosts[:3], "alarm/no-hub")
         eventually(lambda: has_finding(leaf, "no_hub"), "the leaf says that it has no hub", 60)
@@ -55,16 +138,11 @@ def leaf_host(old: Build, new: Build) -> str:
 
         wait_for_hub()
         exchange(hosts, "alarm/with-hub")
-        before = counter(leaf, "bytes_received")
-        exchange([old1, old2, hub], "logs")
-        unwanted = counter(leaf, "bytes_received") - before
-        assert unwanted < 50_000, f"the leaf received {unwanted} bytes while others exchanged 1 MB of logs"
+        unwanted = require_filtered(leaf, [old1, old2, hub])
         for host in (old1, old2):
             assert host.states()["leaf"] == "alive", f"{host.name}: {host.states()}"
 
         exchange(hosts[:3], "alarm/hub-fails", kill_hub)
-        for host in hosts[:3]:
-            for name in ("refused_bad_signature", "refused_malformed_frames", "refused_bad_record"):
-                assert counter(host, name) == 0, f"{host.name}: {name}"
+        require_no_refusals(hosts[:3])
         return ("messages to and from a leaf came once: without a hub, as one joined, with it, and as it failed; "
                 f"with the hub, 1 MB of others' logs cost the leaf {unwanted} bytes")

@@ -20,6 +20,8 @@ class Build:
         self.knows_keepers = commit != "9dfde4d"
         # And all that came with them: runs, shared files, services and duties.
         self.keeps_messages = commit not in ("9dfde4d", "25bfaef")
+        # And all else of 0.2.0: leaves, bundles, summaries of withdrawals, narrow selections, the new options of `run`.
+        self.seals = commit not in ("9dfde4d", "25bfaef", "fa1f5ea")
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"

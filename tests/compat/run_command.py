@@ -41,6 +41,14 @@ def check_new_options(old: FullHost, new: FullHost) -> None:
     assert new.run("run", "--stop", queued) == "new: exit 0\nnot run: old\n"
 
 
+def check_options_on(target: FullHost, asker: FullHost) -> None:
+    for options in ([], ["--later", "7d"]):
+        said = asker.run("run", "--to", target.name, *options, "--env", "A=b", "--chdir", "/", "--",
+                         "sh", "-c", "echo $A; pwd")
+        assert said == f"{target.name}: exit 0\n  b\n  /\n", f"{asker.name} {options}: {said}"
+    assert sorted(asker.run("run", "--live", "--", "echo", "up").splitlines()) == ["new: up", "old: up"]
+
+
 def run_on_both(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as hosts:
         for host in hosts:
@@ -53,8 +61,13 @@ def run_on_both(old: Build, new: Build) -> str:
             lines = host.command("run", "--json", "--later", "7d", "--", "echo", "up", build=other.build).stdout
             said = host.command("run", "--results", json.loads(lines.splitlines()[-1])["run"], build=other.build)
             assert (said.returncode, said.stdout) == (0, "new, old (2 hosts): exit 0\n  up\n"), f"{host.name}: {said}"
-        check_new_options(*hosts)
-    return "at once, rolling and for later: both hosts ran what either ordered; the old one took no new option"
+        if old.seals:
+            check_options_on(*hosts)
+            check_options_on(*reversed(hosts))
+        else:
+            check_new_options(*hosts)
+    return ("at once, rolling and for later: both hosts ran what either ordered; "
+            + ("also with --env, --chdir and --live" if old.seals else "the old one took no new option"))
 
 
 def run_command(old: Build, new: Build) -> str:

@@ -14,7 +14,7 @@ from file_store import file_store
 from floods import floods_in_both_codecs
 from kept_messages import kept_messages
 from later_kinds import kept_network, later_kinds, questions
-from leaf_host import leaf_host
+from leaf_host import leaf_host, leaf_of_release
 from mixed import BuiltHost, join_all, lan, require_agreement
 from release import GOLDEN, Build
 from run_command import run_command
@@ -131,5 +131,5 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
-             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host, sealed,
-             selection, file_store, floods_in_both_codecs]
+             places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
+             leaf_of_release, sealed, selection, file_store, floods_in_both_codecs]

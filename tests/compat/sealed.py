@@ -1,4 +1,4 @@
-"""Sealed messages in one network with a host of a release, which can neither seal nor open them."""
+"""Sealed messages in one network with a host of a release. Before 0.2.0 it can neither seal nor open them."""
 import json
 import subprocess
 import sys
@@ -53,7 +53,7 @@ def read(recipient: FullHost, topic: str) -> dict[str, object]:
     return dict(json.loads(recipient.run("subscribe", topic, "--since", "10min", "--count", "1", "--json")))
 
 
-def old_host_relays(sender: FullHost, recipient: FullHost, secret: str) -> None:
+def third_host_relays(sender: FullHost, recipient: FullHost, secret: str) -> None:
     for host, other in ((sender, recipient), (recipient, sender)):
         host.command("disconnect", other.name)
     for host in (sender, recipient):
@@ -65,13 +65,13 @@ def old_host_relays(sender: FullHost, recipient: FullHost, secret: str) -> None:
     assert asked == f"recipient: {secret}\n", asked
 
 
-def old_host_keeps(sender: FullHost, old: FullHost, recipient: FullHost, secret: str) -> None:
+def third_host_keeps(sender: FullHost, third: FullHost, recipient: FullHost, secret: str) -> None:
     key = key_of(recipient)
     recipient.stop()
     sent = json.loads(sender.run("publish", "kept", secret, "--sealed", "--to", key, "--lifetime", "7d", "--json"))
-    eventually(lambda: old.call("kept", message=sent["message"])["kept"], "the old host to keep it")
+    eventually(lambda: third.call("kept", message=sent["message"])["kept"], "the third host to keep it")
     sender.stop()
-    recipient.start().call("connect", address=old.daemon.address())
+    recipient.start().call("connect", address=third.daemon.address())
     assert read(recipient, "kept")["payload"] == secret
 
 
@@ -107,7 +107,30 @@ def old_handlers_report_sealed(old: Build, new: Build) -> None:
         assert not places_with(secret, files_below(bystander.folder))
 
 
+def seal_and_open(sending: Build, receiving: Build) -> None:
+    """The host between them has the recipient's build, and must not learn the text."""
+    secret = new_marker()
+    with tempfile.TemporaryDirectory() as place, \
+            network(place, between=receiving, sender=sending, recipient=receiving) as hosts:
+        between, sender, recipient = hosts
+        recipient.start_runs(key_of(sender))
+        recipient.spawn(receiving.command, "answer", "t", "--exec", "cat")
+        recipient.wait_until_it_answers("t")
+        recipient.wait_for_links(2)
+        for later in ([], ["--later", "7d"]):
+            said = sender.run("run", "--sealed", "--to", key_of(recipient), *later, "--", "echo", secret)
+            assert said == f"recipient: exit 0\n  {secret}\n", said
+        third_host_relays(sender, recipient, secret)
+        third_host_keeps(sender, between, recipient, secret)
+        between.stop()
+        assert not places_with(secret, files_below(between.folder))
+
+
 def sealed(old: Build, new: Build) -> str:
+    if old.seals:
+        seal_and_open(old, new)
+        seal_and_open(new, old)
+        return "each build relayed, kept and opened what the other had sealed: messages, questions and runs"
     secret, unsent = new_marker(), new_marker()
     seen = ["an old recipient was named", "the old daemon refused to seal"]
     with tempfile.TemporaryDirectory() as place, network(place, old=old, sender=new, recipient=new) as hosts:
@@ -122,10 +145,10 @@ def sealed(old: Build, new: Build) -> str:
         old_daemon_refuses(new, released, key_of(recipient), unsent)
         old_recipient_is_named(sender, [key_of(released), key_of(recipient)], secret)
         if old.knows_keepers:
-            old_host_relays(sender, recipient, secret)
+            third_host_relays(sender, recipient, secret)
             seen.append("it relayed a message, a question and its answer")
         if old.keeps_messages:
-            old_host_keeps(sender, released, recipient, secret)
+            third_host_keeps(sender, released, recipient, secret)
             seen.append("it kept one for a recipient that was offline")
         for listener in listeners:
             listener.receive()

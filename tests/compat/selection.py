@@ -39,12 +39,18 @@ def selection(old: Build, new: Build) -> str:
                     "old2": (live if old.knows_keepers else set()) | ({b"many"} if old.keeps_messages else set())}
         eventually(lambda: all(has_got(host.name) == expected[host.name] for host in wanted), "the messages", 20)
 
+        if old.seals:
+            eventually(lambda: all(one["tags"] for one in production.ask(op="members")["members"]), "the tags", 15)
         for words in (["--to", "site=a", "--except", "env=prod"], ["--where", "env=test"]):
             done = subprocess.run(production.inside([new.command, "--socket", production.socket, "publish", "t",
-                                                     "by an old daemon", *words]),
+                                                     words[-2].strip("-") + " of an old daemon", *words]),
                                   capture_output=True, text=True, timeout=15, check=False)
-            assert done.returncode == 1 and "older" in done.stderr, done
+            assert done.returncode == 0 if old.seals else done.returncode == 1 and "older" in done.stderr, done
+        if old.seals:
+            sent = {b"except of an old daemon", b"where of an old daemon"}
+            eventually(lambda: all(sent <= has_got(host.name) for host in wanted), "the old daemon's messages", 20)
         sender.run("publish", "t", "last")
         eventually(lambda: has_got("old1"), "the message for all", 10)
         assert has_got("old1") == {b"last"}, has_got("old1")
-        return "no narrow selection reached the released host that it left out, and its daemon refused to send one"
+        return ("no narrow selection reached the released host that it left out, and its daemon "
+                + ("sent some too" if old.seals else "refused to send one"))
