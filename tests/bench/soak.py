@@ -5,12 +5,14 @@ subscribe, and each message has to be at each of them. The other four are killed
 stopped (SIGSTOP) for some seconds, one after the other without end. Once a minute there is a row:
 what was published and delivered in it, and the memory and file descriptors of the twelve.
 
-HEARSAY_BENCH_MINUTES sets how long (20). It is not among the benchmarks that run unnamed."""
+Latency is that from a publisher to the eleven other undisturbed nodes. Its p99 has to be at most 100 ms
+in every minute.
+
+HEARSAY_BENCH_MINUTES sets how long (20); 0.5 is half a minute. It is not among the benchmarks that run
+unnamed."""
 import concurrent.futures
-import os
 import pathlib
 import random
-import signal
 import time
 
 from flood_loss import lose
@@ -28,6 +30,7 @@ DRAIN_SECONDS = 30
 PAUSE_MAX = 8
 WARM_UP_MINUTES = 3  # a message lives for one, and the allocator takes its time
 FLAT = 1.1
+P99_MS_MAX = 100
 
 
 class SteadyNodes(Hearsay):
@@ -41,11 +44,12 @@ class SteadyNodes(Hearsay):
 
 
 class Trouble:
-    """What befalls the others, one at a time."""
+    """What befalls the others, one at a time; `pace` times as fast as in the soak."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, seed=1, pace=1):
         self.hosts = hosts
-        self.order = random.Random(1)
+        self.order = random.Random(seed)
+        self.pace = pace
         self.kills = 0
         self.pauses = 0
 
@@ -53,16 +57,14 @@ class Trouble:
         victim = self.order.choice(self.hosts)
         if self.order.random() < 0.5:
             victim.kill()
-            time.sleep(self.order.uniform(0, 3))
+            time.sleep(self.order.uniform(0, 3) / self.pace)
             victim.start()
             victim.wait_ready()
             self.kills += 1
         else:
-            os.kill(victim.process.pid, signal.SIGSTOP)
-            time.sleep(self.order.uniform(0.2, PAUSE_MAX))
-            os.kill(victim.process.pid, signal.SIGCONT)
+            victim.pause(self.order.uniform(0.2, PAUSE_MAX) / self.pace)
             self.pauses += 1
-        time.sleep(self.order.uniform(1, 5))
+        time.sleep(self.order.uniform(1, 5) / self.pace)
 
 
 def descriptors(pids):
@@ -70,12 +72,12 @@ def descriptors(pids):
     return max(len(list(pathlib.Path(f"/proc/{pid}/fd").iterdir())) for pid in pids)
 
 
-def publish(system, namespace, number):
+def publish(system, namespace, number, seconds):
     """A topic of its own, so that nothing of the minute before is counted."""
     share = RATE / len(PUBLISHERS)
-    plans = [f"{endpoint}:{share:g}:{int(share * MINUTE)}" for endpoint in PUBLISHERS]
-    return load(system, namespace, plans, topic=f"soak{number}", size=PAYLOAD, seconds=MINUTE,
-                drain=DRAIN_SECONDS, timeout=MINUTE + 3 * DRAIN_SECONDS)
+    plans = [f"{endpoint}:{share:g}:{int(share * seconds)}" for endpoint in PUBLISHERS]
+    return load(system, namespace, plans, topic=f"soak{number}", size=PAYLOAD, seconds=seconds,
+                drain=DRAIN_SECONDS, timeout=seconds + 3 * DRAIN_SECONDS)
 
 
 def row_of(system, number, found, trouble):
@@ -96,11 +98,12 @@ def run(lab, namespace):
         system.start()
         lose(namespace, LOSS_PERCENT)
         trouble = Trouble(system.hosts[STEADY:])
-        end = time.monotonic() + MINUTE * times("MINUTES", 20.0) - 1
+        total = round(MINUTE * times("MINUTES", 20.0))
         # Daemons die with the thread that started them: this one makes the trouble.
         with concurrent.futures.ThreadPoolExecutor(1) as others:
-            while time.monotonic() < end:
-                found = others.submit(publish, system, namespace, len(rows) + 1)
+            for begin in range(0, total, MINUTE):
+                seconds = min(MINUTE, total - begin)
+                found = others.submit(publish, system, namespace, len(rows) + 1, seconds)
                 while not found.done():
                     trouble.strike()
                 rows.append(row_of(system, len(rows) + 1, found.result(), trouble))
@@ -117,6 +120,9 @@ def targets(rows):
     yield f"{len(rows)} minutes: nothing lost: {least:.4%} where least", least == 1
     slowest = min(row["taken"] for row in rows)
     yield f"taken at {RATE} a second: {slowest:.0f} where least", slowest >= 0.97 * RATE
+    latest = max(row["p99_ms"] for row in rows)
+    yield (f"p99 between undisturbed nodes at most {P99_MS_MAX} ms: {latest:.0f} ms in the worst minute",
+           latest <= P99_MS_MAX)
     settled = rows[WARM_UP_MINUTES:]
     if len(settled) < 4:
         yield f"too short to say whether memory grows: {rows[-1]['rss_mb']:.0f} MB", False

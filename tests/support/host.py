@@ -116,6 +116,14 @@ class Host:
             self.process.kill()
             self.process.wait(10)
 
+    def pause(self, seconds):
+        """SIGSTOP, and SIGCONT after so long."""
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            time.sleep(seconds)
+        finally:
+            self.process.send_signal(signal.SIGCONT)
+
     def stop(self, timeout=5.0):
         """SIGTERM, and SIGKILL if that is not enough; the exit code."""
         if not self.process:
