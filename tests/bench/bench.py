@@ -20,6 +20,7 @@ import ask  # noqa: E402
 import at_once  # noqa: E402
 import before_after  # noqa: E402
 import catch_up  # noqa: E402
+import churn  # noqa: E402
 import codecs_bench  # noqa: E402
 import day  # noqa: E402
 import decisions  # noqa: E402
@@ -68,10 +69,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "failover": failover, "lookup": lookup, "due_runs": due_runs,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
-              "day": day, "flood_four": flood_four, "slow_links": slow_links,
+              "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
               "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"headline", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"churn", "headline", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

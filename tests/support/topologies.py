@@ -29,10 +29,14 @@ def add_fast_hosts(lab, count, **sections):
     return [add_lan_host(lab, f"fast{number}", **sections) for number in range(count)]
 
 
-def start(lab):
-    lab.start_all()
+def wait_until_all_know_all(lab):
     eventually(lambda: all(host.ask(op="status")["members"]["alive"] == len(lab.hosts) for host in lab.hosts.values()),
                "all hosts know each other", 60)
+
+
+def start(lab):
+    lab.start_all()
+    wait_until_all_know_all(lab)
     time.sleep(2)  # the overlay closes surplus links after a second
 
 
