@@ -6,9 +6,9 @@ import time
 
 from flood_loss import lose
 from load import load
-from soak import LOSS_PERCENT, NODES, PAYLOAD, PUBLISHERS, STEADY, Trouble
+from soak import LOSS_PERCENT, NODES, PUBLISHERS, STEADY, Trouble
 from support.lab import run
-from support.topologies import add_fast_hosts, counter, has_finding, start, wait_until_all_know_all
+from support.topologies import add_fast_hosts, counter, start, wait_until_all_know_all
 from support.traffic import in_background
 
 LINE_SIZE = 200
@@ -53,11 +53,13 @@ def add_lossy_hosts(lab, count, percent):
     return hosts
 
 
-def relays_in_trouble(lab, seed, rate=140, seconds=30):
-    """The soak at a low rate, with its faults closer together. Only hosts that are never disturbed are measured."""
+def relays_in_trouble(lab, seed, rate=140, size=1000, seconds=45):
+    """The soak at a low rate, with its faults closer together. Only hosts that are never disturbed are measured.
+
+    Messages are larger than the soak's, so that a restarted relay has megabytes to fetch, as it has there."""
     hosts = add_lossy_hosts(lab, NODES, LOSS_PERCENT)
     steady, trouble = Measured(hosts[:STEADY]), Trouble(hosts[STEADY:], seed, pace=2)
-    report = steady.start_load(PUBLISHERS, rate, PAYLOAD, seconds)
+    report = steady.start_load(PUBLISHERS, rate, size, seconds)
     while not report.done():
         trouble.strike()
     return steady.figures(report.result()) | {"kills": trouble.kills, "pauses": trouble.pauses}
@@ -86,15 +88,17 @@ def pair_beside_fault(lab, is_killed, strikes=2):
 
 
 def busy_receiver(lab, seconds=12):
-    """500 kB/s at 10% loss each way, to a host that stands still for 20 ms of every 30."""
+    """500 kB/s at 10% loss each way, to a host that stands still for 20 ms of every 30.
+    `blames_bandwidth`: the publisher's status named a slow host at some time."""
     source, sink = add_lossy_hosts(lab, 2, 10)
     measured = Measured([source, sink])
     report = measured.start_load([0], 500_000 / LINE_SIZE, LINE_SIZE, seconds)
-    started, cycles = time.monotonic(), 0
+    started, cycles, is_blamed = time.monotonic(), 0, False
     while not report.done():
         sink.pause(0.02)
         time.sleep(0.01)
         cycles += 1
+        if cycles % 10 == 0:
+            is_blamed |= bool(source.ask(op="status")["delivery"]["slow_hosts"])
     return measured.figures(report.result()) | {
-        "cycle_ms": 1000 * (time.monotonic() - started) / cycles,
-        "blames_bandwidth": has_finding(source, "limited by the bandwidth")}
+        "cycle_ms": 1000 * (time.monotonic() - started) / cycles, "blames_bandwidth": is_blamed}
