@@ -188,57 +188,110 @@ class Hearsay:
             self.lab.remove_host(host)
 
 
-class Serf:
-    """serf agents with their defaults for a LAN on 127.0.0.1 to 127.0.0.N, used by RPC
+class SerfAgent:
+    """One serf agent with its defaults for a LAN, used by RPC and run like a Host of the lab
     (protocol: https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown)."""
+
+    def __init__(self, lab, name, namespace, address, seed):
+        self.lab = lab
+        self.name = name
+        self.namespace = namespace
+        self.address = address
+        self.seed = seed
+        self.process = None
+
+    def start(self):
+        prefix = ["ip", "netns", "exec", self.namespace] if self.namespace else []
+        arguments = ["serf", "agent", f"-node={self.name}", f"-bind={self.address}:7946",
+                     f"-rpc-addr={self.address}:7373", "-profile=lan", "-log-level=err"]
+        if self.seed:
+            arguments += [f"-retry-join={self.seed}:7946", "-retry-interval=1s"]
+        # Without this, SIGTERM is a crash to the others.
+        config = self.lab.folder / "serf.json"
+        if not config.exists():
+            config.write_text('{"leave_on_terminate": true}')
+        with open(self.lab.folder / f"serf-{self.name}.log", "ab") as log:
+            self.process = subprocess.Popen(
+                prefix + arguments + [f"-config-file={config}"], stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, preexec_fn=end_with_parent)
+        self.lab.programs.append(self.process)
+
+    def wait_ready(self):
+        eventually(self.states, f"serf on {self.name} answers", FORM_SECONDS)
+
+    def states(self):
+        """Member states by name; none while the agent does not answer."""
+        try:
+            sock = self.session()
+        except OSError:
+            return {}
+        with sock:
+            sock.sendall(pack({"Command": "members", "Seq": 1}))
+            members = Serf.reply(sock, 2)[1][b"Members"]
+        return {member[b"Name"].decode(): member[b"Status"].decode() for member in members}
+
+    def session(self):
+        with self.lab.inside(self.namespace):
+            sock = socket.create_connection((self.address, 7373), 5)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        sock.sendall(pack({"Command": "handshake", "Seq": 0}) + pack({"Version": 1}))
+        Serf.reply(sock, 1)
+        return sock
+
+    def stream(self, kinds):
+        sock = self.session()
+        sock.sendall(pack({"Command": "stream", "Seq": 1}) + pack({"Type": kinds}))
+        Serf.reply(sock, 1)
+        return sock
+
+    def publisher(self):
+        sock = self.session()
+
+        def publish(payload):
+            body = {"Name": "b", "Payload": payload, "Coalesce": False}
+            sock.sendall(pack({"Command": "event", "Seq": 2}) + pack(body))
+            sock.setblocking(False)
+            try:
+                sock.recv(1 << 16)
+            except BlockingIOError:
+                pass
+            sock.setblocking(True)
+
+        return publish
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait(10)
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait(30)
+
+
+class Serf:
+    """serf agents on 127.0.0.1 to 127.0.0.N."""
 
     name = "serf"
     PAYLOAD_MAX = 400  # a user event holds at most 512 bytes with its name and framing
 
     def __init__(self, lab, namespace, nodes):
-        self.lab = lab
-        self.namespace = namespace
         self.nodes = nodes
-        self.processes = []
+        self.agents = [SerfAgent(lab, f"n{number}", namespace, f"127.0.0.{number + 1}",
+                                 "127.0.0.1" if number else None) for number in range(nodes)]
 
     @staticmethod
     def is_installed():
         return shutil.which("serf") is not None
 
     def start(self):
-        prefix = ["ip", "netns", "exec", self.namespace] if self.namespace else []
-        for number in range(self.nodes):
-            ip = f"127.0.0.{number + 1}"
-            arguments = ["serf", "agent", f"-node=n{number}", f"-bind={ip}:7946",
-                         f"-rpc-addr={ip}:7373", "-profile=lan", "-log-level=err"]
-            if number:
-                arguments.append("-retry-join=127.0.0.1:7946")
-                arguments.append("-retry-interval=1s")
-            with open(self.lab.folder / f"serf{number}.log", "wb") as log:
-                self.processes.append(subprocess.Popen(
-                    prefix + arguments, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                    preexec_fn=end_with_parent))
-        eventually(lambda: all(self.alive_count(i) == self.nodes for i in range(self.nodes)),
+        for agent in self.agents:
+            agent.start()
+        eventually(lambda: all(list(agent.states().values()).count("alive") == self.nodes
+                               for agent in self.agents),
                    "all serf members known to all", FORM_SECONDS)
 
-    def alive_count(self, number):
-        try:
-            sock = self.session(number)
-        except OSError:
-            return 0
-        with sock:
-            sock.sendall(pack({"Command": "members", "Seq": 1}))
-            members = self.reply(sock, 2)[1][b"Members"]
-        return sum(member[b"Status"] == b"alive" for member in members)
-
     def session(self, number):
-        address = (f"127.0.0.{number + 1}", 7373)
-        with self.lab.inside(self.namespace):
-            sock = socket.create_connection(address, 5)
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        sock.sendall(pack({"Command": "handshake", "Seq": 0}) + pack({"Version": 1}))
-        self.reply(sock, 1)
-        return sock
+        return self.agents[number].session()
 
     @staticmethod
     def reply(sock, values):
@@ -258,71 +311,42 @@ class Serf:
             raise RuntimeError(f"serf: {taken[0][b'Error'].decode()}")
         return taken
 
+    @staticmethod
+    def take_event(buffer):
+        """The first event of a stream and the bytes after it; None while it is incomplete."""
+        unpacker = Unpacker(buffer)
+        try:
+            unpacker.value()
+            return unpacker.value(), buffer[unpacker.at:]
+        except Incomplete:
+            return None
+
     def subscribe(self, _topic):
-        subscribers = []
-        for number in range(self.nodes):
-            sock = self.session(number)
-            sock.sendall(pack({"Command": "stream", "Seq": 1}) + pack({"Type": "user"}))
-            self.reply(sock, 1)
-            subscribers.append(Subscriber(number, sock))
-        return subscribers
+        return [Subscriber(number, agent.stream("user")) for number, agent in enumerate(self.agents)]
 
     def publisher(self, number):
-        sock = self.session(number)
-
-        def publish(payload):
-            body = {"Name": "b", "Payload": payload, "Coalesce": False}
-            sock.sendall(pack({"Command": "event", "Seq": 2}) + pack(body))
-            sock.setblocking(False)
-            try:
-                sock.recv(1 << 16)
-            except BlockingIOError:
-                pass
-            sock.setblocking(True)
-
-        return publish
+        return self.agents[number].publisher()
 
     def bodies(self, subscriber):
-        def take_one(buffer):
-            unpacker = Unpacker(buffer)
-            try:
-                unpacker.value()
-                event = unpacker.value()
-            except Incomplete:
-                return None
-            return event, buffer[unpacker.at:]
-
-        return [(moment, event[b"Payload"]) for moment, event in subscriber.parsed(take_one)]
+        return [(moment, event[b"Payload"]) for moment, event in subscriber.parsed(self.take_event)]
 
     def watch_failures(self, number):
-        sock = self.session(number)
-        sock.sendall(pack({"Command": "stream", "Seq": 1}) + pack({"Type": "member-failed"}))
-        self.reply(sock, 1)
-
-        def take_one(buffer):
-            unpacker = Unpacker(buffer)
-            try:
-                unpacker.value()
-                return unpacker.value(), buffer[unpacker.at:]
-            except Incomplete:
-                return None
-
         def number_failed(event):
             return [int(member[b"Name"][1:]) for member in event[b"Members"]]
 
-        return Watcher(number, sock, take_one, number_failed)
+        sock = self.agents[number].stream("member-failed")
+        return Watcher(number, sock, self.take_event, number_failed)
 
     def revive(self, _number):
         return False
 
     def pids(self):
-        return [process.pid for process in self.processes]
+        return [agent.process.pid for agent in self.agents]
 
     def close(self):
-        for process in self.processes:
-            process.kill()
-        for process in self.processes:
-            process.wait(10)
+        for agent in self.agents:
+            if agent.process:
+                agent.kill()
 
 
 def version_of(system):

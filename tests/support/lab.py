@@ -40,6 +40,13 @@ def end_on_signals():
         signal.signal(number, lambda *_: sys.exit(130))
 
 
+def start_hosts(hosts):
+    for host in hosts:
+        host.start()
+    for host in hosts:
+        host.wait_ready()
+
+
 class Lab:
     """`has_namespaces=False`: only the folder and the daemons, on loopback addresses."""
 
@@ -229,10 +236,7 @@ class Lab:
         shutil.rmtree(host.folder)
 
     def start_all(self):
-        for host in self.hosts.values():
-            host.start()
-        for host in self.hosts.values():
-            host.wait_ready()
+        start_hosts(self.hosts.values())
 
     def start_program(self, namespace, *arguments, **streams):
         """It ends with the lab. What it prints goes to programs.log, unless `streams` say otherwise."""

@@ -51,24 +51,32 @@ def lan_with_slow_host(lab, fast_count, mbit, flood=None, delay_ms=0):
     return fast, slow
 
 
-def two_sites(lab, size, mbit, flood=None, delay_ms=0, is_one_firewalled=False):
-    """The hosts of east and then of west, tagged with their site, and the router, whose eth1 leads west."""
-    subnets = {"east": "10.83.0", "west": "10.83.1"}
+def add_sites(lab, sizes, flood=None, mbit=1000):
+    """A list of hosts for each site of `sizes`, tagged with their site, and the router. Site N has the subnet
+    10.83.N.0/24 behind the router's ethN."""
+    subnets = {site: f"10.83.{number}" for number, site in enumerate(sizes)}
+    hosts = {site: [] for site in sizes}
     for site, subnet in subnets.items():
         lab.add_bridge(site)
-        for number in range(1, size + 1):
+        for number in range(1, sizes[site] + 1):
             place = lab.add_place(f"{site}{number}", site, f"{subnet}.{number}/24", gateway=f"{subnet}.254")
             # The router is to queue, drop and count single datagrams, as a real one does.
             run("ip", "-n", place, "link", "set", "eth0", "gso_max_segs", 1)
-            lab.add_host(f"{site}{number}", place, discovery={"seeds": [SEED] if lab.hosts else []},
-                         flood=flood or {}, **{"node.tags": {"site": site}})
+            hosts[site].append(lab.add_host(f"{site}{number}", place, discovery={"seeds": [SEED] if lab.hosts else []},
+                                            flood=flood or {}, **{"node.tags": {"site": site}}))
     router = lab.add_router("r", {site: f"{subnet}.254/24" for site, subnet in subnets.items()})
-    for device in ("eth0", "eth1"):
-        lab.limit_bandwidth(router, device, mbit)
+    for number in range(len(sizes)):
+        lab.limit_bandwidth(router, f"eth{number}", mbit)
+    return list(hosts.values()), router
+
+
+def two_sites(lab, size, mbit, flood=None, delay_ms=0, is_one_firewalled=False):
+    """The hosts of east and then of west, tagged with their site, and the router, whose eth1 leads west."""
+    _, router = add_sites(lab, {"east": size, "west": size}, flood, mbit)
     if is_one_firewalled:
         run("ip", "netns", "exec", router, "nft", "add table ip firewall;"
             "add chain ip firewall between { type filter hook forward priority 0; };"
-            f"add rule ip firewall between ip saddr {subnets['east']}.2 drop")
+            "add rule ip firewall between ip saddr 10.83.0.2 drop")
     if delay_ms:
         lab.add_delay("p-r1", "west", delay_ms)
     start(lab)
