@@ -44,9 +44,16 @@ ONCE = Requirement("none lost, none twice, no gap", is_exactly_once)
 
 
 def shown(value):
+    """None stands for what did not happen within the scenario's time."""
     if isinstance(value, float):
         return f"{value:.0f}" if value >= 100 else f"{value:.3g}"
-    return str(value)
+    return "never" if value is None else str(value)
+
+
+def shown_range(values):
+    known = sorted(value for value in values if value is not None)
+    ends = known[:1] + known[-1:] + [None] * (None in values)
+    return " to ".join(dict.fromkeys(map(shown, ends)))
 
 
 def keep_files(lab, folder):
@@ -133,11 +140,9 @@ class Table:
             figures = {}
             for row in runs:
                 for key, value in row.items():
-                    if key not in ("name", "case", "run") and value is not None:
+                    if key not in ("name", "case", "run"):
                         figures.setdefault(key, []).append(value)
-            ranges = (f"{key} " + " to ".join(dict.fromkeys([shown(min(values)), shown(max(values))]))
-                      for key, values in figures.items())
-            print(f"  {name:14}", ", ".join(ranges))
+            print(f"  {name:16}", ", ".join(f"{key} {shown_range(values)}" for key, values in figures.items()))
 
     def targets(self, rows):
         for name, runs in self.by_case(rows).items():

@@ -5,11 +5,13 @@ import bystanders
 import serf_churn
 from cases import ONCE, Case, Requirement, Table, at_most
 from support import changes, turnover
+from support.lab import require_neighbour_entries
 from systems import Serf
 
 # Runs side by side in each phase, for two cores. Most small networks only wait, as does Serf for its timeouts.
 # Large networks and latencies are measured alone.
 JOBS = {"waiting": 10, "serf": 5, "alone": 1}
+NEIGHBOURS_MIN = 16384  # five networks of 48 Serf agents, each of which probes every other
 
 WHOLE = Requirement("none refused, none lost, none twice, no gap", lambda found: (
     found["least_ratio"] == 1 and found["refused"] == found["repeated"] == found["gaps"] == 0))
@@ -54,4 +56,9 @@ if not Serf.is_installed():
     CASES = {name: case for name, case in CASES.items() if not name.endswith("-serf")}
 
 TABLE = Table("churn", CASES, JOBS)
-run, print_table, targets = TABLE.run, TABLE.print_ranges, TABLE.targets
+print_table, targets = TABLE.print_ranges, TABLE.targets
+
+
+def run(lab, namespace):
+    require_neighbour_entries(NEIGHBOURS_MIN)
+    return TABLE.run(lab, namespace)

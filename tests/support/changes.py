@@ -3,13 +3,12 @@
 Each scenario takes an empty Lab and returns figures, without judging them. The defaults are those of
 `./dev bench churn`; the tests run smaller versions."""
 import errno
-import math
 import re
 import socket
 import time
 
 from support.api import Listener, pump
-from support.lab import run, start_hosts
+from support.lab import require_neighbour_entries, run, start_hosts
 from support.topologies import (BRIDGE, SEED, add_fast_hosts, add_lan_host, add_sites, counter, has_finding,
                                 lan_with_slow_host, leaf, neighbours, start, wait_until_all_know_all)
 from support.traffic import Publisher, Reader, account
@@ -145,6 +144,7 @@ def moments_without_hub(listener, hubs_at_first, hub_names):
 
 def many_leaves(lab, leaf_count=60, hub_count=2, seconds=18):
     """More leaves than the hubs have room for twice. A link that is lost counts at both of its ends."""
+    require_neighbour_entries((leaf_count + hub_count) ** 2)
     hubs = add_fast_hosts(lab, hub_count)
     leaves = [add_lan_host(lab, f"leaf{number}", flood=leaf("news")) for number in range(leaf_count)]
     start(lab)
@@ -190,7 +190,8 @@ def restart_in_branch(lab, megabytes=6, size=3, mbit=100):
 
 
 def branches_behind_head_office(lab, size=3, seconds=8):
-    """Two branches reach the head office but not each other. One publishes, and the other reads."""
+    """Two branches reach the head office but not each other. One publishes, and the other reads; the
+    latencies are those of its slowest host."""
     (_, east, west), router = add_sites(lab, {"head": size, "east": size, "west": size}, SITE_TAG)
     run("ip", "netns", "exec", router, "nft", "add table ip firewall;"
         "add chain ip firewall between { type filter hook forward priority 0; };"
@@ -200,5 +201,6 @@ def branches_behind_head_office(lab, size=3, seconds=8):
     readers = [Reader(host, "news") for host in west]
     with Publisher(east[-1], "news", 10, burst=1) as news:
         time.sleep(seconds)
-    return account((news, readers)) | {"p50_ms": max(reader.latency_ms(0.5) or math.inf for reader in readers),
-                                       "p99_ms": max(reader.latency_ms(0.99) or math.inf for reader in readers)}
+    found, reached = account((news, readers)), [reader for reader in readers if reader.count()]
+    return found | {key: max((reader.latency_ms(quantile) for reader in reached), default=None)
+                    for key, quantile in (("p50_ms", 0.5), ("p99_ms", 0.99))}

@@ -20,6 +20,7 @@ from support.waiting import SLACK, eventually
 
 CLONE_NEWNET = 0x40000000
 SKIPPED = 77
+NEIGHBOURS = pathlib.Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
 
 
 class Skip(Exception):
@@ -38,6 +39,12 @@ def end_on_signals():
     """SIGTERM and SIGHUP end the script as SIGINT does, so that cleanup runs."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
+
+
+def require_neighbour_entries(count):
+    """The kernel's table of neighbours is one for all namespaces; when it is full nothing is sent."""
+    if int(NEIGHBOURS.read_text()) < count:
+        raise Skip(f"run `sudo sysctl -w net.ipv4.neigh.default.gc_thresh3={count}` and the same for ipv6 first")
 
 
 def start_hosts(hosts):

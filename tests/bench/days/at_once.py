@@ -2,19 +2,16 @@
 
 How long until all know all, and how many links are lost once it is quiet: a link that is lost counts
 at both of its ends."""
-import pathlib
 import time
 
 from lan import Lan, row, seconds_until
-from support.lab import Skip
+from support.lab import require_neighbour_entries
 
 HOSTS = 150
 START_SECONDS = 10
 LIMIT = 60
 SETTLE_SECONDS = 20
 SECONDS = 30
-# The kernel's table of neighbours is one for all namespaces; when it is full nothing is sent.
-NEIGHBOURS = pathlib.Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
 NEIGHBOURS_MIN = 8192
 
 
@@ -32,9 +29,7 @@ def start(lan):
 
 
 def run(lab, _):
-    if int(NEIGHBOURS.read_text()) < NEIGHBOURS_MIN:
-        raise Skip(f"run `sudo sysctl -w net.ipv4.neigh.default.gc_thresh3={NEIGHBOURS_MIN}` and the "
-                   "same for ipv6 first")
+    require_neighbour_entries(NEIGHBOURS_MIN)
     lan = Lan(lab, "m", HOSTS)
     start_seconds = start(lan)
     known = seconds_until(lan.hosts, HOSTS, LIMIT)

@@ -28,5 +28,5 @@ def addresses_reused(lab, **options):
 
 def mass_departure(lab, **options):
     """Serf has no links, so any three survivors are strangers."""
-    return turnover.mass_departure(lab, add_host=add_agent, witness=Witness, choose=turnover.any_three, limit=90,
+    return turnover.mass_departure(lab, add_host=add_agent, witness=Witness, choose=turnover.any_three, limit=60,
                                    **options)
