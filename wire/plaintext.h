@@ -44,6 +44,11 @@ enum class Extra : std::uint8_t {
     backlog = 36,
     receive_rate = 37,
     congestion = 38,
+    // Which members live (gossip::FailureReports). The bit of the first stands for all three.
+    living_digest = 40,
+    living_buckets = 41,
+    failures = 42,
+    routes = 43,  // between sites (gossip::Sites)
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -53,7 +58,8 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::forget) | bit_of(Extra::letters) | bit_of(Extra::value) |
     bit_of(Extra::value_digest) | bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) |
     bit_of(Extra::short_paths) | bit_of(Extra::secret_wanted) | bit_of(Extra::secret) |
-    bit_of(Extra::fragment) | bit_of(Extra::kept_digest);
+    bit_of(Extra::fragment) | bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) |
+    bit_of(Extra::routes);
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;

@@ -28,6 +28,7 @@ public:
 
     // Replaces the hosts; those that were there before are told only if `tell_all`.
     void set(const std::vector<config::HostPort>& hosts, bool tell_all);
+    bool is_empty() const { return seeds_.empty(); }
     void clear() { set({}, false); }
     std::vector<SeedFacts> facts() const;
 

@@ -136,7 +136,8 @@ public:
     virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
 
     virtual ReloadResult reload() = 0;
-    // Says goodbye, saves state, then stops the loop. Takes less than a second.
+    // Passes on what it has accepted, says goodbye, saves state, then stops the loop. Takes at most
+    // two seconds, and usually a third of one.
     virtual void stop() = 0;
 };
 

@@ -126,6 +126,28 @@ void find_topology_problems(const gossip::Snapshot& snapshot, const config::Floo
              {edit_command("node.tags")}});
 }
 
+void find_hub_shortage(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
+    constexpr std::size_t kEach = gossip::DeliverySnapshot::kLeavesPerHub;
+    std::size_t leaves = 0;
+    std::size_t hubs = 0;
+    for (const gossip::MemberSnapshot& member : snapshot.members) {
+        if (member.state != gossip::MemberState::alive) continue;
+        leaves += member.is_leaf ? 1 : 0;
+        hubs += member.can_be_hub ? 1 : 0;
+    }
+    // Each leaf wants two hubs. Without any, it has the finding no_hub.
+    if (hubs == 0 || leaves * std::min<std::size_t>(hubs, 2) <= hubs * kEach) return;
+    const std::size_t needed = (2 * leaves + kEach - 1) / kEach;
+    findings.push_back(
+        {"few_hubs",
+         Severity::notice,
+         std::to_string(leaves) + " leaves need " + std::to_string(needed) +
+             " full hosts as hubs, and have " + std::to_string(hubs) +
+             (leaves > hubs * kEach ? ": some may have no hub and miss messages"
+                                    : ": some may be without a hub when one fails"),
+         {"hearsay members", edit_command("on a leaf with a fast link: flood.leaf = false")}});
+}
+
 void find_full_tables(const NodeFacts& facts, std::vector<Finding>& findings) {
     if (facts.has_evicted_streams)
         findings.push_back(
@@ -163,6 +185,7 @@ void find_delivery_problems(const NodeFacts& facts, const config::Config& config
                  " more has been published than this host can receive: messages are late",
              {"hearsay top   # which topics", receive_less_command(config.flood)}});
     find_topology_problems(snapshot, config.flood, findings);
+    find_hub_shortage(snapshot, findings);
     find_full_tables(facts, findings);
 }
 
@@ -196,6 +219,19 @@ Finding uncovered_finding(const std::vector<std::string>& patterns) {
                 ", which flood.topics does not cover: outside it this leaf receives only kept "
                 "messages and those addressed to it",
             {edit_command("flood.topics"), config::hint::reload_daemon()}};
+}
+
+std::string unsent_text(const std::map<std::string, std::size_t>& by_topic) {
+    if (by_topic.empty()) return "";
+    std::size_t count = 0;
+    std::vector<std::string> topics;
+    for (const auto& [topic, messages] : by_topic) {
+        count += messages;
+        topics.push_back(topic);
+    }
+    return std::to_string(count) + (count == 1 ? " message was" : " messages were") +
+           " not sent, as no other host took " + (count == 1 ? "it" : "them") +
+           " before this one stopped: " + some_of(topics);
 }
 
 std::string loss_text(const gossip::MissedBatches& missed) {

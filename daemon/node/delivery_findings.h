@@ -21,6 +21,9 @@ std::vector<std::string> uncovered_patterns(const config::Flood& flood,
 // That programs subscribe to such patterns.
 Finding uncovered_finding(const std::vector<std::string>& patterns);
 
+// For the log of a stop, from Engine::unsent(). Empty: everything was sent.
+std::string unsent_text(const std::map<std::string, std::size_t>& by_topic);
+
 // For the log and the event: "at least 3 messages never reached this host".
 std::string loss_text(const gossip::MissedBatches& missed);
 

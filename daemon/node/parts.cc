@@ -46,9 +46,8 @@ constexpr int kRoundsMax = 2;
 // the time that those datagrams take.
 constexpr std::size_t kDatagramsPerCheck = 8;
 
-// The goodbye is a few datagrams, which must be acknowledged; who does not answer in this time
-// will find out by silence. Node::stop() promises a second in all.
-constexpr Duration kLeaveTime = 700ms;
+// The engine has left by then (gossip::Departure), unless the loop is starved.
+constexpr Duration kLeaveTime = 2s;
 constexpr Duration kHouseInterval = 5s;
 constexpr Duration kMembersSavedEvery = 30s;
 constexpr Duration kRollSavedEvery = 1h;  // and with the members; only if it has changed
@@ -250,15 +249,17 @@ void Node::Parts::begin_leaving(bool is_for_good) {
     // forget forgotten: then no network is set.
     if (!is_under_way || is_for_good) leaving = is_for_good ? Leaving::for_good : Leaving::network;
     if (is_under_way) return;
-    seeds.clear();
     if (!engine) return leave_timer.start_at(Instant{});
-    engine->leave();
+    engine->leave(!seeds.is_empty());
     leave_timer.start_in(kLeaveTime);
     touch();
 }
 
 void Node::Parts::finish_leaving() {
     sockets.flush();
+    seeds.clear();
+    if (const std::string unsent = engine ? unsent_text(engine->unsent()) : ""; !unsent.empty())
+        log.warning("", unsent);
     if (engine && network) {
         const Now now = Loop::both();
         const Bytes settled = engine->save(now);

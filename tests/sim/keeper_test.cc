@@ -301,7 +301,8 @@ TEST_CASE("a change is everywhere within five seconds", "[sim][keeper]") {
         std::cout << count << " hosts: a ban is everywhere after " << took
                   << " ms, the whole list after " << listed << " ms; it costs each " << each / 1000
                   << " kB\n";
-        CHECK(each < 1'200 * count);  // a copy from each neighbour, at worst
+        // A copy from each neighbour at worst, and the sweep after a departure.
+        CHECK(each < 1'200 * count + 3'000);
     }
 }
 

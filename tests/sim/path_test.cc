@@ -8,16 +8,17 @@ namespace {
 constexpr std::size_t kNodes = 5;
 
 // Datagrams that overtake each other would be taken for lost ones.
-Options in_order() {
+Options in_order(std::size_t datagram_max) {
     Options options;
     options.nodes = kNodes;
     options.seed = base_seed();
     options.faults.delay_min = options.faults.delay_mean;
+    options.faults.datagram_max = datagram_max;
     return options;
 }
 
 struct Path {
-    Path() {
+    explicit Path(std::size_t datagram_max = 0) : network(in_order(datagram_max)) {
         REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));
     }
     // A burst each 20 ms: datagrams are full.
@@ -39,7 +40,7 @@ struct Path {
     }
     std::uint64_t probes() { return network.counter_sum(gossip::Counter::path_probes_sent); }
 
-    Network network{in_order()};
+    Network network;
     std::size_t published = 0;
 };
 
@@ -51,8 +52,7 @@ TEST_CASE("datagrams grow to what the wires carry, and nothing is lost by findin
     INFO(replay_hint(base_seed()));
     for (const auto& [carried, found] :
          {std::pair<std::size_t, std::size_t>{0, 8192}, {2000, 1452}, {1300, 1200}}) {
-        Path path;
-        path.network.faults().datagram_max = carried;
+        Path path(carried);
         path.publish_for(5s);
         REQUIRE(path.network.run_until([&] { return path.network.all_complete(); }, 1s));
         CHECK(path.sizes() == Sizes{found});

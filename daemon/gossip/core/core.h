@@ -25,15 +25,16 @@ constexpr LinkMask mask_of(std::size_t slot) { return LinkMask{1} << slot; }
 
 // How messages cross between sites, as Sites has worked it out. Empty without flood.site_tag.
 struct SiteRoutes {
-    LinkMask outside = 0;  // links to full hosts of other sites
-    LinkMask trunks = 0;   // those of them that carry this site's messages
-    std::map<crypto::NodeId, bool> is_local;  // of all hosts that have a site
+    LinkMask outside = 0;   // links to full hosts of other sites
+    LinkMask trunks = 0;    // those of them that carry this site's messages
+    LinkMask unplaced = 0;  // links to hosts whose presence has not come yet
+    std::map<crypto::NodeId, std::size_t> site_of;  // of all hosts that have one: place in `open`
+    std::vector<LinkMask> open;                     // the trunks that carry each site's messages
 
     // The links on which this publisher's messages are not pushed.
     LinkMask closed_to(const crypto::NodeId& publisher) const {
-        const auto found = is_local.find(publisher);
-        if (found == is_local.end()) return 0;
-        return found->second ? outside & ~trunks : outside;
+        const auto found = site_of.find(publisher);
+        return found == site_of.end() ? 0 : outside & ~(trunks & open[found->second]);
     }
 };
 

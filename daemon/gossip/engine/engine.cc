@@ -34,6 +34,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.opens_sealed = member.opens_sealed();
     result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
+    result.can_be_hub = !result.is_leaf && member.has_flag(wire::kFlagTracksStreams);
     result.epoch = member.epoch;
     result.version = member.version;
     result.age = now - member.since;
@@ -124,7 +125,7 @@ Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now
         parts_->handle_sealed(from, datagram, now);
     } else if (!parts_->sources.take(from, now.monotonic, parts_->beacons.is_on_link(from))) {
         core.count(Counter::refused_source_rate);
-    } else if (!parts_->leave_asked) {
+    } else if (!parts_->departure.has_said_goodbye()) {
         parts_->handle_unsealed(*type, from, datagram, now);
         if (parts_->handshakes.take_proof())
             parts_->sources.note_member(from, now.monotonic, parts_->beacons.is_on_link(from));
@@ -205,7 +206,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
     if (lifetime < wire::kLifetimeMsMin ||
         lifetime > (may_be_kept ? KeptMessage::kLifetimeMsMax : wire::kLifetimeMsMax))
         return refusals::kBadLifetime;
-    if (parts.leave_asked) return refusals::kLeaving;
+    if (parts.departure.is_asked()) return refusals::kLeaving;
     if (!parts.skew_found) parts.skew_found = is_clock_skewed();
     if (*parts.skew_found) {
         parts.core.count(Counter::clock_refused_publish);
@@ -216,6 +217,7 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         if (const auto refused =
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
             return *refused;
+        parts.departure.note_statement();
     } else if (!parts.gate.push(topic, payload, static_cast<std::uint32_t>(lifetime), options,
                                 ++parts.last_ticket, now)) {
         return refusals::kBusy;
@@ -270,7 +272,7 @@ bool Engine::disconnect(const crypto::NodeId& member) {
 std::optional<PublishTicket> Engine::ping(const crypto::NodeId& member, Now now) {
     Parts& parts = *parts_;
     Link* link = parts.links.find(member);
-    if (parts.leave_asked || link == nullptr ||
+    if (parts.departure.is_asked() || link == nullptr ||
         !parts.pings.start(parts.last_ticket + 1, *link, now.monotonic))
         return std::nullopt;
     parts.is_due_now = true;
@@ -278,8 +280,8 @@ std::optional<PublishTicket> Engine::ping(const crypto::NodeId& member, Now now)
     return ++parts.last_ticket;
 }
 
-void Engine::leave() {
-    parts_->leave_asked = true;
+void Engine::leave(bool has_seeds) {
+    parts_->departure.begin(has_seeds);
     parts_->is_due_now = true;
 }
 
@@ -295,7 +297,8 @@ bool Engine::has_more(const ReplayPlace& place) const {
     return parts_->deliverer.history().has_more(place);
 }
 
-bool Engine::has_left() const { return parts_->has_left; }
+bool Engine::has_left() const { return parts_->departure.has_left(); }
+std::map<std::string, std::size_t> Engine::unsent() const { return parts_->departure.unsent(); }
 bool Engine::is_clock_skewed() const {
     return gossip::is_clock_skewed(parts_->core, parts_->links);
 }
@@ -327,7 +330,7 @@ Snapshot Engine::snapshot(Now now) const {
     MemberSnapshot self;
     self.id = parts.core.self_id;
     self.is_self = true;
-    self.state = parts.leave_asked ? MemberState::left : MemberState::alive;
+    self.state = parts.departure.is_asked() ? MemberState::left : MemberState::alive;
     self.name = parts.membership.own().says().name;
     self.addresses = ways.to_self();
     self.tags = parts.membership.own().says().tags;
@@ -337,6 +340,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.opens_sealed = true;
     self.reads_more_hosts = true;
     self.is_leaf = parts.core.config.flood.leaf;
+    self.can_be_hub = !self.is_leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
     self.age = now.monotonic - parts.membership.own().started();
@@ -398,6 +402,7 @@ void Engine::check_invariants() const {
 
 std::optional<Refusal> Engine::decide(const Order& order, Now now, std::string_view user) {
     parts_->is_due_now = true;
+    parts_->departure.note_statement();
     if (const auto* change = std::get_if<ChangeSecret>(&order))
         return parts_->secrets.decide(*change, now, user);
     return parts_->keeping.decide(order, now, user);
@@ -445,16 +450,18 @@ bool Engine::take_forgotten_changed() { return std::exchange(parts_->has_forgott
 // ---- values -------------------------------------------------------------------------------------
 
 std::optional<Refusal> Engine::set_value(const ValueOrder& order, Now now) {
-    if (parts_->leave_asked) return refusals::kLeaving;
+    if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
     parts_->watch_clock(now);  // or it would seem to be of the time before a step
+    parts_->departure.note_statement();
     return parts_->board.set(order, now);
 }
 
 std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
-    if (parts_->leave_asked) return refusals::kLeaving;
+    if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
     parts_->watch_clock(now);
+    parts_->departure.note_statement();
     return parts_->board.unset(key, now);
 }
 
@@ -489,8 +496,9 @@ std::optional<Bytes> Engine::open_kept(const KeptMessage& message) const {
 }
 
 std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {
-    if (parts_->leave_asked) return refusals::kLeaving;
+    if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
+    parts_->departure.note_statement();
     return parts_->kept.withdraw(kept, now);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -129,9 +130,12 @@ public:
     bool forget(const crypto::NodeId& member, Now now);
     // True once after a host has been forgotten, here or elsewhere.
     bool take_forgotten_changed();
-    // Says goodbye; publishes nothing afterwards. Finished when has_left().
-    void leave();
+    // Passes on what it has accepted and says goodbye; accepts nothing afterwards. Finished when
+    // has_left(), within two seconds. `has_seeds`: add_candidate() may still bring some.
+    void leave(bool has_seeds = false);
     bool has_left() const;
+    // How many living messages of each topic were published here and have reached no other host.
+    std::map<std::string, std::size_t> unsent() const;
 
     // What was delivered, read from the chunk store: replay.h. A place stays good for as long as
     // its reader likes. `looks` bounds the batches that are looked at, and is counted down.

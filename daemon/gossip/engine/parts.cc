@@ -11,10 +11,6 @@ using namespace std::chrono_literals;
 
 // A host that calls this much later than it was asked to was itself asleep or starved.
 constexpr Duration kLateness = 250ms;
-// Leaving: how long the goodbye may spread before the links close.
-constexpr Duration kGoodbyeTime = 300ms;
-// With accepted messages still queued; the host allows two seconds in all.
-constexpr Duration kDrainTimeMax = 1500ms;
 
 Core make_core(EngineSetup setup, Now now) {
     crypto::Random random(setup.seed);
@@ -94,7 +90,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       handshakes(core, desk),
       overlay(core, links, membership, handshakes, now.monotonic),
       beacons(core, now.monotonic),
-      sweep(core, membership, handshakes),
+      sweep(core, links, membership, handshakes),
       scan(core, links, handshakes, overlay, beacons, now.monotonic),
       sources({}, core.hash_key),
       last_epoch(core.epoch),
@@ -128,7 +124,7 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
     // All who hear a newcomer need not dial it at once: four of them are enough.
     const std::size_t known = membership.alive_count();
     if (known > 4 && core.random.below(known) >= 4) return;
-    overlay.add(hint->at, LearntFrom::beacon, std::nullopt, now.monotonic);
+    overlay.add_hint(hint->at, hint->node, now.monotonic);
 }
 
 void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now now) {
@@ -152,6 +148,7 @@ void Engine::Parts::handle_sealed(const Endpoint& from, ByteView datagram, Now n
         return;
     }
     link->note_received(datagram.size(), now.monotonic);
+    if (&channel != &link->current()) link->follow_neighbour(channel, now.monotonic);
     membership.note_heard(link->slot(), now.monotonic);
     handle_plaintext(*link, channel, *packet, ByteView(plain).first(*opened), now);
 }
@@ -184,6 +181,7 @@ void Engine::Parts::handle_timeout(Now now) {
     links.handle_timeout(now);
     pings.handle_timeout(now.monotonic);
     membership.handle_timeout(now.monotonic);
+    failure_reports.handle_timeout(now.monotonic);
     follow_early_forgets(now.monotonic);
     intake.handle_timeout(now.monotonic);
     keeping.handle_timeout(now);
@@ -198,7 +196,7 @@ void Engine::Parts::handle_timeout(Now now) {
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
     handshakes.handle_timeout(now.monotonic);
-    if (!leave_asked) {
+    if (!departure.has_said_goodbye()) {
         overlay.handle_timeout(now);
         beacons.handle_timeout(now);
         scan.handle_timeout(now.monotonic);
@@ -213,8 +211,11 @@ void Engine::Parts::handle_timeout(Now now) {
 }
 
 void Engine::Parts::run_commands(Now now) {
-    if (tags) kept.judge_again(now);
-    if (tags) membership.own().set_tags(*std::exchange(tags, {}), now.monotonic);
+    if (tags) {
+        kept.judge_again(now);
+        membership.own().set_tags(*std::exchange(tags, {}), now.monotonic);
+        filters.handle_tags_changed();
+    }
     if (name) membership.own().set_name(*std::exchange(name, {}), now.monotonic);
     for (const crypto::NodeId& id : std::exchange(disconnects, {}))
         if (Link* link = links.find(id)) {
@@ -230,29 +231,8 @@ void Engine::Parts::run_commands(Now now) {
         });
     }
     run_publishes(now);
-    if (leave_asked) inventory.hurry();  // what is still queued may never arrive
-    if (leave_asked && !close_at) {
-        membership.own().leave();
-        pings.give_up();
-        close_at = now.monotonic + kGoodbyeTime;
-        drain_until = now.monotonic + kDrainTimeMax;
-    }
-    if (close_at && has_unsent_messages())
-        close_at = std::min(now.monotonic + kGoodbyeTime, drain_until);
-    if (close_at && *close_at <= now.monotonic && !has_left) {
-        has_left = true;
-        links.for_each([&](Link& link) {
-            links.close(link, wire::CloseReason::leaving, "this node left", now);
-        });
-    }
-}
-
-bool Engine::Parts::has_unsent_messages() const {
-    std::size_t count = 0;
-    links.for_each([&](const Link& link) {
-        count += link.chunks_queued(flow_of(core.self_id)) + link.bulk_queued();
-    });
-    return count > 0;
+    if (departure.is_asked()) pings.give_up();
+    departure.handle_timeout(now);
 }
 
 // Carries from part to part what the last input caused, until nothing is left.
@@ -266,8 +246,10 @@ void Engine::Parts::settle(Now now) {
     }
     for (const Endpoint& at : handshakes.take_answers()) {
         scan.handle_answer(at, now.monotonic);
-        sweep.handle_answer(at);
+        overlay.handle_answer(at, now.monotonic);
+        sweep.handle_answer(at, now.monotonic);
     }
+    for (const Identity& identity : handshakes.take_identities()) sweep.handle_identity(identity);
     enforce_decisions(now);
     if (decided != keeping.decisions().digest()) {
         decided = keeping.decisions().digest();
@@ -275,8 +257,8 @@ void Engine::Parts::settle(Now now) {
         kept.judge_again(now);
     }
     handle_closed(now.monotonic);
-    for (std::size_t i = membership.take_suspicions(); i > 0; --i)
-        sweep.handle_suspicion(now.monotonic);
+    for (std::size_t i = membership.take_departures(); i > 0; --i)
+        sweep.handle_departure(now.monotonic);
     for (const crypto::NodeId& id : membership.take_news())
         learn_addresses(id, now.monotonic);
     if (core.epoch != last_epoch) intake.start_own_stream();
@@ -295,11 +277,10 @@ void Engine::Parts::begin(Now now) {
     const Duration lateness = now.monotonic - std::min(expected.value_or(due), due);
     if (lateness > kLateness) {
         links.forgive(now.monotonic);
-        sweep.forget_asked();
+        sweep.note_slept(lateness);
     }
     if (lateness > core.config.link.dead_after / 2)
         membership.note_slept(lateness, now.monotonic);
-    if (lateness >= Membership::kLongSleep) sweep.come_anew();
     expected.reset();
     last_call = std::max(last_call, now.monotonic);
 }
@@ -308,6 +289,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     std::optional<Instant> next = earliest(links.next_deadline(), membership.next_deadline());
     next = earliest(next, intake.next_deadline());
     next = earliest(next, pings.next_deadline());
+    next = earliest(next, failure_reports.next_deadline());
     next = earliest(next, keeping.next_deadline());
     next = earliest(next, secrets.next_deadline());
     next = earliest(next, board.next_deadline());
@@ -319,13 +301,13 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, fetch.next_deadline());
     next = earliest(next, handshakes.next_deadline());
     next = earliest(next, desk.next_deadline());
-    if (!leave_asked) {
+    if (!departure.has_said_goodbye()) {
         next = earliest(next, overlay.next_deadline());
         next = earliest(next, beacons.next_deadline());
         next = earliest(next, scan.next_deadline());
         next = earliest(next, sweep.next_deadline());
     }
-    if (close_at && !has_left) next = earliest(next, close_at);
+    next = earliest(next, departure.next_deadline());
     return earliest(next, gate.next_deadline());
 }
 
@@ -434,12 +416,14 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
     }
     if (extra != Extra::backlog || bytes.size() != 1) return false;
     congestion.handle_backlog(link, bytes[0] != 0, now);
-    repair.tell(link, now);  // so that it drops what has come by other links
+    repair.handle_backlog(link, now);
     return true;
 }
 
 void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now) {
     link.handle_ack(channel, ack, now);
+    for (const ChunkRef& own : channel.recovery().own_acked())
+        if (StoredBatch* const batch = store.find(own)) batch->chunks[own.index].is_acked = true;
     backpressure.handle_credits(link, ack.credits, now);
 }
 
@@ -478,7 +462,7 @@ void Engine::Parts::handle_close(Link& link, const wire::Close& close, Now now) 
         close.reason == wire::CloseReason::asked || close.reason == wire::CloseReason::misbehaved;
     if (keeps_away) overlay.avoid(link.id(), false, now.monotonic);
     if (close.reason == wire::CloseReason::full) overlay.note_full(link.id(), now.monotonic);
-    links.drop(link, std::string(explain(close.reason)));
+    links.handle_close(link, close.reason);
 }
 
 void Engine::Parts::handle_closed(Instant now) {
@@ -494,10 +478,10 @@ void Engine::Parts::handle_closed(Instant now) {
         gaps.handle_link_down(closed.slot);
         kept.handle_link_down(closed.slot, now);
         membership.handle_link_down(closed.id, closed.slot, closed.is_silent, now);
-        if (!closed.is_silent) sweep.handle_close(now);
+        sweep.handle_link_down(closed, now);
         const Member* member = membership.find(closed.id);
         const bool said_goodbye = member != nullptr && member->state == MemberState::left;
-        overlay.handle_link_down(closed.id, closed.at, said_goodbye, now);
+        overlay.handle_link_down(closed, said_goodbye, now);
         Event event;
         event.kind = EventKind::link_lost;
         event.member = closed.id;
@@ -510,7 +494,7 @@ void Engine::Parts::handle_closed(Instant now) {
 void Engine::Parts::open_link(Established established, Now now) {
     const crypto::NodeId id = established.peer;
     const Endpoint at = established.at;
-    if (leave_asked) return;
+    if (departure.has_said_goodbye()) return;
     if (established.is_initiator) overlay.note_reached(id, at);
     const bool is_out = keeping.is_out(id);
     if (overlay.is_refused(id, now.monotonic) || (is_out && !may_try(id)))
@@ -537,6 +521,7 @@ void Engine::Parts::introduce(Link& link, Now now) {
     repair.handle_link_up(link, now.monotonic);
     spread.handle_link_up(link);
     inventory.handle_link_up(link, now.monotonic);
+    gaps.handle_link_up(now.monotonic);
     sweep.handle_link_up(now.monotonic);
     tell_all_forgotten(link);
     Event event;
@@ -557,8 +542,8 @@ void Engine::Parts::refuse_link(Established established, Now now) {
 }
 
 void Engine::Parts::learn_addresses(const crypto::NodeId& id, Instant now) {
-    const Link* link = links.find(id);
-    if (link != nullptr) return membership.handle_link_up(id, link->slot(), link->at(), now);
+    if (const Link* const link = links.find(id))
+        membership.handle_link_up(id, link->slot(), link->at(), now);
     overlay.add_member(id, now);
 }
 
@@ -597,6 +582,9 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
             core.count(Counter::refused_malformed_frames);
         return;
     }
+    if (extra >= wire::Extra::living_digest && extra <= wire::Extra::failures)
+        return failure_reports.handle_extra(link, extra, bytes, now.monotonic);
+    if (extra == wire::Extra::routes) return overlay.handle_routes(link, bytes, now.monotonic);
     if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
     if (extra != wire::Extra::reads) return keeping.handle_extra(link, extra, bytes, now);
@@ -608,6 +596,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     link.told = {};  // of those as well
     board.handle_link_up(link, now);
     kept.handle_link_up(link, now);
+    failure_reports.handle_link_up(link, now.monotonic);
 }
 
 bool Engine::Parts::may_try(const crypto::NodeId& outcast) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/engine/departure.h"
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
@@ -15,6 +16,7 @@
 #include "daemon/gossip/overlay/sweep.h"
 #include "daemon/gossip/statements/board.h"
 #include "daemon/gossip/statements/clock.h"
+#include "daemon/gossip/statements/failure_reports.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/secrets.h"
 
@@ -35,7 +37,6 @@ struct Engine::Parts {
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
     void account_restored(Instant now);
-    bool has_unsent_messages() const;
     void handle_sealed(const Endpoint& from, ByteView datagram, Now now);
     void handle_plaintext(Link& link, Channel& channel, const wire::Sealed& packet,
                           ByteView plaintext, Now now);
@@ -85,6 +86,7 @@ struct Engine::Parts {
     Membership membership;
     Links links;
     Pings pings;
+    FailureReports failure_reports{core, links, membership};
     VerifyDesk desk;
     Keeping keeping;
     Secrets secrets;
@@ -119,11 +121,8 @@ struct Engine::Parts {
     std::optional<std::string> name;
     std::vector<crypto::NodeId> disconnects;
     bool secrets_changed = false;
-    bool leave_asked = false;
-    std::optional<Instant> close_at;  // leaving: when the goodbye has had time to spread
-    Instant drain_until;              // leaving: how long own messages may put that off
-    bool has_left = false;
-    bool is_due_now = false;          // a command waits: the deadline is now
+    Departure departure{core, message_parts(), gate, inventory, overlay};
+    bool is_due_now = false;  // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when
     // Forgotten hosts and their last epoch. Other hosts keep them on disk long after they were

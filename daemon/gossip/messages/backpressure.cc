@@ -52,9 +52,16 @@ Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask 
                                       std::size_t jammed_at, Instant now) {
     const LinkMask skipped = tree_.lazy(publisher, now) | but | links_.leaves();
     const Lane lane{flow_of(publisher), jammed_at};
+    // Several links that stall together share a bottleneck, which is worth waiting for.
+    std::size_t stalled = 0;
+    links_.for_each([&](const Link& link) {
+        if ((skipped & link.mask()) == 0 && !link.is_slow() && link.is_stalled(now)) ++stalled;
+    });
     Room room;
     links_.for_each([&](const Link& link) {
         if ((skipped & link.mask()) != 0 || link.is_slow()) return;
+        const bool is_excused = (stalled == 1 && link.is_stalled(now)) || link.is_catching_up(now);
+        if (is_excused && link.chunks_queued() < kExcusedQueueMax) return;
         if (link.drain().is_narrow(now) && publisher == core_.self_id) return;
         const std::uint32_t before = std::min(room.queued, room.told);
         const std::size_t left = kQueueMax - std::min(queued_for(link, lane, now), kQueueMax);

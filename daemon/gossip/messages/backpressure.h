@@ -21,7 +21,9 @@ namespace hearsay::gossip {
 // last, and Congestion deals with them.
 //
 // Nothing else waits for credit: relays always pass on, so two nodes cannot wait for each other.
-// Slow links (Link::is_slow) do not count: one paused host slows nobody. Nor do leaves.
+// Leaves and slow links (Link::is_slow) do not count. Nor does a host that has stalled or is catching
+// up, until kExcusedQueueMax: a flood that fills that so soon would also push what the host misses
+// out of the stores.
 //
 // Credit rides on acks and is told while there is less than half, and once more when there is more
 // again. It is believed for kBelievedFor, so a lost update ends a wait late, not never.
@@ -38,6 +40,7 @@ public:
     static constexpr std::size_t kFloodQueueMax = wire::kFloodedChunksMax;
     // Each publisher is judged by its own lane, until all together are so long.
     static constexpr std::size_t kAllQueuedMax = Link::kChunksQueuedMax / 4;
+    static constexpr std::size_t kExcusedQueueMax = Link::kChunksQueuedMax / 4 * 3;
     static constexpr std::uint32_t kChunkBytes = 1000;
     static constexpr std::uint32_t kFull = kQueueMax * kChunkBytes;
     static constexpr Duration kBelievedFor = std::chrono::milliseconds(200);

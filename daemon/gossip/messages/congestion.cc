@@ -23,7 +23,7 @@ void Congestion::update(Instant now) {
     }
     links_.for_each([&](Link& link) {
         if (!link.drain().is_narrow(now) || link.is_slow()) return;
-        const std::size_t queued = link.chunks_queued() + link.bulk_queued();
+        const std::size_t queued = link.all_chunks_queued();
         if (queued <= SendQueue::kShortLane) return;
         Peer& peer = peers_[link.slot()];
         const bool is_long = link.drain().time_for(queued) > Throttle::kQueueTarget;
@@ -31,7 +31,8 @@ void Congestion::update(Instant now) {
             peer.backlog_at = now + kBacklogInterval;
             link.queue_extra(wire::Extra::backlog, {static_cast<std::uint8_t>(is_long)});
         }
-        if (!link.is_leaf() && peer.notice_at <= now && is_long) tell_publishers(link, peer, now);
+        const bool is_waited_for = !link.is_leaf() && !link.is_catching_up(now);
+        if (is_waited_for && peer.notice_at <= now && is_long) tell_publishers(link, peer, now);
     });
 }
 

@@ -12,7 +12,8 @@ namespace hearsay::gossip {
 //     others for the same (Repair, Fetch). It answers with the rate at which it receives.
 //   - Each publisher whose chunks wait longer than kWaitMax gets a notice, for its Throttle. Relays
 //     pass it on at once and keep nothing, so notices cannot hold each other up in a circle.
-// Nobody is slowed down for a leaf, or for what a neighbour catches up on after it was offline.
+// Nobody is slowed down for a leaf, for what a neighbour catches up on after it was offline, or for
+// that neighbour while it begins to (Link::is_catching_up).
 //
 // Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues;
 // kHopsMax hops; kForwardRate notices a second are passed on.

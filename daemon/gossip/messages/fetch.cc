@@ -118,7 +118,8 @@ bool Fetch::may_publish(Instant now) const {
     bool has_room = true;
     links_.for_each([&](const Link& link) {
         if (link.is_leaf()) return;
-        const bool is_waited_for = !link.is_slow() && !link.drain().is_narrow(now);  // Congestion
+        // Congestion deals with narrow links.
+        const bool is_waited_for = !link.is_stalled(now) && !link.drain().is_narrow(now);
         has_room = has_room && !own_ && (!is_waited_for || link.bulk_queued() <= kWindow);
     });
     return has_room;

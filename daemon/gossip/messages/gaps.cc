@@ -62,8 +62,10 @@ std::optional<wire::NumberRange> Gaps::next_page(const Progress::Entry& entry, P
 bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     const Progress::Entry& entry = *progress_.find(key);
     // A leaf gets no Have, so what is older than its links it can find in no other way.
-    const std::uint64_t old =
-        core_.config.flood.leaf ? std::max(entry.excused_to, entry.offline_to) : 0;
+    std::uint64_t old = 0;
+    if (core_.config.flood.leaf)
+        old = now - linked_at_ < kInquireAfter ? entry.head
+                                               : std::max(entry.excused_to, entry.offline_to);
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
     auto page = next_page(entry, search.owed, {entry.excused_to + 1, last}, now);
     const bool is_excused = !page;
@@ -110,10 +112,13 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
             offer(from, key, range, now);
             if (range.first == overdue)
                 repair_.note_offer(from, key, {overdue, overdue}, true, now);
-        } else if (state == filtered && parts_.filters.is_current(listing.filter_version)) {
+        } else if (state == filtered && parts_.filters.is_current(from, listing)) {
             progress_.account(key, range);
             deliveries_.note_skipped();
             unwanted.add(range);
+        } else if (state == filtered && round == nullptr && core_.config.flood.leaf &&
+                   (key.epoch & wire::kLetterEpoch) != 0) {
+            offer(from, key, range, now);  // new letters, judged by old tags
         }
         if (round == nullptr) continue;
         if (state == absent)
@@ -132,6 +137,16 @@ void Gaps::offer(const Link& from, const StreamKey& key, wire::NumberRange held,
     while (const auto hole = entry->accounted.first_absent(held)) {
         repair_.note_offer(from, key, *hole, false, now);
         held.first = hole->last + 1;
+    }
+}
+
+// A leaf's new hub may replace a dead one, whose answers are not to be waited for.
+void Gaps::handle_link_up(Instant now) {
+    linked_at_ = now;
+    if (!core_.config.flood.leaf) return;
+    for (auto& [key, search] : searches_) {
+        search.round.reset();
+        search.owed = {};
     }
 }
 

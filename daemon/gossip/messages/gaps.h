@@ -41,6 +41,7 @@ public:
           deliveries_(deliveries) {}
 
     void handle_listing(const Link& from, const Listing& listing, Instant now);
+    void handle_link_up(Instant now);
     void handle_link_down(std::size_t slot);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -100,6 +101,7 @@ private:
     std::map<crypto::NodeId, Loss> losses_;
     std::uint32_t last_id_ = 0;
     Instant tick_at_{};
+    Instant linked_at_{};  // the newest link came up
 };
 
 }  // namespace hearsay::gossip

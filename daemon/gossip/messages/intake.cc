@@ -267,17 +267,33 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
     StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
                                           pending.tree.root(), end_of(pending.header, now));
     batch.tree = std::move(pending.tree);
+    note_age(stream, batch, parts_.links.at(pending.first_slot), now);
     note_stored(stream, batch, now.monotonic);
     batch.first_from = mask_of(pending.first_slot);
     // Nobody needs to tell a publisher what it has said.
     const Link* const home = parts_.links.find(pending.header.publisher);
     if (home != nullptr && home->peer_epoch() == wire::run_of(pending.header.epoch))
         for (StoredChunk& chunk : batch.chunks) chunk.held_by |= home->mask();
-    note_arrivals(pending, now.monotonic);
+    note_arrivals(pending, batch, now.monotonic);
     store_chunks(batch, pending, now);
-    parts_.pace.note_heard(pending.header.publisher, pending.header.created_ms,
-                           pending.header.body_size, now);
+    if (!batch.is_history)
+        parts_.pace.note_heard(pending.header.publisher, pending.header.created_ms,
+                               pending.header.body_size, now);
     if (batch.is_large() && !batch.is_whole()) fetch_rest(batch, pending, now.monotonic);
+}
+
+// Clocks differ, so a batch's age is measured against that of the last one that came as news, before
+// any neighbour had announced its number. What is merely late, as behind a narrow link, is no
+// history: it was published while that link was there.
+void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now) {
+    const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
+    const auto age_ms = static_cast<std::int64_t>(now.wall.ms - batch.header.created_ms);
+    if (known == nullptr || batch.header.seq > known->head) stream.news_age_ms = age_ms;
+    const Duration age =
+        std::chrono::milliseconds(std::max<std::int64_t>(age_ms - stream.news_age_ms, 0));
+    batch.published_at = now.monotonic - age;
+    batch.is_history =
+        age >= kHistoryAge && from != nullptr && batch.published_at < from->opened_at;
 }
 
 void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
@@ -288,14 +304,16 @@ void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
     parts_.streams.progress().note_verified(stream.key, header.seq, created, now);
 }
 
-// Copies that came while the signature was being checked.
-void Intake::note_arrivals(const PendingBatch& pending, Instant now) {
+// Copies that came while the signature was being checked. History comes from whoever was asked, which
+// says nothing about the tree.
+void Intake::note_arrivals(const PendingBatch& pending, const StoredBatch& batch, Instant now) {
     LinkMask earlier = 0;
     for (const std::size_t slot : pending.arrivals) {
         if (Link* link = parts_.links.at(slot)) {
             if (earlier == 0)
                 parts_.backpressure.note_received(*link, pending.header.publisher, now);
-            parts_.tree.note_batch(*link, pending.header, earlier, now);
+            if (!batch.is_history || earlier != 0)
+                parts_.tree.note_batch(*link, pending.header, earlier, now);
         }
         earlier |= mask_of(slot);
     }
@@ -503,8 +521,8 @@ MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payl
     header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());
     header.body_size = static_cast<std::uint32_t>(built.body.size());
     header.topic = topic;
-    if (const auto sent_back =
-            letter.empty() ? std::nullopt : send_back(header, built, letter, now))
+    const auto address = letter.empty() ? std::nullopt : decode_letter(letter);
+    if (const auto sent_back = address ? send_back(header, built, *address, now) : std::nullopt)
         return *sent_back;
     header.epoch = core_.epoch | (letter.empty() ? 0 : wire::kLetterEpoch);
     header.seq = next_own_seq(header.epoch);
@@ -513,6 +531,9 @@ MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payl
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
     batch.is_urgent = is_urgent;
+    batch.published_at = now.monotonic;
+    if (!address || address->kind == Letter::Kind::message)
+        batch.own_messages = static_cast<std::uint32_t>(payloads.size());
     note_stored(stream, batch, now.monotonic);
     core_.message_bytes += header.body_size;
     settle(batch, now);
@@ -526,12 +547,11 @@ MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payl
 
 // Without a number: nobody misses it who is not on its way.
 std::optional<MessageId> Intake::send_back(wire::BatchHeader header, const BuiltBatch& built,
-                                           ByteView letter, Now now) {
-    const auto answer = decode_letter(letter);
-    const bool is_short = answer && answer->kind == Letter::Kind::answer && !answer->is_again &&
-                          built.chunks.size() == 1;
+                                           const Letter& letter, Now now) {
+    const bool is_short =
+        letter.kind == Letter::Kind::answer && !letter.is_again && built.chunks.size() == 1;
     if (!is_short) return std::nullopt;
-    Link* const to = spread_.way_back(answer->question);
+    Link* const to = spread_.way_back(letter.question);
     if (to == nullptr) return std::nullopt;
     header.kind = wire::Kind::answer;
     header.epoch = core_.epoch;
@@ -612,6 +632,7 @@ void Intake::note_removed(const std::vector<RemovedBatch>& removed) {
         if (!wire::is_message(batch.kind)) continue;
         const StreamKey key{batch.publisher, batch.epoch};
         parts_.streams.note_removed(key, batch.seq);
+        parts_.streams.progress().note_milestone(key, {batch.seq, batch.published_at});
         if (Stream* const stream = batch.is_expired ? nullptr : parts_.streams.find(key))
             stream->evicted_until = std::max(stream->evicted_until, batch.deadline);
         // One that was not whole may come again, though it has expired: a clock that is ahead makes

@@ -60,6 +60,9 @@ public:
 
     static constexpr Duration kAnswerRelayTime = std::chrono::seconds(4);
 
+    // Repair takes less: a Have, a Want and one retry.
+    static constexpr Duration kHistoryAge = std::chrono::milliseconds(500);
+
     static constexpr Duration kExpiryPause = std::chrono::milliseconds(250);
 
     Intake(Core& core, MessageParts parts, Spread& spread, Deliverer& deliverer);
@@ -114,13 +117,14 @@ private:
     void accept_later(PendingBatch& pending, Now now);
     bool accept_answer(PendingBatch& pending, Now now);
     std::optional<MessageId> send_back(wire::BatchHeader header, const BuiltBatch& built,
-                                       ByteView letter, Now now);
+                                       const Letter& letter, Now now);
     void remember_later(const StoredBatch& batch, Now now);
     static Instant end_of(const wire::BatchHeader& header, Now now);
     void store_chunks(StoredBatch& batch, PendingBatch& pending, Now now);
-    void note_arrivals(const PendingBatch& pending, Instant now);
+    void note_arrivals(const PendingBatch& pending, const StoredBatch& batch, Instant now);
     Gate check_room_for_large(const wire::BatchHeader& header, Instant now);
     void fetch_rest(const StoredBatch& batch, const PendingBatch& pending, Instant now);
+    void note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now);
     void note_stored(Stream& stream, StoredBatch& batch, Instant now);
     void settle(StoredBatch& batch, Now now);
     void make_room(const StoredBatch& batch);

@@ -1,6 +1,14 @@
 #include "daemon/gossip/messages/inventory.h"
 
 namespace hearsay::gossip {
+namespace {
+
+Head head_of(const StreamKey& key, std::uint64_t number, Duration age) {
+    const auto ms = std::clamp<std::int64_t>(age / std::chrono::milliseconds(1), 0, UINT32_MAX);
+    return {key, number, static_cast<std::uint32_t>(ms)};
+}
+
+}  // namespace
 
 void Inventory::handle_link_up(const Link& link, Instant now) {
     if (!link.tracks_streams()) parts_.streams.progress().note_joined(now);
@@ -53,9 +61,7 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
         const auto& [key, entry] = *next;
         told = entry.changed;
         const Duration age = now - entry.grown_at;
-        const auto ms = std::clamp<std::int64_t>(age / std::chrono::milliseconds(1), 0, UINT32_MAX);
-        if (is_worth_telling(peer, key, age))
-            heads.push_back({key, entry.head, static_cast<std::uint32_t>(ms)});
+        if (is_worth_telling(peer, key, age)) heads.push_back(head_of(key, entry.head, age));
     }
     const bool is_needed = !heads.empty() || !peer.told;
     if (is_needed && !link.queue_extra(wire::Extra::heads, encode_heads(heads))) return true;
@@ -66,9 +72,26 @@ bool Inventory::tell_heads(Link& link, Peer& peer, Instant now) {
 void Inventory::handle_heads(std::span<const Head> heads, Instant now) {
     Progress& progress = parts_.streams.progress();
     progress.note_joined(now);
-    for (const Head& head : heads)
-        progress.note_claim(head.stream, head.number, now - std::chrono::milliseconds(head.age_ms),
-                            now);
+    for (const Head& head : heads) {
+        const Instant published = now - std::chrono::milliseconds(head.age_ms);
+        progress.note_claim(head.stream, head.number, published, now);
+        const Progress::Entry* const entry = progress.find(head.stream);
+        if (entry != nullptr && !entry->accounted.contains(head.number) &&
+            published >= entry->refuted_at)
+            progress.note_milestone(head.stream, {head.number, published});
+    }
+}
+
+// A milestone is a head of the past, so hosts of 0.2.0 make use of it too.
+void Inventory::tell_milestones(Link& link, const Inquiry& inquiry, Instant now) {
+    static_assert(Progress::kMilestonesMax <= Head::kPerFrameMax);
+    const Progress::Entry* const entry = parts_.streams.progress().find(inquiry.stream);
+    if (entry == nullptr) return;
+    std::vector<Head> heads;
+    for (const auto& [number, at] : entry->milestones)
+        if (number >= inquiry.range.first)
+            heads.push_back(head_of(inquiry.stream, number, now - at));
+    if (!heads.empty()) link.queue_extra(wire::Extra::heads, encode_heads(heads));
 }
 
 // ---- listings -----------------------------------------------------------------------------------
@@ -85,6 +108,8 @@ void Inventory::handle_inquiry(Link& from, const Inquiry& inquiry, Instant now) 
             if (!listing.append(run.state, run.range) || !budget_.take(from, now)) break;
             rest.first = run.range.last + 1;
         }
+        if (std::ranges::count(listing.runs, Listing::State::absent, &Listing::Run::state) > 0)
+            tell_milestones(from, inquiry, now);
     } else {
         listing.append(Listing::State::expected, inquiry.range);  // unknown is not absent
     }

@@ -7,7 +7,8 @@ namespace hearsay::gossip {
 // What this host tells its neighbours so that they can find their holes (Gaps): the head of each
 // stream, and on request a listing of what it holds. Unlike a Have both are acknowledged, and
 // neither needs a message to be still stored. So the last messages of a stream cannot vanish
-// unnoticed, and old ones are found however many ranges lie above them.
+// unnoticed, and old ones are found however many ranges lie above them. With a listing of numbers
+// that are gone it tells when they were published (Progress::Milestone).
 //
 // A new neighbour gets all heads, kFramesAtOnce frames each kPause; after that those that have
 // grown, each kInterval. A listing takes the time of at most kLookedMax batches, which are charged
@@ -44,6 +45,7 @@ private:
     bool is_served(const Link& link);
     bool is_worth_telling(const Peer& peer, const StreamKey& key, Duration age) const;
     bool tell_heads(Link& link, Peer& peer, Instant now);
+    void tell_milestones(Link& link, const Inquiry& inquiry, Instant now);
     Listing::Run first_run(const Link& to, const Stream* stream, const RangeSet& expected,
                            wire::NumberRange within);
 

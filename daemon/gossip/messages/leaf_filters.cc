@@ -37,6 +37,7 @@ void LeafFilters::handle_filter(Link& from, Filter filter) {
     if (!from.is_leaf() || filter.version <= peer.filter.version) return;
     list(from, peer);  // under the version that judged them
     peer.filter = std::move(filter);
+    from.is_primary_hub = peer.filter.is_primary;
 }
 
 bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
@@ -77,7 +78,11 @@ void LeafFilters::note_whole(StoredBatch& message, Instant now) {
         peer.unlisted_count -= unlisted.size();
         (is_wanted ? unlisted.held : unlisted.filtered).add(header.seq);
         peer.unlisted_count += unlisted.size();
-        peer.list_at = earliest(now + (is_wanted ? kListAfter : kListFilteredAfter), peer.list_at);
+        Instant due = now + (is_wanted ? kListAfter : kListFilteredAfter);
+        // At once, or it would be delivered to a leaf that takes a fitting tag a moment later.
+        if (header.kind == wire::Kind::letter && !is_wanted)
+            due = std::max(now, peer.listed_at + kListAfter);
+        peer.list_at = earliest(due, peer.list_at);
         list_at_ = earliest(list_at_, peer.list_at);
     });
 }
@@ -123,6 +128,37 @@ void LeafFilters::choose_primary(Instant now) {
     primary_clear_at_ = now;
 }
 
+bool LeafFilters::is_current(const Link& hub, const Listing& listing) {
+    if (!core_.config.flood.leaf) return false;
+    if ((listing.stream.epoch & wire::kLetterEpoch) == 0)
+        return listing.filter_version >= topics_version_;
+    follow_roles();
+    const std::uint32_t informed = peers_[hub.slot()].informed_version;
+    return informed != 0 && listing.filter_version >= informed;
+}
+
+void LeafFilters::handle_tags_changed() {
+    tags_version_ = membership_.own().version();
+    forget_informed();
+}
+
+void LeafFilters::follow_roles() {
+    const std::vector<std::string>& roles = keeping_.decisions().roles_of(core_.self_id);
+    if (roles == roles_) return;
+    roles_ = roles;
+    forget_informed();
+}
+
+void LeafFilters::forget_informed() {
+    links_.for_each([&](const Link& link) { peers_[link.slot()].informed_version = 0; });
+}
+
+// A hub that has no presence of this run sends every letter, so the first tags need no word.
+bool LeafFilters::is_informed(const Link& hub) const {
+    return (!tags_version_ || hub.knows_our_record(core_.epoch, *tags_version_)) &&
+           (roles_.empty() || keeping_.agrees_with(hub));
+}
+
 void LeafFilters::tell_filter(Instant now) {
     if (own_.topics != core_.config.flood.topics) {
         own_.topics = core_.config.flood.topics;
@@ -130,6 +166,11 @@ void LeafFilters::tell_filter(Instant now) {
         streams_.reopen(now);
     }
     choose_primary(now);
+    follow_roles();
+    links_.for_each([&](const Link& link) {
+        std::uint32_t& informed = peers_[link.slot()].informed_version;
+        if (informed == 0 && is_informed(link)) informed = ++own_.version;
+    });
     links_.for_each([&](Link& link) {
         const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
         Told& told = peers_[link.slot()].told;
@@ -146,7 +187,10 @@ void LeafFilters::handle_timeout(Instant now) {
     list_at_.reset();
     links_.for_each([&](Link& link) {
         Peer& peer = peers_[link.slot()];
-        if (peer.list_at && *peer.list_at <= now) list(link, peer);
+        if (peer.list_at && *peer.list_at <= now) {
+            list(link, peer);
+            peer.listed_at = now;
+        }
         list_at_ = earliest(list_at_, peer.list_at);
     });
 }

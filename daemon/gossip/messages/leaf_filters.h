@@ -15,6 +15,10 @@ namespace hearsay::gossip {
 // Both hubs push batches of one chunk, so an alarm survives the loss of either without a delay.
 // Longer ones come from the primary hub alone; the other lists them.
 //
+// A hub judges letters by the leaf's tags and roles as it knows them, which may be out of date. So
+// after a change the leaf takes a hub's word on letters only from the first version of its filter
+// that it has told since that hub confirmed the change.
+//
 // Bound: kUnlistedMax ranges for a leaf. Beyond, it learns of numbers by Heads and asks (Gaps).
 class LeafFilters {
 public:
@@ -45,10 +49,10 @@ public:
 
     // ---- as a leaf
 
-    // Whether a listing made by that version of the filter is of today's topics.
-    bool is_current(std::uint32_t version) const {
-        return core_.config.flood.leaf && version >= topics_version_;
-    }
+    // Whether that listing was made by today's topics or, for letters, today's tags and roles.
+    bool is_current(const Link& hub, const Listing& listing);
+    // Its own tags have changed, with the presence that was signed last.
+    void handle_tags_changed();
     LinkMask primary_hub() const { return primary_; }
 
     void handle_link_down(std::size_t slot) { peers_[slot] = {}; }
@@ -73,11 +77,17 @@ private:
         std::map<StreamKey, Unlisted> unlisted;
         std::size_t unlisted_count = 0;
         std::optional<Instant> list_at;
+        Instant listed_at{};
         Told told;
+        // The first version of our filter under which it knows our tags and roles. 0: none yet.
+        std::uint32_t informed_version = 0;
     };
 
     bool is_addressee(const Link& leaf, StoredBatch& batch) const;
     static void list(Link& leaf, Peer& peer);
+    bool is_informed(const Link& hub) const;
+    void follow_roles();
+    void forget_informed();
     void choose_primary(Instant now);
     void tell_filter(Instant now);
 
@@ -90,6 +100,8 @@ private:
     std::optional<Instant> list_at_;
     Filter own_{1, false, core_.config.flood.topics};
     std::uint32_t topics_version_ = 1;
+    std::optional<std::uint64_t> tags_version_;  // of our presence; unset: as at the start
+    std::vector<std::string> roles_;
     LinkMask primary_ = 0;
     Instant primary_clear_at_{};  // it last had no backlog
 };

@@ -232,6 +232,7 @@ public:
               const PublishOptions& options, PublishTicket ticket, Now now);
     // The next batch to sign.
     std::optional<PublishQueue::Batch> take(Instant now);
+    bool is_empty() const { return queue_.is_empty(); }
     // That may have made room.
     void handle_links_flushed(Instant now);
     std::optional<Instant> next_deadline() const;

@@ -1,5 +1,7 @@
 #include "daemon/gossip/messages/repair.h"
 
+#include <cmath>
+
 #include "base/insist.h"
 
 namespace hearsay::gossip {
@@ -29,8 +31,8 @@ void Repair::handle_link_up(Link& link, Instant now) {
 }
 
 void Repair::handle_link_down(std::size_t slot) {
-    for (const auto& [until, seq] : peers_[slot].outstanding) {
-        const auto asked = asked_.find(seq);
+    for (const Outstanding& want : peers_[slot].outstanding) {
+        const auto asked = asked_.find(want.seq);
         if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
     }
     peers_[slot] = {};
@@ -90,6 +92,11 @@ void Repair::handle_have(Link& from, const wire::Have& have, Now now) {
     records_.handle_have(from, have, now.monotonic);
 }
 
+void Repair::handle_backlog(Link& from, Instant now) {
+    congested_until_ = now + DrainMeter::kRemembered;
+    tell_round(from, 0, now);  // so that it drops what has come by other links
+}
+
 bool Repair::is_source(const Link& link, const StreamKey& key) const {
     if (parts_.links.acts_as_leaf()) return link.can_be_hub();
     return !link.is_leaf() || link.id() == key.publisher || core_.config.flood.leaf;
@@ -108,9 +115,8 @@ void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRang
     };
     if (!is_overdue && std::ranges::any_of(peer.announced, covers)) return;
     if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
-    Instant ready_at = now + delay_of(peer, key);
-    if ((core_.sites.outside & from.mask()) != 0) ready_at += kWantOutsideDelay;
-    peer.announced.push_back({key, range, ready_at, 0, 0, is_overdue});
+    const Instant ready_at = now + delay_of(peer, key, now);
+    peer.announced.push_back({key, range, now, ready_at, 0, 0, is_overdue});
     peer.ask_at = earliest(peer.ask_at, ready_at);
     peers_due_ = std::min(peers_due_, ready_at);
 }
@@ -169,42 +175,50 @@ std::optional<std::uint64_t> Repair::next_missing(const Stream* stream, std::uin
 void Repair::settle_outstanding(Peer& peer, std::size_t slot, Instant now) {
     // Asked in order, so mostly answered in order; the rest goes when its time is over.
     while (!peer.outstanding.empty()) {
-        const auto& [until, seq] = peer.outstanding.front();
-        if (until + kElsewhereFirst > now && intake_.is_missing(seq.first, seq.second)) return;
-        judge_want(peer, seq, slot);
+        const auto& [seq, offered_at, until] = peer.outstanding.front();
+        const bool is_missing = intake_.is_missing(seq.first, seq.second);
+        if (is_missing && until + kElsewhereFirst > now) return;
+        if (is_missing) core_.count(Counter::wants_unanswered);
+        if (learn_delay(slot, seq, offered_at, now)) core_.count(Counter::wants_early);
         const auto asked = asked_.find(seq);
         if (asked != asked_.end() && asked->second.slot == slot) asked_.erase(asked);
         peer.outstanding.pop_front();
     }
 }
 
-// Of a number that was asked for: whether it has come, and by the answer.
-void Repair::judge_want(Peer& peer, const Seq& seq, std::size_t slot) {
-    if (intake_.is_missing(seq.first, seq.second)) core_.count(Counter::wants_unanswered);
-    const Stream* stream = parts_.streams.find(seq.first);
-    if (stream == nullptr) return;
-    const auto stored = stream->slots.find(seq.second);
-    if (stored == stream->slots.end()) return;
-    const Duration delay = delay_of(peer, seq.first);
-    if (parts_.store.at(stored->second).first_from == mask_of(slot)) {
-        if (delay > kWantDelay) set_delay(peer, seq.first, delay - delay / 16);
-    } else {
-        core_.count(Counter::wants_early);
-        set_delay(peer, seq.first, std::min(2 * delay, kWantDelayMax));
+bool Repair::learn_delay(std::size_t slot, const Seq& seq, Instant offered_at, Instant now) {
+    const auto& [key, number] = seq;
+    const Stream* const stream = parts_.streams.find(key);
+    if (stream == nullptr) return false;
+    const auto stored = stream->slots.find(number);
+    if (stored == stream->slots.end()) return false;
+    const StoredBatch& batch = parts_.store.at(stored->second);
+    if (batch.first_from == mask_of(slot)) return false;
+    // How long another repair took says nothing, and each would slow the next.
+    const bool was_pushed = (batch.first_from & parts_.tree.pruned(key.publisher)) == 0;
+    Duration delay = was_pushed ? 2 * (batch.stored_at - offered_at) : Duration{};
+    if (now < congested_until_ || delay > kWantDelayMax) delay = kWantDelayMax;
+    Peer& peer = peers_[slot];
+    if (delay > delay_of(peer, key, now)) {
+        std::erase_if(peer.delays, [&](const Delay& old) { return old.key == seq.first; });
+        if (peer.delays.size() >= kDelaysMax) peer.delays.erase(peer.delays.begin());
+        peer.delays.push_back({key, delay, now});
     }
+    return true;
 }
 
-Duration Repair::delay_of(const Peer& peer, const StreamKey& key) {
-    for (const auto& [stream, delay] : peer.delays)
-        if (stream == key) return delay;
-    return kWantDelay;
+Duration Repair::delay_of(const Peer& peer, const StreamKey& key, Instant now) const {
+    const auto delay = std::ranges::find(peer.delays, key, &Delay::key);
+    if (delay == peer.delays.end()) return kWantDelay;
+    const Duration calm = std::max(now - std::max(delay->set_at, congested_until_), Duration{});
+    const double halvings = std::chrono::duration<double>(calm) / kDelayHalfLife;
+    return std::max(kWantDelay,
+                    std::chrono::duration_cast<Duration>(delay->length * std::exp2(-halvings)));
 }
 
-void Repair::set_delay(Peer& peer, const StreamKey& key, Duration delay) {
-    std::erase_if(peer.delays, [&](const auto& entry) { return entry.first == key; });
-    if (delay <= kWantDelay) return;
-    if (peer.delays.size() >= kDelaysMax) peer.delays.erase(peer.delays.begin());
-    peer.delays.emplace_back(key, delay);
+// A host that has just started hears of messages before it knows its neighbours' sites.
+bool Repair::may_be_outside(const Link& link) const {
+    return ((core_.sites.outside | core_.sites.unplaced) & link.mask()) != 0;
 }
 
 void Repair::ask(Link& link, Peer& peer, Instant now) {
@@ -214,7 +228,7 @@ void Repair::ask(Link& link, Peer& peer, Instant now) {
     Asking asking;
     std::deque<Announced> kept;
     while (!peer.announced.empty()) {
-        if (peer.outstanding.size() >= kOutstandingMax || looked_ >= kLookedMax) {
+        if (has_asked_enough(peer) || looked_ >= kLookedMax) {
             peer.ask_at = now + kWantPause;
             break;
         }
@@ -249,8 +263,16 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
             announced.asked_to < last ? next_missing(stream, announced.asked_to + 1) : std::nullopt;
         announced.tries = 0;
     }
-    if (!seq || *seq > last) return false;
+    if (!seq || *seq > last) {
+        if (announced.asked_to == 0)
+            learn_delay(link.slot(), {announced.key, last}, announced.offered_at, now);
+        return false;
+    }
     announced.range.first = *seq;
+    if (may_be_outside(link) && now - announced.offered_at < kWantOutsideDelay) {
+        announced.ready_at = now + 5 * kWantDelay;
+        return true;
+    }
     if (!announced.is_overdue && is_coming_otherwise(link, announced.key, now)) {
         announced.ready_at = now + kWantRetry;
         return true;
@@ -258,10 +280,12 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
     const std::uint64_t end = announced.tries <= 1 ? last : announced.asked_to;
     // More large messages of one publisher than this node fetches at a time would be dropped again.
     const bool is_held_up = parts_.fetch.is_full(intake_.charged_for(announced.key.publisher));
+    const bool is_outside = (core_.sites.outside & link.mask()) != 0 && !announced.is_overdue;
+    const RangeSet nearer = is_outside ? offers(announced.key, ~core_.sites.outside) : RangeSet();
     Instant again_at = now + kWantRetry;
-    while (seq && *seq <= end) {
+    while (seq && *seq <= end && !nearer.contains(*seq)) {
         const bool is_new = stream == nullptr || !stream->slots.contains(*seq);
-        if (peer.outstanding.size() >= kOutstandingMax || ++looked_ >= kLookedMax ||
+        if (has_asked_enough(peer) || ++looked_ >= kLookedMax ||
             asking.is_full() || (is_held_up && is_new)) {
             again_at = now + kWantPause;
             break;
@@ -269,7 +293,7 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
         const Instant free = free_at({announced.key, *seq}, link.slot());
         if (free > now)
             again_at = std::min(again_at, free);
-        else if (ask_one(link, peer, {announced.key, *seq}, asking, now) &&
+        else if (ask_one(link, peer, {announced.key, *seq}, announced.offered_at, asking, now) &&
                  *seq == announced.range.first)
             ++announced.tries;
         announced.asked_to = std::max(announced.asked_to, *seq);
@@ -287,7 +311,8 @@ Instant Repair::free_at(const Seq& seq, std::size_t slot) const {
     return asked->second.until + (was_asked ? kElsewhereFirst : Duration::zero());
 }
 
-bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Instant now) {
+bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Instant offered_at, Asking& asking,
+                     Instant now) {
     if (!intake_.is_missing(seq.first, seq.second)) return false;
     const Stream* stream = parts_.streams.find(seq.first);
     const StoredBatch* part = nullptr;
@@ -302,7 +327,7 @@ bool Repair::ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Ins
         std::clamp<Duration>(3 * link.round_trip().value_or(Duration::zero()),
                              link.backlog_until > now ? kWantRetryMax : kWantRetry, kWantRetryMax);
     asked_[seq] = {link.slot(), now + patience};
-    peer.outstanding.emplace_back(now + patience, seq);
+    peer.outstanding.push_back({seq, offered_at, now + patience});
     core_.count(Counter::chunks_wanted);
 
     if (part != nullptr) {
@@ -385,6 +410,7 @@ bool Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Insta
         return true;
     }
     if (to.has_just_sent(batch, static_cast<std::uint16_t>(index), now)) return true;
+    to.note_wanted(batch, now);
     chunk.held_by &= ~to.mask();  // it would not ask for what it has
     to.queue_chunk(batch, static_cast<std::uint16_t>(index));
     core_.count(Counter::chunks_repaired);

@@ -17,17 +17,19 @@ namespace hearsay::gossip {
 //
 // What is asked: only what is missing and was announced by that neighbour, some time after the
 // announcement (it may be on its way), from one neighbour at a time, at most kOutstandingMax at
-// once from each, again after kWantRetry, elsewhere if another has announced it.
+// once from all, again after kWantRetry, elsewhere if another has announced it.
 //
 // That time is kWantDelay where messages come quickly. Where all is busy they come later, and to
-// ask too early is to make it busier: each want whose answer was on its way already doubles the
-// time for that stream and neighbour, up to kWantDelayMax, and each that was needed takes a
-// sixteenth off it. A neighbour that announces what nobody has yet so delays the wants that go to
-// itself, and no others.
+// ask too early is to make it busier. So when an announced batch is pushed by another neighbour
+// after all, the time for that stream and announcer rises to twice what it took. It halves each
+// kDelayHalfLife, so a disturbance does not slow the next repair. But while neighbours have
+// backlogs for this host, it rises to kWantDelayMax at once and stays. A neighbour that announces
+// what nobody has yet delays the wants that go to itself, and no others.
 //
 // Behind a narrow link, what is missing mostly waits in a queue, and to ask others for it would
 // send it through the bottleneck again. So while a neighbour with a backlog brings a publisher's
-// messages only that one is asked, and while they come from within the site nobody outside is.
+// messages only that one is asked. A host of another site is asked kWantOutsideDelay later, and not
+// for what comes from within the site or is offered there.
 // Whatever slips through here, Gaps finds and offers again.
 //
 // Bounds, each against a neighbour that lies: kAnnouncedMax announcements remembered per link
@@ -40,6 +42,7 @@ public:
     static constexpr Duration kTellInterval = std::chrono::milliseconds(250);
     static constexpr Duration kWantDelay = std::chrono::milliseconds(20);
     static constexpr Duration kWantDelayMax = std::chrono::seconds(1);
+    static constexpr Duration kDelayHalfLife = std::chrono::milliseconds(500);
     static constexpr Duration kWantOutsideDelay = std::chrono::milliseconds(500);  // of the site
     static constexpr Duration kTellLazily = std::chrono::milliseconds(5);
     static constexpr Duration kTellLazilyPause = std::chrono::milliseconds(100);
@@ -48,7 +51,10 @@ public:
     static constexpr Duration kWantRetryMax = std::chrono::seconds(1);
     static constexpr Duration kWantPause = std::chrono::milliseconds(5);
     static constexpr std::size_t kAnnouncedMax = 256;
+    // More would only queue up before this host, ahead of new messages. Each neighbour may be asked
+    // for kOutstandingMin in any case, so that one that does not answer holds up no other.
     static constexpr std::size_t kOutstandingMax = 256;
+    static constexpr std::size_t kOutstandingMin = 16;
     static constexpr std::size_t kLookedMax = 2048;  // numbers, in a turn and for one neighbour
     static constexpr unsigned kTriesMax = 10;
     static constexpr std::uint64_t kRangeSizeMax = 65'536;
@@ -63,8 +69,8 @@ public:
     void handle_known_of_us(Link& from, std::uint64_t epoch, std::uint64_t version, Instant now) {
         records_.handle_known_of_us(from, epoch, version, now);
     }
-    // Tells it now what has changed here.
-    void tell(Link& link, Instant now) { tell_round(link, 0, now); }
+    // The neighbour has a queue for this host.
+    void handle_backlog(Link& from, Instant now);
 
     // Whether this neighbour is asked for that stream at all: leaves relay nothing.
     bool is_source(const Link& link, const StreamKey& key) const;
@@ -84,6 +90,7 @@ private:
     struct Announced {
         StreamKey key;
         wire::NumberRange range;
+        Instant offered_at;
         Instant ready_at;
         unsigned tries = 0;          // of its lowest number still missing
         std::uint64_t asked_to = 0;  // the highest asked for
@@ -94,10 +101,20 @@ private:
         Instant until;
     };
     using Seq = std::pair<StreamKey, std::uint64_t>;
+    struct Outstanding {
+        Seq seq;
+        Instant offered_at;
+        Instant until;
+    };
+    struct Delay {
+        StreamKey key;
+        Duration length{};
+        Instant set_at;
+    };
     struct Peer {
         std::deque<Announced> announced;
-        std::deque<std::pair<Instant, Seq>> outstanding;
-        std::vector<std::pair<StreamKey, Duration>> delays;  // above kWantDelay; oldest first
+        std::deque<Outstanding> outstanding;
+        std::vector<Delay> delays;  // oldest first
         std::optional<Instant> ask_at;
         std::optional<Instant> tell_at;  // of what it is not sent
         Instant told_at{};
@@ -114,14 +131,20 @@ private:
     bool tell_round(Link& link, std::size_t round, Instant now);
     void schedule_lazy_tells(Instant now);
     void tend_peers(Instant now);
-    void judge_want(Peer& peer, const Seq& seq, std::size_t slot);
-    static Duration delay_of(const Peer& peer, const StreamKey& key);
-    static void set_delay(Peer& peer, const StreamKey& key, Duration delay);
+    // Returns whether the batch has come from another neighbour than that of `slot`.
+    bool learn_delay(std::size_t slot, const Seq& seq, Instant offered_at, Instant now);
+    Duration delay_of(const Peer& peer, const StreamKey& key, Instant now) const;
+    bool may_be_outside(const Link& link) const;
     bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
+    bool has_asked_enough(const Peer& peer) const {
+        const std::size_t most = asked_.size() < kOutstandingMax ? kOutstandingMax : kOutstandingMin;
+        return peer.outstanding.size() >= most;
+    }
     void ask(Link& link, Peer& peer, Instant now);
     // What to do with the announcement afterwards.
     bool ask_range(Link& link, Peer& peer, Announced& announced, Asking& asking, Instant now);
-    bool ask_one(Link& link, Peer& peer, const Seq& seq, Asking& asking, Instant now);
+    bool ask_one(Link& link, Peer& peer, const Seq& seq, Instant offered_at, Asking& asking,
+                 Instant now);
     void send_want(Link& link, Asking& asking);
     Instant free_at(const Seq& seq, std::size_t slot) const;
     void settle_outstanding(Peer& peer, std::size_t slot, Instant now);
@@ -140,6 +163,7 @@ private:
     std::map<Seq, Asked> asked_;
     std::size_t looked_ = 0;
     Instant tell_at_{};
+    Instant congested_until_{};  // a throttled publisher's bursts are seconds apart
 };
 
 }  // namespace hearsay::gossip

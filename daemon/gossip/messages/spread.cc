@@ -20,14 +20,20 @@ bool Spread::is_relayed(const StoredBatch& batch) const {
     return !links_.acts_as_leaf() || batch.first_from == 0;
 }
 
+// History is what this node has fetched to catch up. Its neighbours mostly have it.
+LinkMask Spread::lazy_for(const StoredBatch& message, Instant now) {
+    return message.is_history ? ~LinkMask{0} : tree_.lazy(message.header.publisher, now);
+}
+
 void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     if (batch.is_large() && index > 0) return fetch_.pass_on(batch, index);
     if (!is_relayed(batch)) return;
     const wire::BatchHeader& header = batch.header;
     // Records are rare and urgent: everybody sends them to everybody.
-    const LinkMask lazy = batch.is_message() ? tree_.lazy(header.publisher, now) : 0;
+    const LinkMask lazy = batch.is_message() ? lazy_for(batch, now) : 0;
     LinkMask skipped = batch.chunks[index].held_by;
-    if (batch.is_message()) skipped |= core_.sites.closed_to(header.publisher);
+    if (batch.is_message() && !core_.config.flood.leaf)
+        skipped |= core_.sites.closed_to(header.publisher);
     if (header.kind == wire::Kind::letter) skipped |= links_.leaves();  // until note_whole()
     const bool is_filtered =
         batch.is_message() || (header.kind == wire::Kind::answer && batch.is_whole());
@@ -61,14 +67,14 @@ void Spread::handle_prune(Link& from, const crypto::NodeId& publisher, Instant n
 void Spread::note_whole(StoredBatch& message, Instant now) {
     // Those that are not sent a publisher's messages could not have used it before it was whole.
     if (message.is_large()) {
-        const LinkMask lazy = tree_.lazy(message.header.publisher, now);
+        const LinkMask lazy = lazy_for(message, now);
         links_.for_each([&](const Link& link) {
             if ((lazy & link.mask()) != 0 || link.is_slow()) untold_ |= link.mask();
         });
     }
     if (links_.leaves() == 0 || !is_relayed(message)) return;
     filters_.note_whole(message, now);
-    if (message.header.kind != wire::Kind::letter) return;
+    if (message.header.kind != wire::Kind::letter || message.is_history) return;
     // Whom a letter is for stands at its end.
     const std::uint16_t count = message.is_large() ? 1 : message.header.chunk_count;
     links_.for_each([&](Link& link) {

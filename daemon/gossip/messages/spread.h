@@ -12,7 +12,8 @@ namespace hearsay::gossip {
 // Who gets it? A chunk that is in the store goes to every neighbour not known to hold it: at once
 // along its publisher's tree, while the others are only told, by Repair. Records go to everybody,
 // the rest of a large message to who asks, and an answer back the way that its question came.
-// A leaf gets what passes its filter, and passes on no message of others.
+// A leaf gets what passes its filter, and passes on no message of others. Old messages that this
+// node has fetched are announced and never pushed.
 class Spread {
 public:
     // After a mass failure the network is in pieces just when most is accused. Whoever links again
@@ -50,6 +51,7 @@ public:
     bool has_untold() const { return untold_ != 0; }
 
 private:
+    LinkMask lazy_for(const StoredBatch& message, Instant now);
     void push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now);
     bool is_relayed(const StoredBatch& batch) const;
 

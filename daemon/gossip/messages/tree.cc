@@ -122,8 +122,10 @@ void Tree::handle_link_up(Link& link, Instant now) {
 }
 
 void Tree::handle_prune(const Link& from, const crypto::NodeId& publisher, Instant now) {
-    // Of whom nothing has come here there is nothing to send less of.
-    if (publisher != core_.self_id && !branches_.contains(publisher)) return;
+    // A node that has just started is pruned before anything of that publisher has come. But made-up
+    // publishers must not fill the table, which would reset every tree.
+    const bool is_known = publisher == core_.self_id || branches_.contains(publisher);
+    if (!is_known && branches_.size() >= kPublishersMax / 2) return;
     Branch& branch = branch_of(publisher);
     make_eager(branch, from.slot());
     branch.lazy |= from.mask();

@@ -82,7 +82,8 @@ public:
     // The peer has been heard in it: it has the keys.
     bool is_confirmed() const { return is_confirmed_; }
     std::optional<Instant> retire_at() const { return retire_at_; }
-    void retire(Instant at) { retire_at_ = at; }
+    void retire(std::optional<Instant> at) { retire_at_ = at; }
+    Instant heard_at() const { return largest_at_; }
 
     // The plaintext, in `scratch`, which must hold the packet's size.
     Result<std::size_t, crypto::OpenError> open(const wire::Sealed& packet, MutableBytes scratch);

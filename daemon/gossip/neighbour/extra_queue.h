@@ -26,6 +26,7 @@ public:
     // False: no room.
     bool push(wire::Extra extra, Bytes bytes);
     bool has_waiting() const { return !waiting_.empty(); }
+    bool is_empty() const { return waiting_.empty() && sent_.empty(); }
     // So many were never acknowledged.
     std::uint64_t given_up() const { return given_up_; }
     // As many as fit into the packet that is going to have this number. False: none.

@@ -11,7 +11,9 @@ Handshakes::Handshakes(Core& core, VerifyDesk& desk)
       accept_rate_(kAcceptRate, kAcceptRate) {}
 
 bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
-    if (!has_room() || is_dialling(at)) return false;
+    if (const auto under_way = dial_of_.find(at); under_way != dial_of_.end())
+        return !std::exchange(dials_.at(under_way->second).makes_link, true);
+    if (!has_room()) return false;
     Dial dial;
     dial.at = at;
     dial.ephemeral = crypto::Ephemeral::make(core_.random);
@@ -26,6 +28,16 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     due_at_ = earliest(due_at_, dial.again_at);
     const wire::SessionId session = dial.session;
     return dials_.emplace(session, std::move(dial)).second;
+}
+
+void Handshakes::identify(const Endpoint& at, Instant now) {
+    if (!dial_of_.contains(at) && dial(at, kHellosToSeed, now))
+        dials_.at(dial_of_.at(at)).makes_link = false;
+}
+
+bool Handshakes::is_dialling(const Endpoint& at) const {
+    const auto found = dial_of_.find(at);
+    return found != dial_of_.end() && dials_.at(found->second).makes_link;
 }
 
 void Handshakes::knock(const Endpoint& at, std::size_t secret_place) {
@@ -210,6 +222,8 @@ Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
 
 void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid) {
     if (!is_valid) return fail(dial, FailedDial::Why::refused);
+    identities_.push_back({dial.at, dial.peer.payload.node});
+    if (!dial.makes_link) return;
     if (dial.peer.payload.node == core_.self_id) {
         core_.count(Counter::refused_self);
         return fail(dial, FailedDial::Why::self);
@@ -231,6 +245,7 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
 }
 
 void Handshakes::fail(const Dial& dial, FailedDial::Why why) {
+    if (!dial.makes_link) return;
     core_.count(Counter::handshakes_failed);
     failed_.push_back({dial.at, why, dial.peer.payload.epoch});
 }
@@ -265,7 +280,8 @@ void Handshakes::handle_timeout(Instant now) {
 
 std::size_t Handshakes::hopeful_dials(Instant now) const {
     return static_cast<std::size_t>(std::count_if(dials_.begin(), dials_.end(), [&](auto& entry) {
-        return !entry.second.hello2.empty() || now - entry.second.begun_at < kAnswerExpected;
+        const Dial& dial = entry.second;
+        return dial.makes_link && (!dial.hello2.empty() || now - dial.begun_at < kAnswerExpected);
     }));
 }
 

@@ -15,6 +15,12 @@ struct FailedDial {
     std::uint64_t epoch = 0;  // self: of whoever answered with our key
 };
 
+// Who has signed the answer to a dial.
+struct Identity {
+    Endpoint at;
+    crypto::NodeId id;
+};
+
 // The cookie + SIGMA handshake of wire/packet.h, both sides.
 //
 //   caller                         called
@@ -53,7 +59,10 @@ public:
     // One HELLO, for which nothing is kept: whoever answers it is told by take_answers() and can
     // then be dialled. All knocks are one packet, so any of the places may answer for any other.
     void knock(const Endpoint& at, std::size_t secret_place);
-    bool is_dialling(const Endpoint& at) const { return dial_of_.contains(at); }
+    // A dial that ends with the other side's AUTH_R: it tells who is there, and makes no link.
+    // A real dial of that address tells the same, and takes its place.
+    void identify(const Endpoint& at, Instant now);
+    bool is_dialling(const Endpoint& at) const;
     bool has_room() const { return dials_.size() < kDialsMax; }
     // Dials that may well lead to a link: answered, or begun so recently that an answer may still
     // be on its way.
@@ -70,6 +79,7 @@ public:
     std::vector<Established> take_established() { return std::exchange(established_, {}); }
     std::vector<FailedDial> take_failed() { return std::exchange(failed_, {}); }
 
+    std::vector<Identity> take_identities() { return std::exchange(identities_, {}); }
     std::vector<Endpoint> take_answers() { return std::exchange(answers_, {}); }
 
     void handle_timeout(Instant now);
@@ -89,6 +99,7 @@ private:
         crypto::Ephemeral ephemeral;
         crypto::Nonce nonce;
         wire::SessionId session = 0;
+        bool makes_link = true;
         unsigned hello_max = 0;
         unsigned hello_count = 0;
         std::size_t secret_place = 0;
@@ -159,6 +170,7 @@ private:
     bool has_proved_ = false;
     std::vector<Established> established_;
     std::vector<FailedDial> failed_;
+    std::vector<Identity> identities_;
     // Nothing is due before. It is asked for after each datagram, and 64 dials are far apart in
     // memory: to look at them each time took a third of what a network of 1,000 nodes costs.
     std::optional<Instant> due_at_;

@@ -25,6 +25,7 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       tracks_streams_(established.tracks_streams),
       is_leaf_(established.is_leaf),
       path_(established.datagram_size),
+      served_since_(now),
       last_received_(now),
       reading_since_(now) {
     // At once, since it is what tells the initiator that its AUTH_I arrived.
@@ -63,6 +64,23 @@ void Link::add_channel(Established established, Instant now) {
         channel->retire(now + kRetireAfter);
         channels_.push_back(std::move(channel));
     }
+}
+
+// Two handshakes that overlap, as over IPv4 and IPv6, can end in a different order on each side.
+// Each would then retire the session that the other sends in. The lower key gives way first; the
+// higher one does so too, in time, because released versions never do.
+void Link::follow_neighbour(const Channel& used, Instant now) {
+    const Duration patience = core_.self_id < id_ ? kRetireAfter * 2 / 5 : kRetireAfter * 4 / 5;
+    const Channel& own = current();
+    if (std::chrono::abs(own.opened_at() - used.opened_at()) >= kMeetingTime ||
+        now - std::max(own.opened_at(), used.opened_at()) < patience ||
+        now - own.heard_at() < core_.config.link.probe_after)
+        return;
+    if (own.facts().at != used.facts().at) path_ = PathSize(used.facts().datagram_size);
+    channels_.front()->retire(now + kRetireAfter);
+    const auto is_used = [&](const auto& channel) { return channel.get() == &used; };
+    std::swap(channels_.front(), *std::ranges::find_if(channels_, is_used));
+    channels_.front()->retire(std::nullopt);
 }
 
 Channel* Link::channel(wire::SessionId our_session) {
@@ -125,7 +143,10 @@ void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     channel.recovery().handle_ack(ack, round_trip_, now, lost_);
     handle_fates(channel.recovery(), now);
     if (channel.recovery().progress_at() == now) drain_.note_progress(chunks_.size(), now);
-    is_slow_ = is_slow_ && channel.recovery().progress_at() != now;
+    if (is_slow_ && channel.recovery().progress_at() == now) {
+        is_slow_ = false;
+        served_since_ = now;
+    }
     core_.count(Counter::packets_lost, lost_.empty() ? 0 : 1);
     chunks_.put_back(lost_);
 }
@@ -166,7 +187,8 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
 
 ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
     ChunkRef ref = batch.ref(index);
-    ref.is_catch_up = batch.stored_at < opened_at;
+    ref.is_catch_up = is_catch_up(batch);
+    ref.is_own = batch.is_message() && batch.first_from == 0 && !is_leaf_;
     return ref;
 }
 
@@ -178,7 +200,8 @@ void Link::queue_chunk(StoredBatch& batch, std::uint16_t index) {
     SendQueue::Lane& lane = chunks_.lane_of(ref);
     // Short lanes are few, and the flood that has filled the queue must not shut them out.
     if (ref.is_bulk ? bulk_queued() >= kBulkQueuedMax
-                    : lane.size() >= SendQueue::kShortLane && !has_room_for_chunks()) {
+                    : lane.size() >= SendQueue::kShortLane &&
+                          chunks_.quick_size(ref.is_catch_up) >= kChunksQueuedMax) {
         core_.count(Counter::queue_dropped);
         return;
     }
@@ -216,6 +239,12 @@ std::size_t Link::drop_chunks_if(ChunkStore& store, const Fits& fits) {
 void Link::drop_chunks(ChunkStore& store) {
     core_.count(Counter::queue_dropped,
                 drop_chunks_if(store, [](const StoredBatch&, const ChunkRef&) { return true; }));
+}
+
+bool Link::is_stalled(Instant now) const {
+    const LossRecovery& recovery = preferred().recovery();
+    const Duration patience = std::max(kStalledAfterMin, 3 * round_trip_.probe_timeout());
+    return is_slow_ || (recovery.in_flight() > 0 && now - recovery.progress_at() >= patience);
 }
 
 bool Link::drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store) {
@@ -288,6 +317,8 @@ void Link::close_with(const wire::Close& close) {
 }
 
 void Link::set_known_record(std::uint64_t epoch, std::uint64_t version) {
+    reply_due_ |= is_leaf_;  // it waits to hear that its tags are known: see LeafFilters
+    touch();
     known_epoch_ = epoch;
     known_version_ = version;
 }

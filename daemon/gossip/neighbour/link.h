@@ -24,8 +24,8 @@ inline std::uint64_t microseconds(Instant at) {
 
 // One neighbour: its sessions, what waits to be sent to it, and how alive it is.
 //
-// Bounds: kChunksQueuedMax names of chunks and kBulkQueuedMax of pieces of large messages (the
-// chunks themselves are in the store), and
+// Bounds: kChunksQueuedMax names of new chunks, as many of those that the neighbour catches up on,
+// kBulkQueuedMax of pieces of large messages (the chunks themselves are in the store), and
 // kControlsQueuedMax encoded control frames; what finds no room is left to repair and counted.
 // A link with a session but nothing to say costs one heartbeat an interval.
 class alignas(64) Link {
@@ -38,7 +38,11 @@ public:
     // would expire on the way, and nothing become whole.
     static constexpr Duration kLaneTimeMax = std::chrono::seconds(4);
     static constexpr Duration kAskInterval = std::chrono::milliseconds(100);
+    // Busy hosts are scheduled some tens of milliseconds late.
+    static constexpr Duration kStalledAfterMin = std::chrono::milliseconds(80);
     static constexpr Duration kSlowAfter = std::chrono::seconds(1);
+    // Longer, and a host that is slow for good would miss more meanwhile than it can make up.
+    static constexpr Duration kCatchUpTimeMax = std::chrono::seconds(5);
     static constexpr Duration kRetireAfter = std::chrono::seconds(5);
     // Two sessions opened towards each other within this time are one meeting.
     static constexpr Duration kMeetingTime = std::chrono::seconds(3);
@@ -70,6 +74,8 @@ public:
     // Another session with the same neighbour: a rekey, both sides having dialled, or a new
     // address. Precondition: same peer and epoch.
     void add_channel(Established established, Instant now);
+    // The neighbour still sends in this session, which is not the current one.
+    void follow_neighbour(const Channel& used, Instant now);
     Channel* channel(wire::SessionId our_session);
     std::vector<wire::SessionId> sessions() const;
     // Sessions that end now, oldest last; their unacknowledged chunks are queued again.
@@ -125,10 +131,15 @@ public:
     Service service() const { return service_; }
     // The last word: everything else that waits is dropped.
     void close_with(const wire::Close& close);
-    bool has_room_for_chunks() const { return chunks_queued() < kChunksQueuedMax; }
-    // Without pieces of large messages, which are in nobody's way.
-    std::size_t chunks_queued() const { return chunks_.quick_size(); }
-    std::size_t chunks_queued(std::uint8_t flow) const { return chunks_.size_of(flow); }
+    // Without pieces of large messages and what the neighbour catches up on, which are in nobody's
+    // way.
+    std::size_t chunks_queued() const { return chunks_.quick_size(false); }
+    std::size_t chunks_queued(std::uint8_t flow) const { return chunks_.size_of(flow, false); }
+    std::size_t all_chunks_queued() const { return chunks_.size(); }
+    bool has_chunks_of(std::uint8_t flow) const {
+        return chunks_queued(flow) + chunks_.size_of(flow, true) > 0;
+    }
+    bool has_extras_under_way() const { return !extras_.is_empty(); }
     std::size_t bulk_queued() const { return chunks_.bulk_size(); }
     std::vector<SendQueue::Backlog> backlogs() const { return chunks_.backlogs(); }
     const DrainMeter& drain() const { return drain_; }
@@ -146,6 +157,19 @@ public:
     // It lives, but for kSlowAfter it has acknowledged nothing of what is on its way: it is fed by
     // repair alone until it does.
     bool is_slow() const { return is_slow_; }
+    // Its acks are far later than this link's usual ones. It may be dead or paused, which takes a
+    // second to find out, and others are not to wait for that.
+    bool is_stalled(Instant now) const;
+    // The neighbour has just come or come back, and is fetching what it has missed. That makes it
+    // slow for a while, and others are not to wait for it either.
+    bool is_catching_up(Instant now) const {
+        return now - served_since_ < kCatchUpTimeMax && now < catching_up_until_;
+    }
+    void note_wanted(const StoredBatch& batch, Instant now) {
+        if (is_catch_up(batch)) catching_up_until_ = now + kSlowAfter;
+    }
+    // No heartbeat of the neighbour is overdue.
+    bool is_heard(Instant now) const { return silence(now) < core_.config.link.probe_after; }
     bool is_dead(Instant now) const { return now - last_received_ >= core_.config.link.dead_after; }
     // The far end has proved that it lived: it finished a handshake we answered, or spoke in the
     // session. One that had no room for our link says nothing by its silence.
@@ -155,6 +179,11 @@ public:
 
     std::optional<Duration> round_trip() const;
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
+    // Whether the neighbour has said that it holds this version of our presence, or a later one.
+    bool knows_our_record(std::uint64_t epoch, std::uint64_t version) const {
+        return last_heartbeat_ && last_heartbeat_->known_epoch == epoch &&
+               last_heartbeat_->known_version >= version;
+    }
     void set_known_record(std::uint64_t epoch, std::uint64_t version);
     LinkSnapshot snapshot(Instant now) const;
 
@@ -171,11 +200,16 @@ public:
     Instant echoed_at() const { return echoed_at_; }
     // Until then the neighbour is taken to have a queue for us, as it has said: see Congestion.
     Instant backlog_until{};
+    // The neighbour is a leaf that has this host as its first or only hub: see LeafFilters.
+    bool is_primary_hub = false;
 
 private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
+    bool is_catch_up(const StoredBatch& batch) const {
+        return batch.is_message() && batch.published_at < served_since_;
+    }
     ChunkRef queued_ref(const StoredBatch& batch, std::uint16_t index) const;
     template <typename Fits>
     std::size_t drop_chunks_if(ChunkStore& store, const Fits& fits);
@@ -232,6 +266,8 @@ private:
     std::vector<wire::Credit> credits_;  // for the next ack
     Service service_ = Service::all;
     bool is_slow_ = false;
+    Instant served_since_;  // older messages are catch-up: the link was not there, or slow
+    Instant catching_up_until_{};
     bool reply_due_ = false;
     bool reply_asked_ = false;
     bool has_sent_heartbeat_ = false;

@@ -34,6 +34,12 @@ bool Links::is_linked_at(const Endpoint& at) const {
                        [&](const auto& link) { return link && link->at() == at; });
 }
 
+std::size_t Links::heard_count(Instant now) const {
+    std::size_t count = 0;
+    for_each([&](const Link& link) { count += link.is_heard(now) ? 1U : 0U; });
+    return count;
+}
+
 Link* Links::establish(Established established, Instant now, bool& is_new) {
     const wire::SessionId session = established.our_session;
     if (by_session_.contains(session)) return nullptr;
@@ -76,13 +82,17 @@ void Links::close(Link& link, const wire::Close& close, std::string why, Now now
     link.close_with(close);
     link.flush(store_, encodings_, now);
     forget(link, std::move(why), false);
+    closed_.back().is_surplus = close.reason == wire::CloseReason::full;
+    closed_.back().has_other_links = closed_.back().is_surplus && link.is_chosen();
     keep_closing(link, close.reason, now.monotonic + kClosingTime, now.monotonic + kClosingPause);
 }
 
 void Links::keep_closing(Link& link, wire::CloseReason reason, Instant until, Instant answer_at) {
-    const wire::SessionId session = link.current().facts().our_session;
-    if (closing_.size() >= kClosingMax) closing_.erase(closing_.begin());
-    closing_[session] = {std::move(slots_[link.slot()]), reason, until, answer_at};
+    const std::shared_ptr<Link> kept = std::move(slots_[link.slot()]);
+    for (const wire::SessionId session : link.sessions()) {  // it may send in any of them
+        if (closing_.size() >= kClosingMax) closing_.erase(closing_.begin());
+        closing_[session] = {kept, reason, until, answer_at};
+    }
     closing_until_ = std::min(closing_until_, until);
 }
 
@@ -107,12 +117,19 @@ void Links::drop(Link& link, std::string why) {
     slots_[slot].reset();
 }
 
+void Links::handle_close(Link& link, wire::CloseReason reason) {
+    drop(link, std::string(explain(reason)));
+    closed_.back().is_surplus = closed_.back().has_other_links = reason == wire::CloseReason::full;
+}
+
 void Links::forget(Link& link, std::string why, bool is_silent) {
     core_.count(Counter::links_lost);
     closed_.push_back({link.slot(), link.id(), link.at(), std::move(why), is_silent});
     for (const wire::SessionId session : link.sessions()) by_session_.erase(session);
     by_id_.erase(link.id());
-    for (LinkMask* mask : {&used_, &leaves_, &hubs_, &core_.sites.outside, &core_.sites.trunks})
+    SiteRoutes& sites = core_.sites;
+    for (LinkMask* mask :
+         {&used_, &leaves_, &hubs_, &sites.outside, &sites.trunks, &sites.unplaced})
         *mask &= ~link.mask();
     store_.forget_link(link.slot());
 }

@@ -13,6 +13,9 @@ struct ClosedLink {
     Endpoint at;
     std::string why;
     bool is_silent = false;   // it went quiet: worth an accusation
+    bool is_surplus = false;  // one of its ends had too many
+    // The neighbour had too many, or had been chosen by us among those that have links.
+    bool has_other_links = false;
 };
 
 // Why the neighbour closed the link, for people.
@@ -39,6 +42,8 @@ public:
     Link* at(std::size_t slot) const { return slots_[slot].get(); }
     bool is_linked_at(const Endpoint& at) const;
     std::size_t size() const { return by_id_.size(); }
+    // Links on which the neighbour is heard in time: Link::is_heard().
+    std::size_t heard_count(Instant now) const;
     LinkMask leaves() const { return leaves_; }
     // This host is a leaf and has a hub. Without one it does a full host's work.
     bool acts_as_leaf() const { return core_.config.flood.leaf && hubs_ != 0; }
@@ -66,6 +71,8 @@ public:
     void answer_closed(wire::SessionId session, Now now);
     // Without a word: it has closed itself, or the session is of no use.
     void drop(Link& link, std::string why);
+    // The neighbour has closed it.
+    void handle_close(Link& link, wire::CloseReason reason);
     std::vector<ClosedLink> take_closed() { return std::exchange(closed_, {}); }
 
     // Timers of all links; the dead are dropped.
@@ -98,7 +105,7 @@ private:
     std::unordered_map<wire::SessionId, std::size_t> by_session_;  // numbers of our own choosing
     std::vector<ClosedLink> closed_;
     struct Closing {
-        std::unique_ptr<Link> link;
+        std::shared_ptr<Link> link;
         wire::CloseReason reason{};
         Instant until;
         Instant answer_at;

@@ -28,6 +28,14 @@ Duration RoundTrip::probe_timeout() const {
     return std::max(smoothed_ + 4 * variation_ + kAckDelayMax, LossRecovery::kProbeTimeoutMin);
 }
 
+void CongestionWindow::note_round_trip(Duration took, Instant now) {
+    if (now - quickest_since_ >= kRecently) {
+        quickest_since_ = now;
+        quickest_before_ = std::exchange(quickest_, took);
+    }
+    quickest_ = std::min(quickest_, took);
+}
+
 void CongestionWindow::handle_acked(std::size_t packets, bool was_full) {
     if (!was_full || size_ >= kMax) return;
     if (size_ < threshold_) {
@@ -44,8 +52,9 @@ void CongestionWindow::handle_lost(Instant newest_sent_at, const RoundTrip& roun
                                    Instant now) {
     if (cut_at_ && newest_sent_at <= *cut_at_) return;
     cut_at_ = now;
-    const bool is_delayed = round_trip.smoothed() > kDelayedFactor * round_trip.least();
-    const bool is_queued = is_narrow_ && round_trip.smoothed() > round_trip.least() + kQueuedDelay;
+    const Duration standing = std::min(quickest_, quickest_before_);
+    const bool is_delayed = standing > kDelayedFactor * round_trip.least();
+    const bool is_queued = is_narrow_ && standing > round_trip.least() + kQueuedDelay;
     size_ = std::max(size_ / 2, is_queued ? kFloorNarrow : is_delayed ? kFloorDelayed : kFloor);
     threshold_ = size_;
     acked_ = 0;
@@ -95,6 +104,7 @@ void LossRecovery::note_sent(const SentPacket& packet) {
 void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Instant now,
                               std::vector<ChunkRef>& lost) {
     fates_ = {};
+    own_acked_.clear();
     const auto is_acked = [&](const Sent& packet) {
         return std::any_of(ack.ranges.begin(), ack.ranges.end(), [&](const auto& range) {
             return range.first <= packet.number && packet.number <= range.last;
@@ -111,8 +121,9 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
         const Duration took = now - newest->sent_at;
         const Duration held = std::chrono::microseconds(ack.delay_us);
         round_trip.add_sample(took, held);
-        delay_window_.handle_acked(newest->sent_at, held < took ? took - held : took, weight_,
-                                   round_trip, now);
+        const Duration travelled = held < took ? took - held : took;
+        window_.note_round_trip(travelled, now);
+        delay_window_.handle_acked(newest->sent_at, travelled, weight_, round_trip, now);
     }
     largest_acked_ = std::max(largest_acked_, newest->number);
     probe_count_ = 0;
@@ -137,6 +148,9 @@ std::size_t LossRecovery::take_acked(const wire::Ack& ack, std::size_t count) {
             continue;
         }
         weight += weight_of(sent_[i].size);
+        const auto first = first_chunk_of(sent_[i]);
+        std::copy_if(first, first + sent_[i].chunk_count, std::back_inserter(own_acked_),
+                     [](const ChunkRef& chunk) { return chunk.is_own; });
         fates_.largest_acked = std::max<std::size_t>(fates_.largest_acked, sent_[i].size);
     }
     weight_ -= weight;
@@ -188,9 +202,12 @@ void LossRecovery::give_up(const Sent& packet, std::vector<ChunkRef>& lost) {
     smallest = smallest == 0 ? packet.size : std::min<std::size_t>(smallest, packet.size);
 }
 
+std::deque<ChunkRef>::const_iterator LossRecovery::first_chunk_of(const Sent& packet) const {
+    return chunks_.begin() + static_cast<std::ptrdiff_t>(packet.first_chunk - chunks_begin_);
+}
+
 void LossRecovery::copy_chunks(const Sent& packet, std::vector<ChunkRef>& chunks) const {
-    const auto first =
-        chunks_.begin() + static_cast<std::ptrdiff_t>(packet.first_chunk - chunks_begin_);
+    const auto first = first_chunk_of(packet);
     chunks.insert(chunks.end(), first, first + packet.chunk_count);
 }
 

@@ -44,9 +44,11 @@ private:
 //
 // Unlike there the window does not fall below kFloor: with one datagram in ten lost at random, as
 // on a bad radio link, NewReno alone would carry some hundred packets a second. That a loss comes
-// from too much traffic shows in the round trip: above kDelayedFactor times its least value the
-// floor is kFloorDelayed. On a narrow link (DrainMeter) with a queue it is kFloorNarrow: many links
-// may share that bottleneck, and eight packets of each would overflow it.
+// from too much traffic shows in a queue that stands: when even the quickest round trip of the last
+// kRecently took kDelayedFactor times the least of all, the floor is kFloorDelayed. The mean would
+// not do, since a receiver that is short of processor time answers most packets late and some at
+// once. On a narrow link (DrainMeter) with a queue the floor is kFloorNarrow: many links may share
+// that bottleneck, and eight packets of each would overflow it.
 class CongestionWindow {
 public:
     static constexpr std::size_t kInitial = 32;
@@ -55,11 +57,15 @@ public:
     static constexpr int kDelayedFactor = 4;
     static constexpr std::size_t kFloorNarrow = 2;
     static constexpr Duration kQueuedDelay = std::chrono::milliseconds(15);
+    // And up to twice as long. Several time slices of a busy host.
+    static constexpr Duration kRecently = std::chrono::milliseconds(50);
     // 1,024 x 1.2 KB over a 1 ms LAN is 1.2 GB/s.
     static constexpr std::size_t kMax = 1024;
 
     std::size_t size() const { return size_; }
     void set_narrow(bool is_narrow) { is_narrow_ = is_narrow; }
+    // `took`: without the time that the ack was held back.
+    void note_round_trip(Duration took, Instant now);
     // `was_full`: the sender would have sent more; only then has the window proved anything.
     void handle_acked(std::size_t packets, bool was_full);
     void handle_lost(Instant newest_sent_at, const RoundTrip& round_trip, Instant now);
@@ -69,6 +75,9 @@ private:
     std::size_t threshold_ = kMax;  // where slow start ends
     std::size_t acked_ = 0;         // towards the next packet more
     std::optional<Instant> cut_at_;
+    Duration quickest_{};  // of the round trips since quickest_since_
+    Duration quickest_before_{};
+    Instant quickest_since_{};
     bool is_narrow_ = false;
 };
 
@@ -162,6 +171,8 @@ public:
     std::uint64_t lost_count() const { return lost_count_; }
     bool is_lossy() const { return losses_.is_lossy(); }
     const Fates& fates() const { return fates_; }
+    // The chunks with ChunkRef::is_own that the last handle_ack() has settled.
+    std::span<const ChunkRef> own_acked() const { return own_acked_; }
 
     // Precondition: has_room(), and numbers rise.
     void note_sent(const SentPacket& packet);
@@ -191,6 +202,7 @@ private:
     Instant probe_deadline(const RoundTrip& round_trip) const;
     void find_lost(const RoundTrip& round_trip, Instant now, std::vector<ChunkRef>& lost);
     void give_up(const Sent& packet, std::vector<ChunkRef>& lost);
+    std::deque<ChunkRef>::const_iterator first_chunk_of(const Sent& packet) const;
     void copy_chunks(const Sent& packet, std::vector<ChunkRef>& chunks) const;
     std::size_t take_acked(const wire::Ack& ack, std::size_t count);
     void forget_first(std::size_t count);
@@ -205,6 +217,7 @@ private:
     std::deque<ChunkRef> chunks_;
     std::uint64_t chunks_begin_ = 0;  // how many were sent before the first of them
     Fates fates_;
+    std::vector<ChunkRef> own_acked_;
     std::uint64_t largest_acked_ = 0;
     unsigned probe_count_ = 0;
     Instant probed_at_;

@@ -6,7 +6,7 @@ namespace hearsay::gossip {
 SendQueue::Flow& SendQueue::flow_of(std::uint8_t publisher) {
     if (const auto own = std::ranges::find(quick_, publisher, &Flow::of); own != quick_.end())
         return *own;
-    const auto free = std::ranges::find(quick_, std::size_t{0}, &Flow::size);
+    const auto free = std::ranges::find_if(quick_, &Flow::is_empty);
     Flow& flow = free != quick_.end() ? *free : quick_.emplace_back();
     flow.of = publisher;
     return flow;

@@ -42,17 +42,17 @@ public:
     }
     // Whether it is at the front of a lane.
     bool is_next(const ChunkRef& chunk) const;
-    std::size_t quick_size() const {
+    std::size_t quick_size(bool is_catch_up) const {
         std::size_t size = 0;
-        for (const Flow& flow : quick_) size += flow.size();
+        for (const Flow& flow : quick_) size += flow.size(is_catch_up);
         return size;
     }
-    std::size_t size_of(std::uint8_t flow) const {
+    std::size_t size_of(std::uint8_t flow, bool is_catch_up) const {
         const auto found = std::ranges::find(quick_, flow, &Flow::of);
-        return found == quick_.end() ? 0 : found->size();
+        return found == quick_.end() ? 0 : found->size(is_catch_up);
     }
     std::size_t bulk_size() const { return bulk_.size(); }
-    std::size_t size() const { return quick_size() + bulk_size(); }
+    std::size_t size() const { return quick_size(false) + quick_size(true) + bulk_size(); }
     std::vector<Backlog> backlogs() const;
 
     // Lost ones go first again, in their order.
@@ -101,11 +101,13 @@ private:
         std::vector<Topic> topics;
         std::size_t turn = 0;
 
-        std::size_t size() const {
+        std::size_t size(bool is_catch_up) const {
             std::size_t size = 0;
-            for (const Topic& topic : topics) size += topic.lane.size();
+            for (const Topic& topic : topics)
+                if (topic.is_catch_up == is_catch_up) size += topic.lane.size();
             return size;
         }
+        bool is_empty() const { return size(false) + size(true) == 0; }
     };
 
     static bool may_go(const Lane& lane, const LossRecovery& recovery) {

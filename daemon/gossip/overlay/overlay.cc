@@ -39,7 +39,8 @@ bool Overlay::is_small() const {
 }
 
 bool Overlay::is_counted(const Link& link) const {
-    return !dependents_.contains(link.id()) && !sites_.partners().contains(link.id());
+    return !is_own_leaf(link) && !dependents_.contains(link.id()) &&
+           !sites_.partners().contains(link.id());
 }
 
 Overlay::LinkCounts Overlay::counts() const {
@@ -69,6 +70,7 @@ bool Overlay::has_chosen_too_many() const {
 bool Overlay::needs_tending() const {
     if (is_small()) return false;
     if (links_.acts_as_leaf()) return links_.size() != kHubs;
+    if (leaf_count() > leaves_max()) return true;
     const auto [chosen, accepted] = counts();
     // The usual case, without counting twice more: this is asked after every datagram.
     if (chosen == kChosen && accepted > 0) return accepted > kAccepted;
@@ -111,9 +113,17 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     if (is_new || next < candidate.next_try) schedule(at, candidate, next);
 }
 
+void Overlay::add_hint(const Endpoint& at, const crypto::NodeId& named, Instant now) {
+    add(at, LearntFrom::beacon, std::nullopt, now);
+    if (const auto found = candidates_.find(at); found != candidates_.end())
+        found->second.named = named;
+}
+
 void Overlay::add_member(const crypto::NodeId& id, Instant now) {
+    plan_at_ = std::min(plan_at_, now + kPlanDelay);
     const Member* member = membership_.find(id);
     if (member == nullptr || member->state == MemberState::left || !is_small()) return;
+    if (member->is_linked) return;
     for (const Endpoint& at : member->presence().addresses) add(at, LearntFrom::presence, id, now);
 }
 
@@ -150,19 +160,31 @@ void Overlay::handle_link_up(const crypto::NodeId& id, const Endpoint& at) {
     found->second.failures = 0;
 }
 
-void Overlay::handle_link_down(const crypto::NodeId& id, const Endpoint& at, bool has_left,
-                               Instant now) {
+void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant now) {
+    const crypto::NodeId& id = closed.id;
     tend_at_ = std::min(tend_at_, now);
-    // Hubs that it had no use for are needed now.
-    if (core_.config.flood.leaf && links_.size() < kHubs)
+    sites_.handle_link_down(closed.slot);
+    if (!closed.is_surplus) {
+        links_lost_ = now - link_lost_at_ < core_.config.link.dead_after ? links_lost_ + 1 : 1;
+        link_lost_at_ = watch_at_ = now;
+    }
+    // Hubs that it had no use for, or that had no room for a second link, are needed now.
+    const bool needs_hub = closed.is_surplus ? !links_.acts_as_leaf() : links_.size() < kHubs;
+    if (core_.config.flood.leaf && needs_hub)
         std::erase_if(full_, [&](const auto& entry) { return entry.first != id; });
-    if (is_small()) add(at, LearntFrom::presence, id, now);
+    if (closed.is_surplus && links_.acts_as_leaf() && links_.size() < kHubs && full_.contains(id))
+        full_[id] = now + kFullHubTime;
+    if (is_small()) add(closed.at, LearntFrom::presence, id, now);
     for (auto& [place, candidate] : candidates_)
         if (candidate.id == id) {
             candidate.failures = 0;
             schedule(place, candidate,
                      now + (has_left ? kBackoffMax : core_.random.between(100ms, 1s)));
         }
+}
+
+void Overlay::dial_all(Instant now) {
+    for (auto& [at, candidate] : candidates_) schedule(at, candidate, now);
 }
 
 void Overlay::handle_failed_dial(const FailedDial& failed, Instant now) {
@@ -243,7 +265,9 @@ bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {
 
 // A hint whose owner has turned out to be a member, who is chosen from the directory, or not.
 bool Overlay::is_spent(const Candidate& candidate) const {
-    return is_hint(candidate) && !is_small() && is_owner_alive(candidate);
+    if (!is_hint(candidate) || is_small()) return false;
+    const Member* const named = candidate.named ? membership_.find(*candidate.named) : nullptr;
+    return named != nullptr ? named->state == MemberState::alive : is_owner_alive(candidate);
 }
 
 bool Overlay::is_owner_alive(const Candidate& candidate) const {
@@ -260,6 +284,8 @@ bool Overlay::may_follow_hint(const Endpoint& at, Instant now) {
 
 void Overlay::handle_timeout(Now now) {
     dial_due(now.monotonic);
+    if (watch_at_ <= now.monotonic) watch_neighbours(now.monotonic);
+    if (search_ && search_->next_at <= now.monotonic) search(now.monotonic);
     if (sites_.is_on() && plan_at_ <= now.monotonic) follow_sites(now.monotonic);
     if (tend_at_ <= now.monotonic) tend(now);
     if (dial_failed_at_ <= now.monotonic) dial_failed(now.monotonic);
@@ -307,11 +333,28 @@ std::vector<const Member*> Overlay::draw_to_dial(MemberState state, std::size_t 
     });
 }
 
-bool Overlay::dial_member(const Member& member, Instant now) {
+// The address of a failed member may be a living one's by now, which is not to be dialled for ever.
+std::optional<Endpoint> Overlay::draw_address(const Member& member) const {
     std::vector<Endpoint> places = member.presence().addresses;
     if (member.reached_at.port != 0) places.push_back(member.reached_at);
-    if (places.empty()) return false;
-    return handshakes_.dial(places[core_.random.below(places.size())], 4, now);
+    if (places.empty()) return std::nullopt;
+    const Endpoint at = places[core_.random.below(places.size())];
+    const auto has_it = [&](const Presence& presence) {
+        return std::ranges::count(presence.addresses, at) > 0;
+    };
+    const auto is_owner = [&](const auto& entry) {
+        return !entry.second.is_gone() && has_it(entry.second.presence());
+    };
+    const bool is_taken =
+        links_.is_linked_at(at) ||
+        (member.is_gone() &&
+         (has_it(membership_.own().says()) || std::ranges::any_of(membership_.all(), is_owner)));
+    return is_taken ? std::nullopt : std::optional(at);
+}
+
+bool Overlay::dial_member(const Member& member, Instant now) {
+    const auto at = draw_address(member);
+    return at && handshakes_.dial(*at, 4, now);
 }
 
 void Overlay::tend(Now now) {
@@ -375,6 +418,7 @@ void Overlay::explore(Instant now) {
 std::optional<Instant> Overlay::next_deadline() const {
     std::optional<Instant> next;
     if (needs_tending()) next = tend_at_;
+    if (search_) next = earliest(next, search_->next_at);
     if (sites_.is_on()) next = earliest(next, plan_at_);
     if (!is_small()) next = earliest(next, explore_at_);
     if (membership_.failed_count() > 0) next = earliest(next, dial_failed_at_);
@@ -391,6 +435,51 @@ std::vector<CandidateSnapshot> Overlay::snapshot(Instant now) const {
     return result;
 }
 
+// ---- the search for survivors -------------------------------------------------------------------
+// Rule 8.
+
+// Neighbours that are heard, without this host's own leaves, which relay nothing.
+std::size_t Overlay::heard_relays(Instant now) const {
+    std::size_t count = 0;
+    links_.for_each([&](const Link& link) {
+        count += link.is_heard(now) && !is_own_leaf(link) ? 1U : 0U;
+    });
+    return count;
+}
+
+// It needs no deadline: a link that is overdue makes a turn every Link::kAskInterval.
+void Overlay::watch_neighbours(Instant now) {
+    watch_at_ = now + Link::kAskInterval / 2;
+    if (now - link_lost_at_ >= core_.config.link.dead_after) links_lost_ = 0;
+    const std::size_t heard = heard_relays(now);
+    const std::size_t missed = links_lost_ + links_.size() - leaf_count() - heard;
+    const bool is_worse = missed > std::exchange(links_missed_, missed);
+    if (!is_worse || missed < heard || is_small()) return;
+    if (!search_) search_ = {{}, now};
+    search_->until = now + kSearchTime;
+    full_.clear();  // whoever had no room may have plenty now
+}
+
+void Overlay::search(Instant now) {
+    if (now >= search_->until || heard_relays(now) >= links_wanted()) return search_.reset();
+    search_->next_at = now + kSearchPause;
+    for (const Member* member : draw_to_dial(MemberState::alive, search_->count, now)) {
+        const auto at = draw_address(*member);
+        if (!at || !core_.outbox.has_room()) continue;
+        handshakes_.knock(*at, 0);
+        search_->asked.insert(*at);
+    }
+    search_->count = std::min(2 * search_->count, kSearchedMax);
+}
+
+void Overlay::handle_answer(const Endpoint& at, Instant now) {
+    if (!search_ || search_->asked.erase(at) == 0 || links_.is_linked_at(at)) return;
+    std::erase_if(search_->dialled, [&](const auto& old) { return !handshakes_.is_dialling(old); });
+    if (heard_relays(now) + search_->dialled.size() >= links_wanted()) return;
+    handshakes_.dial(at, Handshakes::kHellosToSeed, now);
+    search_->dialled.insert(at);
+}
+
 // ---- room for links -----------------------------------------------------------------------------
 // Which links go when there are more than the rules of overlay.h ask for.
 
@@ -398,7 +487,8 @@ std::vector<CandidateSnapshot> Overlay::snapshot(Instant now) const {
 void Overlay::make_room(Now now) {
     if (Link* const guest = oldest_guest(now.monotonic)) return close_full(*guest, now);
     if (!links_.is_full()) return;
-    Link* spare = spare_accepted(now.monotonic);
+    Link* spare = leaf_count() > kDependentsMax ? spare_leaf(now.monotonic) : nullptr;
+    if (spare == nullptr) spare = spare_accepted(now.monotonic);
     if (spare == nullptr) spare = oldest_accepted();
     if (spare != nullptr) close_full(*spare, now);
 }
@@ -420,7 +510,7 @@ Link* Overlay::oldest_guest(Instant now) {
     std::size_t count = 0;
     Link* oldest = nullptr;
     links_.for_each([&](Link& link) {
-        if (link.is_chosen() || now - link.opened_at >= kSurplusTime) return;
+        if (link.is_chosen() || now - link.opened_at >= kSurplusTime || is_own_leaf(link)) return;
         ++count;
         if (oldest == nullptr || link.opened_at < oldest->opened_at) oldest = &link;
     });
@@ -449,6 +539,11 @@ Link* Overlay::oldest_accepted() {
 void Overlay::trim(Now now) {
     while (count_settled_accepted(now.monotonic) > kAccepted && core_.outbox.has_room())
         close_full(*spare_accepted(now.monotonic), now);
+    while (leaf_count() > leaves_max() && core_.outbox.has_room()) {
+        Link* const leaf = spare_leaf(now.monotonic);
+        if (leaf == nullptr) break;
+        close_full(*leaf, now);
+    }
     // Our own choice goes one at a time, so that the other end finds another before the next.
     if (has_chosen_too_many()) close_newest_chosen(now);
 }
@@ -521,9 +616,32 @@ void Overlay::tend_hubs(Now now) {
         if (core_.outbox.has_room()) dial_member(*member, now.monotonic);
 }
 
+std::size_t Overlay::leaf_count() const {
+    return core_.config.flood.leaf ? 0 : static_cast<std::size_t>(std::popcount(links_.leaves()));
+}
+
+std::size_t Overlay::leaves_max() const {
+    const std::size_t links = core_.config.limits.links;
+    const std::size_t others = links_.size() - leaf_count() + kSpareLinks;
+    return std::max(kDependentsMax * links / kLinksMax, links - std::min(links, others));
+}
+
+// The newest leaf that has another hub, or else the newest of all. Within its first second
+// a leaf may not have said which it is.
+Link* Overlay::spare_leaf(Instant now) {
+    Link* spare = nullptr;
+    const auto rank = [](const Link& link) {
+        return std::pair(!link.is_primary_hub, link.opened_at);
+    };
+    links_.for_each([&](Link& link) {
+        if (!is_own_leaf(link) || now - link.opened_at < kSurplusTime) return;
+        if (spare == nullptr || rank(link) > rank(*spare)) spare = &link;
+    });
+    return spare;
+}
+
 bool Overlay::is_dependent(const Link& link) const {
-    if (link.is_leaf() && !core_.config.flood.leaf) return true;
-    if (link.is_chosen()) return false;
+    if (link.is_chosen() || is_own_leaf(link)) return false;
     const auto turned = turned_away_.find(link.id());
     if (turned != turned_away_.end() && turned->second.last - turned->second.first >= kFullTime / 2)
         return true;
@@ -543,14 +661,21 @@ void Overlay::find_dependents() {
     std::erase_if(dependents_, [&](const auto& id) { return links_.find(id) == nullptr; });
     const std::size_t most = kDependentsMax * core_.config.limits.links / kLinksMax;
     links_.for_each([&](const Link& link) {
-        if (dependents_.size() < most && is_dependent(link)) dependents_.insert(link.id());
+        if (dependents_.size() + leaf_count() < most && is_dependent(link))
+            dependents_.insert(link.id());
     });
+}
+
+void Overlay::handle_routes(const Link& from, ByteView bytes, Instant now) {
+    if (!sites_.handle_routes(from, bytes)) core_.count(Counter::refused_malformed_frames);
+    plan_at_ = std::min(plan_at_, now + kPlanDelay);
 }
 
 void Overlay::follow_sites(Instant now) {
     plan_at_ = now + kPlanInterval;
+    const std::set<crypto::NodeId> before = sites_.partners();
     sites_.plan();
-    if (partners_at_ > now || links_.is_full()) return;
+    if ((partners_at_ > now && sites_.partners() == before) || links_.is_full()) return;
     partners_at_ = now + kPartnerInterval;
     for (const crypto::NodeId& id : sites_.partners())
         if (links_.find(id) == nullptr && !is_avoided(id, now) &&

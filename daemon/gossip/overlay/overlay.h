@@ -31,9 +31,14 @@ namespace hearsay::gossip {
 //      any: what is for them alone has a way then. Likewise who keeps messages, and who can
 //      be a hub.
 //   6. A leaf keeps kHubs hubs and, once it has one, no other link. No full host dials it.
-//   7. Some links do not count for rule 2: those that Sites asks for, and up to kDependentsMax of
-//      hosts that have few others to go to. These are leaves, hosts behind NAT, and hosts that keep
-//      coming back after they were closed for want of room, as from behind a firewall.
+//      A hub takes as many leaves as its table has room for. Beyond that it closes those first that
+//      have another hub, so that each leaf keeps one for as long as that is possible.
+//   7. Some links do not count for rule 2: those of leaves, those that Sites asks for, and up to
+//      kDependentsMax, less the leaves, of hosts that have few others to go to. These are hosts
+//      behind NAT, and hosts that keep coming back after they were closed for want of room, as
+//      from behind a firewall.
+//   8. When half of a node's neighbours fall silent or go together, most members may be dead. It
+//      then sends stateless HELLOs to many at once, and dials those that answer.
 //
 // A candidate is a place that was named to us, with whoever named it: a seed for ever, a member's
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
@@ -64,8 +69,17 @@ public:
     static constexpr Duration kTendInterval = std::chrono::milliseconds(500);
     static constexpr Duration kSurplusTime = std::chrono::seconds(1);
     static constexpr std::size_t kHubs = 2;
-    static constexpr std::size_t kDependentsMax = 48;
+    static constexpr std::size_t kDependentsMax = DeliverySnapshot::kLeavesPerHub;
+    static constexpr std::size_t kSpareLinks = 2;  // that leaves do not take, for other callers
+    // A leaf that has a hub asks one without room for a second link only so often.
+    static constexpr Duration kFullHubTime = std::chrono::minutes(5);
+    // Rule 8: 1,280 HELLOs a second at most, until the node has been alone for Membership's limit.
+    static constexpr std::size_t kSearchedFirst = 32;
+    static constexpr std::size_t kSearchedMax = 128;
+    static constexpr Duration kSearchPause = std::chrono::milliseconds(100);
+    static constexpr Duration kSearchTime = Membership::kAloneAfter;
     static constexpr Duration kPlanInterval = std::chrono::seconds(1);  // of Sites
+    static constexpr Duration kPlanDelay = std::chrono::milliseconds(50);  // after news
     static constexpr Duration kPartnerInterval = std::chrono::seconds(2);
     static constexpr std::size_t kKin = 2;
     // Where there are none all members are looked at for them: a millisecond for 50,000, a guess.
@@ -75,11 +89,19 @@ public:
 
     // `id`, if known, saves dialling a place whose owner is linked already.
     void add(const Endpoint& at, LearntFrom source, std::optional<crypto::NodeId> id, Instant now);
-    // A member's presence is new: dialled if rule 1 asks for it.
+    void add_hint(const Endpoint& at, const crypto::NodeId& named, Instant now);
+    // A member's presence is new: dialled if rule 1 or Sites asks for it.
     void add_member(const crypto::NodeId& id, Instant now);
     void handle_link_up(const crypto::NodeId& id, const Endpoint& at);
     // Dialled again soon, unless it said that it leaves.
-    void handle_link_down(const crypto::NodeId& id, const Endpoint& at, bool has_left, Instant now);
+    void handle_link_down(const ClosedLink& closed, bool has_left, Instant now);
+    // Somebody at this address has answered a stateless HELLO.
+    void handle_answer(const Endpoint& at, Instant now);
+    void handle_routes(const Link& from, ByteView bytes, Instant now);
+    // Whether there is any address or member to dial.
+    bool knows_anybody() const { return !candidates_.empty() || !membership_.all().empty(); }
+    // Every address is due now, whatever its back-off.
+    void dial_all(Instant now);
     void handle_failed_dial(const FailedDial& failed, Instant now);
     // Not dialled for kAvoidTime, and if it `is_refused` not accepted either.
     void avoid(const crypto::NodeId& id, bool is_refused, Instant now);
@@ -110,6 +132,7 @@ private:
     struct Candidate {
         LearntFrom source{};
         std::optional<crypto::NodeId> id;
+        std::optional<crypto::NodeId> named;  // by a beacon, which may come from a spoofed address
         unsigned failures = 0;
         Instant next_try;
         std::optional<Instant> tried_at;
@@ -133,6 +156,15 @@ private:
     void find_dependents();
     void follow_sites(Instant now);
     void tend_hubs(Now now);
+    bool is_own_leaf(const Link& link) const { return link.is_leaf() && !core_.config.flood.leaf; }
+    std::size_t leaf_count() const;
+    std::size_t leaves_max() const;
+    Link* spare_leaf(Instant now);
+    std::size_t links_wanted() const { return links_.acts_as_leaf() ? kHubs : kChosen; }
+    std::size_t heard_relays(Instant now) const;
+    void watch_neighbours(Instant now);
+    void search(Instant now);
+    std::optional<Endpoint> draw_address(const Member& member) const;
     std::size_t chosen_wanted() const;
     bool wants_links(Instant now) const;
     bool has_chosen_too_many() const;
@@ -189,6 +221,18 @@ private:
     };
     std::map<crypto::NodeId, Turned> turned_away_;  // callers, for want of room
     std::set<crypto::NodeId> dependents_;
+    struct Search {
+        Instant until;
+        Instant next_at;
+        std::size_t count = kSearchedFirst;
+        std::set<Endpoint> asked{};
+        std::set<Endpoint> dialled{};
+    };
+    std::optional<Search> search_;
+    std::size_t links_lost_ = 0;  // lately: each within link.dead_after of the one before
+    Instant link_lost_at_;
+    std::size_t links_missed_ = 0;  // lost or silent, when that was last looked at
+    Instant watch_at_;
     Sites sites_{core_, links_, membership_};
     Instant plan_at_;
     Instant partners_at_;

@@ -4,121 +4,177 @@
 
 namespace hearsay::gossip {
 
-void Sweep::handle_suspicion(Instant now) {
-    if (suspected_at_ && now - *suspected_at_ < kWindow) begin(kTries, now);
-    suspected_at_ = now;
+void Sweep::handle_departure(Instant now) {
+    const bool follows_another = departed_at_ && now - *departed_at_ < kWindow;
+    are_departures_many_ = follows_another || (sweep_at_ && are_departures_many_);
+    departed_at_ = now;
+    sweep_at_ = sweep_at_.value_or(now + kSweepDelay);
 }
 
-void Sweep::begin(unsigned tries, Instant now) {
-    const bool is_under_way = until_ > now;
-    until_ = now + kLength;
-    if (is_under_way) return;
-    tries_ = tries;
-    next_at_ = now;
-    unasked_.clear();
-    unasked_.reserve(membership_.all().size());
-    for (const auto& [id, member] : membership_.all()) unasked_.push_back(id);
+void Sweep::handle_link_up(Instant now) {
+    if (!std::exchange(has_met_, true)) settled_at_ = now + kSettle;
+}
+
+void Sweep::handle_link_down(const ClosedLink& closed, Instant now) {
+    if (closed.is_silent || closed.has_other_links || watched_.size() >= kProbesMax) return;
+    watched_[closed.id] = {now + kWatchDelay, closed.is_surplus ? now : now + kWatchTime};
+    watched_due_ = earliest(now + kWatchDelay, watched_due_);
+}
+
+void Sweep::note_slept(Duration length) {
+    for (auto& [id, probe] : probes_) probe.tries_left = kTries;
+    if (length >= Membership::kLongSleep) has_met_ = false;
 }
 
 void Sweep::handle_timeout(Instant now) {
-    for (auto it = asked_.begin(); it != asked_.end();) {
-        auto& [at, asked] = *it;
-        if (asked.again_at > now) {
-            ++it;
-        } else if (asked.tries_left > 0) {
-            ask(at, asked, now);
-            ++it;
-        } else {
-            membership_.accuse(asked.id, now, asked.is_recheck ? Silence::recheck : Silence::probe);
-            it = asked_.erase(it);
-        }
+    begin_due_walk(now);
+    if (walk_ && walk_->step_at <= now) step(now);
+    if (watched_due_ && *watched_due_ <= now) probe_watched(now);
+    while (const Member* const member = has_room() ? membership_.take_recheck(now) : nullptr)
+        begin_probe(*member, now);
+    if (!probes_due_ || *probes_due_ > now) return;
+    probes_due_.reset();
+    const bool is_counted = links_.heard_count(now) > 0;
+    for (auto probe = probes_.begin(); probe != probes_.end();) {
+        if (go_on(probe->first, probe->second, is_counted, now))
+            probes_due_ = earliest((probe++)->second.again_at, probes_due_);
+        else
+            probe = probes_.erase(probe);
     }
-    if (next_recheck_at_ <= now) recheck(now);
-    if (watch_at_ && *watch_at_ <= now) ask_former(now);
-    if (first_at_ && *first_at_ <= now) {
-        first_at_.reset();
-        begin(kWatchTries, now);
-    }
-    if (until_ <= now) {
-        next_at_ = until_;  // over, also when its end was slept through
-        std::vector<crypto::NodeId>().swap(unasked_);
-    } else if (next_at_ <= now) {
-        ask_another(now);
-    }
-}
-
-void Sweep::ask_another(Instant now) {
-    next_at_ = now + kPause;
-    if (asked_.size() >= kAskedMax || !core_.outbox.has_room()) return;
-    if (const Member* const member = draw()) ask(*member, tries_, now);
-}
-
-void Sweep::ask_former(Instant now) {
-    *watch_at_ = now + kWatchPause;
-    if (asked_.size() >= kAskedMax || !core_.outbox.has_room()) return;
-    const auto found = membership_.draw(1, [](const Member& member) {
-        return member.is_watched && !member.is_linked &&
-               (member.state == MemberState::alive || member.state == MemberState::suspect);
-    });
-    if (found.empty())
-        watch_at_.reset();
-    else
-        ask(*found.front(), kWatchTries, now);
-}
-
-void Sweep::recheck(Instant now) {
-    if (membership_.next_recheck().value_or(Instant::max()) > now) return;
-    next_recheck_at_ = now + kPause;
-    if (asked_.size() >= kAskedMax || !core_.outbox.has_room()) return;
-    const Member* const member = membership_.take_recheck(now);
-    if (member == nullptr) return;
-    Asked* const asked = ask(*member, kTries, now);
-    if (asked != nullptr && asked->id == member->id)
-        asked->is_recheck = true;
-    else  // no address, or one that is being probed for another member
-        membership_.accuse(member->id, now, Silence::recheck);
-}
-
-void Sweep::forget_asked() {
-    std::erase_if(asked_, [](const auto& entry) { return !entry.second.is_recheck; });
-    for (auto& [at, asked] : asked_) asked.tries_left = kTries;
-}
-
-Sweep::Asked* Sweep::ask(const Member& member, unsigned tries, Instant now) {
-    const std::vector<Endpoint> ways = Ways(membership_).to(member);
-    if (ways.empty() || !ways.front().is_dialable()) return nullptr;
-    const Endpoint& at = ways.front();
-    const auto [place, is_new] = asked_.try_emplace(at, Asked{member.id, tries, now});
-    if (is_new) ask(at, place->second, now);
-    return &place->second;
-}
-
-// A living member without a link here that was not drawn before.
-const Member* Sweep::draw() {
-    while (!unasked_.empty()) {
-        std::swap(unasked_[core_.random.below(unasked_.size())], unasked_.back());
-        const Member* const member = membership_.find(unasked_.back());
-        unasked_.pop_back();
-        if (member != nullptr && member->state == MemberState::alive && !member->is_linked)
-            return member;
-    }
-    return nullptr;
-}
-
-void Sweep::ask(const Endpoint& at, Asked& asked, Instant now) {
-    // While the network's secret changes, perhaps the other side has only our next one.
-    handshakes_.knock(at, asked.tries_left % core_.network.secrets.size());
-    --asked.tries_left;
-    asked.again_at = now + kTryPause;
 }
 
 std::optional<Instant> Sweep::next_deadline() const {
-    std::optional<Instant> next = earliest(watch_at_, first_at_);
-    for (const auto& [at, asked] : asked_) next = earliest(next, asked.again_at);
-    if (const auto due = membership_.next_recheck())
-        next = earliest(next, std::max(*due, next_recheck_at_));
-    if (next_at_ < until_) next = earliest(next, next_at_);
-    return next;
+    std::optional<Instant> next = earliest(probes_due_, watched_due_);
+    next = earliest(next, walk_ ? walk_->step_at : earliest(sweep_at_, settled_at_));
+    return has_room() ? earliest(next, membership_.next_recheck()) : next;
+}
+
+// ---- whom to probe ------------------------------------------------------------------------------
+
+// A walk that is under way is finished first, or constant churn would keep it at its beginning.
+void Sweep::begin_due_walk(Instant now) {
+    if (!walk_ && settled_at_ && *settled_at_ <= now) {
+        settled_at_.reset();
+        bool is_told = false;
+        links_.for_each([&](const Link& link) {
+            is_told |= link.reads(wire::Extra::living_digest);
+        });
+        if (!is_told) begin_walk(SIZE_MAX, now);
+    }
+    if (!walk_ && sweep_at_ && *sweep_at_ <= now) {
+        sweep_at_.reset();
+        begin_walk(are_departures_many_ ? 2 : 1, now);
+    }
+}
+
+void Sweep::begin_walk(std::size_t wanted, Instant now) {
+    for (auto& [id, probe] : probes_) probe.is_of_walk = false;
+    walk_ = {core_.self_id, wanted, std::min(wanted, kStepMax), now};
+}
+
+void Sweep::step(Instant now) {
+    walk_->step_at = now + kStepPause;
+    if (probes_.size() + walk_->step_size > kProbesMax) return;
+    const std::vector<const Member*> members = next_in_ring(walk_->last, walk_->step_size);
+    if (members.empty()) return walk_.reset();
+    walk_->last = members.back()->id;
+    walk_->step_size = std::min(2 * walk_->step_size, kStepMax);
+    for (auto member = members.begin(); walk_ && member != members.end(); ++member) {
+        const Link* const link = links_.find((*member)->id);
+        if (link == nullptr)
+            begin_probe(**member, now).is_of_walk = true;
+        else if (link->is_heard(now))
+            note_living(**member);
+    }
+}
+
+// The ring begins above this node's key and ends below it.
+std::vector<const Member*> Sweep::next_in_ring(const crypto::NodeId& after,
+                                               std::size_t count) const {
+    const auto place = [&](const crypto::NodeId& id) { return std::pair(id < core_.self_id, id); };
+    std::vector<const Member*> members;
+    for (const auto& [id, member] : membership_.all())
+        if (!member.is_gone() && place(id) > place(after)) members.push_back(&member);
+    const auto end = members.begin() + static_cast<std::ptrdiff_t>(std::min(count, members.size()));
+    std::partial_sort(members.begin(), end, members.end(), [&](const Member* a, const Member* b) {
+        return place(a->id) < place(b->id);
+    });
+    members.erase(end, members.end());
+    return members;
+}
+
+void Sweep::note_living(const Member& member) {
+    const bool sweeps = (member.presence().features & kFeatureSweepsRing) != 0;
+    if (walk_ && sweeps && --walk_->wanted == 0) walk_.reset();
+}
+
+void Sweep::probe_watched(Instant now) {
+    watched_due_.reset();
+    for (auto entry = watched_.begin(); entry != watched_.end();) {
+        auto& [id, watch] = *entry;
+        const Member* const member = membership_.find(id);
+        bool is_over = member == nullptr || member->is_gone() || member->is_linked;
+        if (!is_over && watch.probe_at <= now) {
+            watch.probe_at = now + kWatchPause;
+            is_over = has_room() && watch.probe_at > watch.until;
+            if (has_room()) begin_probe(*member, now);
+        }
+        if (!is_over) watched_due_ = earliest(watch.probe_at, watched_due_);
+        entry = is_over ? watched_.erase(entry) : std::next(entry);
+    }
+}
+
+// ---- one probe ----------------------------------------------------------------------------------
+
+Sweep::Probe& Sweep::begin_probe(const Member& member, Instant now) {
+    std::vector<Endpoint> addresses = Ways(membership_).to(member);
+    std::erase_if(addresses, [](const Endpoint& at) { return !at.is_dialable(); });
+    Probe& probe = probes_.try_emplace(member.id, Probe{std::move(addresses), now}).first->second;
+    probes_due_ = earliest(probe.again_at, probes_due_);
+    return probe;
+}
+
+bool Sweep::go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Instant now) {
+    if (probe.again_at > now) return true;
+    const Member* const member = membership_.find(id);
+    const Link* const link = links_.find(id);
+    if (member == nullptr || member->is_gone() || (link != nullptr && link->is_heard(now)))
+        return false;
+    if (is_counted && (probe.tries_left == 0 || probe.addresses.empty())) {
+        watched_.erase(id);  // if it refutes this, only the way from here is gone
+        membership_.accuse(id, now, Silence::probe);
+        return false;
+    }
+    if (!core_.outbox.has_room()) return true;
+    probe.again_at = now + kTryPause;
+    if (probe.addresses.empty()) return true;
+    // Every other HELLO goes to the likeliest address. While the network's secret changes, the
+    // member may have only the next one.
+    const std::size_t place = probe.sent % 2 == 0 ? 0 : (probe.sent + 1) / 2;
+    handshakes_.knock(probe.addresses[place % probe.addresses.size()],
+                      probe.sent / 2 % core_.network.secrets.size());
+    ++probe.sent;
+    if (is_counted) --probe.tries_left;
+    return true;
+}
+
+void Sweep::handle_answer(const Endpoint& at, Instant now) {
+    for (auto& [id, probe] : probes_) {
+        if (std::ranges::count(probe.addresses, at) == 0) continue;
+        // The handshake gets as long as the HELLOs had.
+        if (!std::exchange(probe.was_answered, true)) probe.tries_left = kTries;
+        handshakes_.identify(at, now);
+    }
+}
+
+void Sweep::handle_identity(const Identity& identity) {
+    if (const auto found = probes_.find(identity.id); found != probes_.end()) {
+        const Member* const member = membership_.find(identity.id);
+        if (member != nullptr && found->second.is_of_walk) note_living(*member);
+        membership_.note_proof(identity.id);
+        probes_.erase(found);
+    }
+    for (auto& [id, probe] : probes_) std::erase(probe.addresses, identity.at);
 }
 
 }  // namespace hearsay::gossip

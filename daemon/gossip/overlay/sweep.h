@@ -1,98 +1,111 @@
 #pragma once
 
 #include <map>
-#include <utility>
 
 #include "daemon/gossip/neighbour/handshakes.h"
+#include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
 
-// After a mass failure, asks members nobody may be linked with any more. With four to twelve links
-// a node, the neighbours of the dead notice them; but when half of a network goes at once, some of
-// the dead had only dead neighbours, and would be listed as alive until their presence lapses.
+// Finds the dead that have no neighbour to notice them, by probing members without a link.
 //
-// Rules:
-//   1. Two members suspected within kWindow, by us or by others, begin a sweep of kLength: every
-//      kPause a random living member without a link here gets a HELLO for which nothing is kept
-//      (Handshakes::knock). By others too: an accusation that was flooded while the network was
-//      in pieces has not reached everybody.
-//   2. Who answers none of kTries, kTryPause apart, is accused like a silent neighbour: two
-//      accusers are needed, and a newer presence refutes.
-//   3. Whoever was itself asleep forgets what it has asked, and begins its rechecks again.
-//   4. Links are also closed in order: by an operator, or with a removed secret. Who dies after
-//      that has no neighbour to notice. So every kWatchPause a random living member that was once
-//      linked here and is no more is asked in the same way, but kWatchTries times, so that where
-//      much is lost no living one is accused. Who does not answer is accused, and not asked again
-//      before there is a new link: perhaps only the way from here has gone.
-//   5. Who has just come was told of the dead as if they lived: nobody repeats old accusations. So
-//      kSettle after its first link a node begins a sweep of its own, with kWatchTries.
-//      Who has slept for long has come anew.
-//   6. Members that are due for a recheck (Accusations, rule 3) are probed as in a sweep, one every
-//      kPause. One that has no address to probe is accused at once, and can refute that.
-// Bounds: kAskedMax members at a time, each once in a sweep, however often it is prolonged; whoever
-// joins meanwhile is left out.
+// A probe asks for the key, since another host may have the address by now. It sends stateless
+// HELLOs to the member's addresses in turn, and follows an answer with a handshake that ends once
+// the other side has signed. A member that has not proved its key after kTries is accused. Tries
+// count only while some neighbour is heard: otherwise the fault may be this node's own.
+//
+// Members are probed
+//   1. in a sweep, kSweepDelay after any member has failed, left or restarted, because it may have
+//      been somebody's last neighbour. Each node walks the ring of keys from its own until it meets
+//      a living member that sweeps too. Together they cover every member, with one probe each.
+//      After several departures they walk to the second such member, because two accusers are
+//      believed sooner than one. Each step of the walk probes twice as many as the one before.
+//   2. all of them, kSettle after the first link or a long sleep, if no neighbour reports failures
+//      (FailureReports).
+//   3. kWatchDelay after their link was closed in order, if it may have been their last. An
+//      operator can keep them from new links, so that is repeated for kWatchTime.
+//   4. when they are due for a recheck (Accusations, rule 3).
+//
+// Bounds: kProbesMax probes at a time, and as many watched members.
 class Sweep {
 public:
-    static constexpr Duration kWindow = std::chrono::seconds(2);
-    static constexpr Duration kLength = std::chrono::seconds(10);
-    static constexpr Duration kPause = std::chrono::milliseconds(100);
-    static constexpr Duration kTryPause = std::chrono::milliseconds(500);
-    static constexpr unsigned kTries = 3;
-    static constexpr std::size_t kAskedMax = 64;
+    // A member that leaves closes its links 300 ms after it has said so.
+    static constexpr Duration kSweepDelay = std::chrono::milliseconds(500);
+    // Departures that are noticed within this time may have happened together.
+    static constexpr Duration kWindow = std::chrono::seconds(5);
+    static constexpr Duration kStepPause = std::chrono::milliseconds(200);
+    static constexpr std::size_t kStepMax = 64;
+    // With a tenth of all datagrams lost, one living member in 20,000 misses all of them.
+    static constexpr unsigned kTries = 6;
+    static constexpr Duration kTryPause = std::chrono::milliseconds(250);
+    static constexpr std::size_t kProbesMax = 256;
+    static constexpr Duration kSettle = std::chrono::seconds(2);
+    static constexpr Duration kWatchDelay = std::chrono::seconds(2);
     static constexpr Duration kWatchPause = std::chrono::seconds(10);
-    static constexpr unsigned kWatchTries = 8;
-    static constexpr Duration kSettle = std::chrono::seconds(5);
+    // A little longer than Overlay::kAvoidTime.
+    static constexpr Duration kWatchTime = std::chrono::seconds(75);
 
-    Sweep(Core& core, Membership& membership, Handshakes& handshakes)
-        : core_(core), membership_(membership), handshakes_(handshakes) {}
+    Sweep(Core& core, const Links& links, Membership& membership, Handshakes& handshakes)
+        : core_(core), links_(links), membership_(membership), handshakes_(handshakes) {}
 
-    void handle_suspicion(Instant now);
-    void handle_link_up(Instant now) {
-        if (!std::exchange(has_met_, true)) first_at_ = now + kSettle;
-    }
-    // A link was closed in order.
-    void handle_close(Instant now) {
-        if (!watch_at_) watch_at_ = now + kWatchPause;
-    }
-    void handle_answer(const Endpoint& at) { asked_.erase(at); }
-    void come_anew() { has_met_ = false; }
-    void forget_asked();
+    void handle_departure(Instant now);
+    void handle_link_up(Instant now);
+    void handle_link_down(const ClosedLink& closed, Instant now);
+    // Somebody at this address has answered a HELLO.
+    void handle_answer(const Endpoint& at, Instant now);
+    void handle_identity(const Identity& identity);
+    // This node was not running, so answers may have come too late.
+    void note_slept(Duration length);
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Asked {
-        crypto::NodeId id;
-        unsigned tries_left = 0;
+    struct Probe {
+        std::vector<Endpoint> addresses;  // at which no other key has answered
         Instant again_at;
-        bool is_recheck = false;
+        unsigned tries_left = kTries;
+        unsigned sent = 0;
+        bool was_answered = false;
+        bool is_of_walk = false;  // of the one that is under way
+    };
+    struct Walk {
+        crypto::NodeId last;       // in the ring so far
+        std::size_t wanted = 1;    // living members that sweep, still to be met
+        std::size_t step_size = 1;
+        Instant step_at;
+    };
+    struct Watch {
+        Instant probe_at;
+        Instant until;
     };
 
-    // Or prolongs the one that is under way.
-    void begin(unsigned tries, Instant now);
-    void ask_another(Instant now);
-    void ask_former(Instant now);
-    void recheck(Instant now);
-    // Null: it has no address that can be probed.
-    Asked* ask(const Member& member, unsigned tries, Instant now);
-    const Member* draw();
-    void ask(const Endpoint& at, Asked& asked, Instant now);
+    void begin_due_walk(Instant now);
+    void begin_walk(std::size_t wanted, Instant now);
+    void step(Instant now);
+    std::vector<const Member*> next_in_ring(const crypto::NodeId& after, std::size_t count) const;
+    void note_living(const Member& member);
+    void probe_watched(Instant now);
+    bool has_room() const { return probes_.size() < kProbesMax; }
+    Probe& begin_probe(const Member& member, Instant now);
+    // False: it is over.
+    bool go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Instant now);
 
     Core& core_;
+    const Links& links_;
     Membership& membership_;
     Handshakes& handshakes_;
+    std::map<crypto::NodeId, Probe> probes_;
+    std::optional<Instant> probes_due_;
+    std::optional<Walk> walk_;
+    std::optional<Instant> sweep_at_;
+    std::optional<Instant> departed_at_;
+    bool are_departures_many_ = false;
     bool has_met_ = false;
-    std::optional<Instant> first_at_;
-    std::optional<Instant> suspected_at_;
-    unsigned tries_ = 0;  // of this sweep
-    Instant until_;
-    Instant next_at_;
-    Instant next_recheck_at_;
-    std::optional<Instant> watch_at_;  // unset: nobody to watch
-    std::map<Endpoint, Asked> asked_;
-    std::vector<crypto::NodeId> unasked_;  // in this sweep
+    std::optional<Instant> settled_at_;
+    std::map<crypto::NodeId, Watch> watched_;
+    std::optional<Instant> watched_due_;
 };
 
 }  // namespace hearsay::gossip

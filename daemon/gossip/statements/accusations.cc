@@ -67,7 +67,8 @@ void Accusations::set_fail_at(Member& member, std::optional<Instant> at) {
 
 void Accusations::plan_recheck(Member& member, Instant from) {
     std::optional<Instant>& at = against(member).recheck_at;
-    if (at) return;
+    if (at && *at <= from + 3 * kRecheckAfter) return;
+    cancel_recheck(member);
     at = from + core_.random.between(kRecheckAfter, 3 * kRecheckAfter);
     rechecks_.emplace(*at, member.id);
 }
@@ -110,12 +111,14 @@ void Accusations::act_on(Member& member, std::size_t alive, Instant now) {
     const Suspicion& known = *member.suspicion;
     if (member.state == MemberState::alive) {
         member.become(MemberState::suspect, now);
-        ++suspicions_;
         tell(core_, EventKind::member_suspected, member, known.accusations.front().accuser);
     }
     Duration patience = known.accusations.size() >= 2 ? kConfirmedAfter : kUnconfirmedAfter;
     if (alive == 3) patience = kConfirmedAfter;
     if (alive <= 2) patience = {};
+    // Until its turn comes, the member has had no chance to answer our accusation.
+    if (known.is_unpublished && known.accusations.size() == 1)
+        patience += Accusers::kPause * static_cast<int>(accusing_.size());
     set_fail_at(member, std::min(known.fail_at.value_or(Instant::max()), now + patience));
 }
 
@@ -154,6 +157,7 @@ void Accusations::drop(Member& member) {
     cancel_recheck(member);
     Suspicion& known = *member.suspicion;
     known.accusations.clear();
+    known.is_unpublished = known.is_hearsay = false;
     if (known.refuted.empty() && known.accuse_again_at == Instant{} &&
         known.version <= member.version)
         member.suspicion.reset();
@@ -174,13 +178,15 @@ void Accusations::accept_refutation(Member& member, Instant now) {
 
 void Accusations::accuse(Member& member, Silence silence, std::size_t alive, Instant now) {
     if (member.is_gone()) return;
-    Instant& again_at = against(member).accuse_again_at;
-    if (now < again_at) {
-        if (silence != Silence::probe) plan_recheck(member, again_at);
-        return;
-    }
-    again_at = now + kAccuseAgainAfter;
-    member.suspicion->is_recheck_owed = silence == Silence::link;
+    Suspicion& known = against(member);
+    const bool is_probe = silence != Silence::link;
+    const Instant again_at =
+        std::max(known.accuse_again_at, is_probe ? known.probe_counts_at : Instant{});
+    if (now < again_at) return plan_recheck(member, again_at);
+    known.accuse_again_at = now + kAccuseAgainAfter;
+    if (is_probe) known.probe_counts_at = now + kNotBelievedFor;
+    known.is_recheck_owed = !is_probe;
+    known.is_unpublished = true;
     add(member, core_.self_id, now);
     accusing_.push_back(member.id);
     publish(now);
@@ -196,6 +202,7 @@ void Accusations::publish(Instant now) {
         if (found == members_.end()) continue;
         const Member& member = found->second;
         if (!is_accused_by_us(member)) continue;  // it has answered
+        member.suspicion->is_unpublished = false;
         const std::size_t enough = failing_.size() > kManySuspects ? 1 : 2;
         if (member.suspicion->accusations.size() > enough) continue;  // one of them is ours
         const Suspect suspect{member.id, member.epoch, member.version};

@@ -56,7 +56,7 @@ private:
 //      Who is no member here, or accuses more than a correct one can, is not believed at all.
 //   2. Failed: two accusers and 500 ms unrefuted, one accuser and 3 s. Where three live, one
 //      accuser and 500 ms: the third can carry the answer, but there may be nobody to confirm.
-//      Where two live, at once.
+//      Where two live, at once. The time for our own accusation begins when it is published.
 //   3. An accusation that is set aside may still be true, and nobody repeats it. So the member is
 //      rechecked: Sweep probes it, and we accuse it ourselves if it is silent. A newer presence or
 //      a datagram on a link cancels that. A recheck is due
@@ -64,8 +64,10 @@ private:
 //      - when we may accuse again, if we had to hold ours back for kAccuseAgainAfter;
 //      - when a presence has refuted ours, since it may have been signed before the member died.
 //        Only once, as the member may just be unreachable from here.
-//      The last two hold for silent links, not for the probes of a sweep: accusations begin sweeps,
-//      so a member that many cannot reach would be accused for ever.
+//      - when a neighbour reports it as failed (FailureReports).
+//   4. A member behind NAT or a firewall never answers a probe, and has to refute instead. So an
+//      unanswered probe is a ground for one accusation in kNotBelievedFor, unless the member has
+//      answered another since.
 class Accusations {
 public:
     static constexpr Duration kConfirmedAfter = std::chrono::milliseconds(500);
@@ -107,6 +109,8 @@ public:
     // Before the member is forgotten.
     void forget(Member& member) { drop(member); }
 
+    // Not before `from`. Of two that are planned the earlier stays.
+    void plan_recheck(Member& member, Instant from);
     // The next member whose recheck is due, or null.
     const Member* take_recheck(Instant now);
     std::optional<Instant> next_recheck() const;
@@ -116,8 +120,6 @@ public:
     // Signs what we accuse others of, in turn.
     void publish(Instant now);
     std::optional<Instant> next_deadline() const;
-    // Members that have become suspect since the last call.
-    std::size_t take_suspicions() { return std::exchange(suspicions_, 0); }
     void check_invariants() const;
 
 private:
@@ -128,8 +130,6 @@ private:
     bool is_accused_by_us(const Member& member) const;
     bool is_heard(const Member& member, Instant now) const;
     void set_fail_at(Member& member, std::optional<Instant> at);
-    // Not before `from`. One that is already planned stays.
-    void plan_recheck(Member& member, Instant from);
     void cancel_recheck(Member& member);
 
     Core& core_;
@@ -141,7 +141,6 @@ private:
     std::deque<crypto::NodeId> accusing_;                   // in turn, Accusers::kPause apart
     Instant accuse_next_at_;
     std::uint64_t count_ = 0;  // numbers what we publish
-    std::size_t suspicions_ = 0;
 };
 
 }  // namespace hearsay::gossip

@@ -1,5 +1,6 @@
 #include "daemon/gossip/statements/member.h"
 
+#include "base/byte_io.h"
 #include "wire/plaintext.h"
 
 namespace hearsay::gossip {
@@ -12,6 +13,10 @@ const Presence& Member::presence() const {
 std::uint8_t Member::secrets_mark() const {
     if (spoken == nullptr) return 0;
     return static_cast<std::uint8_t>(spoken->header.flags >> wire::kSecretsMarkShift);
+}
+
+std::uint64_t MemberSums::part_of(const crypto::NodeId& id) {
+    return ByteReader(id.view().subspan(8)).u64();
 }
 
 void tell(Core& core, EventKind kind, const Member& member, const crypto::NodeId& other,

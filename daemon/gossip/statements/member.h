@@ -5,12 +5,13 @@
 #include "daemon/gossip/core/core.h"
 #include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/statements/records.h"
+#include "daemon/gossip/statements/sums.h"
 #include "daemon/gossip/told/snapshot.h"
 
 namespace hearsay::gossip {
 
 // Where this node has found a member silent.
-enum class Silence { link, probe, recheck };
+enum class Silence { link, probe };
 
 // What others and we ourselves say against a member: see Accusations.
 struct Suspicion {
@@ -25,7 +26,10 @@ struct Suspicion {
     std::optional<Instant> fail_at;
     std::optional<Instant> recheck_at;  // see Accusations, rule 3
     bool is_recheck_owed = false;       // its link went silent, and there was none since
+    bool is_unpublished = false;        // our own accusation still waits for its turn
+    bool is_hearsay = false;            // see Membership, rule 6
     Instant accuse_again_at;
+    Instant probe_counts_at;  // an unanswered probe is no ground for an accusation before
     std::uint64_t version = 0;  // newest accused, if its presence has not come here yet
 };
 
@@ -37,10 +41,10 @@ struct Member {
     MemberState state = MemberState::alive;
     bool is_linked = false;
     bool was_linked = false;               // ever: such members are kept before others
-    bool is_watched = false;               // linked once, and never asked in vain since: see Sweep
     bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
     std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
     Instant presence_at;                   // when that came; zero: none yet
+    Instant known_since;
     Instant since;                         // the state last changed
     Instant heard;                         // newest record or link
     Instant lapse_at;                      // unlinked and unrefreshed: failed
@@ -67,6 +71,28 @@ struct Member {
 };
 
 using Members = std::unordered_map<crypto::NodeId, Member, KeyedHash>;
+
+// Sums over a set of keys, by which two neighbours find where their sets differ. A key counts with
+// its bytes 8 to 15, in the bucket that its first byte names.
+class MemberSums {
+public:
+    static std::size_t bucket_of(const crypto::NodeId& id) { return Records::bucket_of(id); }
+    void add(const crypto::NodeId& id) { count(id, part_of(id)); }
+    void remove(const crypto::NodeId& id) { count(id, 0 - part_of(id)); }
+    std::uint64_t digest() const { return digest_; }
+    const Sums& buckets() const { return buckets_; }
+    bool operator==(const MemberSums&) const = default;
+
+private:
+    static std::uint64_t part_of(const crypto::NodeId& id);
+    void count(const crypto::NodeId& id, std::uint64_t part) {
+        buckets_[bucket_of(id)] += part;
+        digest_ += part;
+    }
+
+    Sums buckets_{};
+    std::uint64_t digest_ = 0;
+};
 
 // Something this node has to say, to be signed by the flood.
 struct Publication {

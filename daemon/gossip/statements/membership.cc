@@ -11,7 +11,9 @@ Membership::Membership(Core& core, Records& records, Instant now)
       records_(records),
       members_(16, KeyedHash{core.hash_key}),
       own_(core, members_, publications_, now),
-      accusations_(core, members_, publications_) {}
+      accusations_(core, members_, publications_) {
+    living_.add(core.self_id);
+}
 
 const Member* Membership::find(const crypto::NodeId& id) const {
     const auto found = members_.find(id);
@@ -65,8 +67,10 @@ bool Membership::accept_presence(const Record& record, Now now) {
     const bool has_returned =
         was_known && member->state == MemberState::failed && member->epoch == record.epoch();
     const bool refutes = Accusations::does_refute(*member, record);
-    if (member->epoch != record.epoch() && member->suspicion != nullptr)
-        member->suspicion->accuse_again_at = {};  // restarted: another life
+    const bool has_restarted = was_known && member->epoch != record.epoch();
+    if (has_restarted && !member->is_gone()) ++departures_;
+    if (member->suspicion != nullptr && has_restarted) member->suspicion->accuse_again_at = {};
+    if (has_restarted || has_returned) note_proof(id);
     member->epoch = record.epoch();
     member->version = record.version();
     member->heard = now.monotonic;
@@ -134,9 +138,10 @@ Member* Membership::get(const crypto::NodeId& id, Instant now) {
     if (members_.size() + 1 >= core_.config.limits.members && !make_room(now)) return nullptr;
     Member& member = members_[id];
     member.id = id;
-    member.since = now;
+    member.known_since = member.since = now;
     member.heard = now;
     ++alive_others_;
+    living_.add(id);
     return &member;
 }
 
@@ -170,8 +175,14 @@ void Membership::set_state(Member& member, MemberState state, Instant now) {
     const auto lives = [](MemberState s) {
         return s == MemberState::alive || s == MemberState::suspect;
     };
-    if (lives(member.state) && !lives(state)) --alive_others_;
-    if (!lives(member.state) && lives(state)) ++alive_others_;
+    if (lives(member.state) && !lives(state)) {
+        --alive_others_;
+        living_.remove(member.id);
+        ++departures_;
+    } else if (!lives(member.state) && lives(state)) {
+        ++alive_others_;
+        living_.add(member.id);
+    }
     if (member.state == MemberState::failed) --failed_count_;
     if (state == MemberState::failed) ++failed_count_;
     member.become(state, now);
@@ -196,9 +207,9 @@ void Membership::handle_link_up(const crypto::NodeId& id, std::size_t slot, cons
     own_.note_linked(now);
     member.is_linked = true;
     member.was_linked = true;
-    member.is_watched = true;
     member.reached_at = at;
     member.heard = now;
+    note_proof(id);
     accusations_.forgive(member);
     const bool is_back = member.state == MemberState::failed;
     if (member.state != MemberState::left) set_state(member, MemberState::alive, now);
@@ -250,8 +261,30 @@ bool Membership::forget(const crypto::NodeId& id) {
 void Membership::accuse(const crypto::NodeId& id, Instant now, Silence silence) {
     const auto found = members_.find(id);
     if (found == members_.end()) return;
-    found->second.is_watched = false;
-    if (!own_.has_left()) accusations_.accuse(found->second, silence, alive_count(), now);
+    Member& member = found->second;
+    if (member.suspicion != nullptr && member.suspicion->is_hearsay)
+        fail(member, {}, "had failed before this node heard of it", now);
+    else if (!own_.has_left())
+        accusations_.accuse(member, silence, alive_count(), now);
+}
+
+void Membership::note_proof(const crypto::NodeId& id) {
+    const auto found = members_.find(id);
+    if (found == members_.end() || found->second.suspicion == nullptr) return;
+    found->second.suspicion->probe_counts_at = {};
+    found->second.suspicion->is_hearsay = false;
+}
+
+void Membership::handle_failure_report(const Suspect& report, Instant now) {
+    if (report.target == core_.self_id) return own_.refute(report, now);
+    const auto found = members_.find(report.target);
+    if (found == members_.end()) return;
+    Member& member = found->second;
+    if (member.is_gone() || member.is_linked ||
+        is_newer(member.epoch, member.version, report.epoch, report.version))
+        return;
+    accusations_.plan_recheck(member, now);
+    member.suspicion->is_hearsay |= !member.was_linked && now - member.known_since < kHearsayTime;
 }
 
 void Membership::note_slept(Duration length, Instant now) {
@@ -331,14 +364,17 @@ void Membership::check_invariants() const {
     std::size_t alive = 0;
     std::size_t failed = 0;
     std::size_t linked = 0;
+    MemberSums living;
+    living.add(core_.self_id);
     for (const auto& [id, member] : members_) {
         INSIST(id == member.id && id != core_.self_id);
         INSIST(sweep_at_ - kSweepPause <= lapse_of(member));
         if (member.state == MemberState::alive || member.state == MemberState::suspect) ++alive;
         if (member.state == MemberState::failed) ++failed;
         if (member.is_linked) ++linked;
+        if (!member.is_gone()) living.add(id);
     }
-    INSIST(linked == linked_count_);
+    INSIST(linked == linked_count_ && living == living_);
     accusations_.check_invariants();
     INSIST(alive == alive_others_ && failed == failed_count_);
 }

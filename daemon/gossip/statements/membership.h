@@ -20,6 +20,9 @@ namespace hearsay::gossip {
 //      nobody, and for kWaking nobody lapses or fails by rule 3. Sweep finds who has died.
 //   5. At most limits.members entries. A full table lets go of the left and failed first, then of
 //      those never linked: keys are cheap, links to this node are not.
+//   6. A presence does not say that its member still lives. So a member that was learnt of within
+//      kHearsayTime, that a neighbour reports as failed, and that answers no probe, has failed
+//      without an accusation: the others know it already.
 class Membership {
 public:
     static constexpr Duration kAloneAfter = std::chrono::seconds(5);
@@ -27,6 +30,8 @@ public:
     static constexpr Duration kLongSleep = std::chrono::minutes(1);
     // Until a radio has its network and an address again. A guess.
     static constexpr Duration kWaking = std::chrono::seconds(30);
+    // Fetching the records of a large network, and some rounds of comparing. A guess.
+    static constexpr Duration kHearsayTime = std::chrono::seconds(10);
     static constexpr Duration kReapAfter = std::chrono::hours(24);
     // All members are looked at for those that have lapsed or been gone for long, so often at most.
     static constexpr Duration kSweepPause = std::chrono::seconds(1);
@@ -56,6 +61,10 @@ public:
     bool forget(const crypto::NodeId& id);
     // Silent where it should have answered: says so to everybody.
     void accuse(const crypto::NodeId& id, Instant now, Silence silence = Silence::probe);
+    // The member has answered a probe with its key.
+    void note_proof(const crypto::NodeId& id);
+    // A neighbour lists that state of a member as failed.
+    void handle_failure_report(const Suspect& report, Instant now);
     // For Sweep: see Accusations, rule 3.
     const Member* take_recheck(Instant now) { return accusations_.take_recheck(now); }
     std::optional<Instant> next_recheck() const { return accusations_.next_recheck(); }
@@ -64,8 +73,8 @@ public:
 
     // Members whose addresses are new to us.
     std::vector<crypto::NodeId> take_news() { return std::exchange(news_, {}); }
-    // Members that have become suspect since the last call.
-    std::size_t take_suspicions() { return accusations_.take_suspicions(); }
+    // Members that have failed, left or restarted since the last call.
+    std::size_t take_departures() { return std::exchange(departures_, 0); }
     Publications take_publications() { return std::exchange(publications_, {}); }
 
     // This node was not running for so long: what others said meanwhile is still to be heard, and
@@ -82,6 +91,8 @@ public:
     std::vector<const Member*> draw(std::size_t count, const Fits& fits) const;
     std::size_t alive_count() const { return alive_others_ + 1; }
     std::size_t failed_count() const { return failed_count_; }
+    // Of the members that are alive or suspect, this node included.
+    const MemberSums& living() const { return living_; }
     // Everybody worth dialling after a restart.
     std::vector<Whereabouts> remembered() const;
     void check_invariants() const;
@@ -108,6 +119,8 @@ private:
     std::array<Member*, kLinksMax> neighbours_{};  // by the slot of their link, once known
     Instant sweep_at_ = Instant::max();            // nobody lapses or is forgotten earlier
     std::size_t alive_others_ = 0;
+    MemberSums living_;
+    std::size_t departures_ = 0;
     std::size_t failed_count_ = 0;
     std::size_t linked_count_ = 0;
     std::optional<Instant> alone_at_;  // no link was left, and for how long that is borne

@@ -10,7 +10,8 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.name = core.self.name;
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
-    presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries;
+    presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
+                         kFeatureSweepsRing;
 }
 
 void OwnPresence::handle_timeout(Instant now) {

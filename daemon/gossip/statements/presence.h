@@ -27,6 +27,7 @@ inline constexpr std::size_t kOwnAddressesMax = kAddressesMax - 1;
 inline constexpr std::uint64_t kFeatureOpensSealed = 1;
 inline constexpr std::uint64_t kFeatureReadsMoreHosts = 2;  // Letter::more_hosts
 inline constexpr std::uint64_t kFeatureReadsSummaries = 4;  // of withdrawals of kept messages
+inline constexpr std::uint64_t kFeatureSweepsRing = 8;      // see Sweep
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 
@@ -45,6 +46,7 @@ struct Whereabouts {
     std::vector<Endpoint> addresses;
 };
 
+inline constexpr std::size_t kSuspectSize = 48;  // encoded
 struct Suspect {
     crypto::NodeId target;
     std::uint64_t epoch = 0;

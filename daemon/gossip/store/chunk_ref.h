@@ -13,7 +13,8 @@ struct ChunkRef {
     bool is_bulk = false;   // of a large message, and not its first: see Fetch
     std::uint8_t flow = 0;  // the same for all messages of one publisher: see SendQueue
     std::uint16_t topic = 0;   // a hash of it
-    bool is_catch_up = false;  // in a queue: its batch is older than the link
+    bool is_catch_up = false;  // in a queue: it was published before the link could carry it
+    bool is_own = false;       // in a queue for a full host: this node has published it
     bool operator==(const ChunkRef&) const = default;
 };
 

@@ -86,7 +86,8 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.held_count = 0;
     batch.hops = 0;
     batch.first_from = 0;
-    batch.is_urgent = false;
+    batch.is_urgent = batch.is_history = false;
+    batch.own_messages = 0;
     batch.deferred_for = 0;
     batch.topic_hash =
         static_cast<std::uint16_t>(crypto::short_hash(hash_key_, bytes_of(batch.topic)));
@@ -148,8 +149,8 @@ void ChunkStore::forget_gone() {
 
 RemovedBatch ChunkStore::removal_of(const StoredBatch& batch, bool is_expired) {
     const wire::BatchHeader& header = batch.header;
-    return {header.publisher, header.epoch, header.seq,    header.kind,
-            batch.is_whole(), is_expired,   batch.deadline};
+    return {header.publisher, header.epoch, header.seq,     header.kind,
+            batch.is_whole(), is_expired,   batch.deadline, batch.published_at};
 }
 
 void ChunkStore::give_up(StoredBatch& batch, std::vector<RemovedBatch>& removed) {

@@ -96,6 +96,7 @@ struct StoredChunk {
     std::uint32_t first_message = 0;
     std::uint16_t lead = 0;
     bool is_held = false;
+    bool is_acked = false;  // of this node's own: by a full host
 };
 
 // A batch whose signature has been checked, with the chunks held of it. Header and signature are
@@ -114,7 +115,10 @@ struct StoredBatch {
     bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
     std::uint16_t topic_hash = 0;
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
-    Instant stored_at;              // of messages
+    std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
+    bool is_history = false;         // it was old when it came: see Intake::note_age()
+    Instant stored_at;               // of messages, as is
+    Instant published_at;            // by this node's clock, as near as is known
     Instant deadline;
     std::size_t byte_count = 0;
     std::uint32_t slot = 0;
@@ -122,6 +126,7 @@ struct StoredBatch {
     StoreShares::Place place;         // among what its publisher has stored
 
     bool is_whole() const { return held_count == chunks.size(); }
+    bool is_passed_on() const { return std::ranges::all_of(chunks, &StoredChunk::is_acked); }
     bool is_message() const { return wire::is_message(header.kind); }
     // Its first chunk is flooded, the others are asked for: Fetch.
     bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
@@ -146,6 +151,7 @@ struct RemovedBatch {
     bool was_whole = false;
     bool is_expired = false;  // else evicted for room
     Instant deadline{};
+    Instant published_at{};
 };
 
 // Keeps verified chunks until their batch's deadline, to deliver them, relay them and answer

@@ -8,8 +8,27 @@ namespace {
 // Two hosts' ideas of when a head grew differ by the time that it took to travel. A guess.
 constexpr Duration kHeadTimeError = std::chrono::seconds(5);
 
+// The first milestone after this host's start also covers the last numbers before it. To excuse it
+// stays within Progress::kJoinTime.
+constexpr Duration kMilestoneError = std::chrono::seconds(2);
+
 bool may_live(const Progress::Entry& entry, Instant now) {
     return now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
+}
+
+// Between two milestones it is unknown when a number was published. The one goes that leaves the
+// shortest such span in relation to its age. So they lie closest where messages are just expiring,
+// and the last before a long pause stays.
+void thin_out(std::vector<Progress::Milestone>& milestones) {
+    const auto error_of = [&](std::size_t i) {
+        const Instant from = milestones[i - 1].at;
+        const std::chrono::duration<double> span = milestones[i + 1].at - from;
+        return span / (milestones.back().at - from + std::chrono::seconds(1));
+    };
+    std::size_t least = 1;
+    for (std::size_t i = 2; i + 1 < milestones.size(); ++i)
+        if (error_of(i) < error_of(least)) least = i;
+    milestones.erase(milestones.begin() + static_cast<std::ptrdiff_t>(least));
 }
 
 }  // namespace
@@ -46,6 +65,7 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
         entry.accounted.remove({seq, kNumberMax});
         entry.excused_to = std::min(entry.excused_to, seq - 1);
         entry.offline_to = std::min(entry.offline_to, seq - 1);
+        std::erase_if(entry.milestones, [&](const Milestone& old) { return old.number >= seq; });
     }
     if (refutes_head || seq > entry.head) set_head(key, entry, seq, now);
     update_holes(key, entry, now);
@@ -61,7 +81,7 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     }
     Entry& entry = get(key);
     if (grown_at < entry.refuted_at) return;  // or hosts would tell it to each other for ever
-    note_earlier(entry, head, grown_at, now);
+    note_earlier(entry, head, head < entry.head ? grown_at - kMilestoneError : grown_at, now);
     if (head > entry.head) set_head(key, entry, head, grown_at);
     update_holes(key, entry, now);
 }
@@ -91,6 +111,21 @@ void Progress::update_holes(const StreamKey& key, Entry& entry, Instant now) {
         with_holes_.insert(key);
     else
         with_holes_.erase(key);
+}
+
+void Progress::note_milestone(const StreamKey& key, Milestone milestone) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end() || milestone.number > found->second.head) return;
+    std::vector<Milestone>& milestones = found->second.milestones;
+    const auto implies = [](const Milestone& one, const Milestone& other) {
+        return one.number >= other.number && one.at <= other.at;
+    };
+    if (std::ranges::any_of(milestones, [&](const auto& old) { return implies(old, milestone); }))
+        return;
+    std::erase_if(milestones, [&](const Milestone& old) { return implies(milestone, old); });
+    milestones.insert(
+        std::ranges::upper_bound(milestones, milestone.number, {}, &Milestone::number), milestone);
+    if (milestones.size() > kMilestonesMax) thin_out(milestones);
 }
 
 void Progress::account(const StreamKey& key, wire::NumberRange range) {

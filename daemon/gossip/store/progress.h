@@ -31,6 +31,13 @@ public:
     // So long after the first word of a neighbour, a stream's first head is taken to be old.
     static constexpr Duration kJoinTime = std::chrono::seconds(5);
 
+    // The numbers up to this one had been published by then.
+    struct Milestone {
+        std::uint64_t number = 0;
+        Instant at;
+    };
+    static constexpr std::size_t kMilestonesMax = 12;  // of a stream
+
     struct Entry {
         std::uint64_t head = 0;
         Instant grown_at{};  // when the head was published, as near as is known
@@ -42,6 +49,9 @@ public:
         std::optional<std::uint64_t> first_head{};  // that this process heard of
         Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
+        // When numbers that can no longer be fetched were published, ascending. By these a host
+        // that has found the network late tells what was before its time from what it has missed.
+        std::vector<Milestone> milestones{};
 
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
             return accounted.first_absent({from, head});
@@ -61,6 +71,8 @@ public:
     bool was_joining(Instant at) const { return !joined_at_ || at < *joined_at_ + kJoinTime; }
     void note_verified(const StreamKey& key, std::uint64_t seq, Instant created, Instant now);
     void note_claim(const StreamKey& key, std::uint64_t head, Instant grown_at, Instant now);
+    // That number has left the store, or a neighbour has dated it.
+    void note_milestone(const StreamKey& key, Milestone milestone);
     void account(const StreamKey& key, wire::NumberRange range);
     // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
     // Letters do not depend on that, and must not be judged again by later tags.

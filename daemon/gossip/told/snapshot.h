@@ -38,6 +38,7 @@ struct MemberSnapshot {
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
     bool keeps_messages = false;                  // that live for more than an hour
     bool is_leaf = false;                         // flood.leaf
+    bool can_be_hub = false;                      // a full host of 0.2.0 or later
     bool opens_sealed = false;
     bool reads_more_hosts = false;  // Letter::more_hosts
 
@@ -112,6 +113,8 @@ struct DeliverySnapshot {
     // Publishers wait for a host that receives at least so many bytes of messages a second.
     static constexpr std::uint32_t kRateMin = 24'000;
     static constexpr Duration kLossShownFor = std::chrono::minutes(10);
+    // Leaves that a full host has room for, however many other links it has.
+    static constexpr std::size_t kLeavesPerHub = 48;
 
     // Without what expired while this host was not running.
     struct Loss {

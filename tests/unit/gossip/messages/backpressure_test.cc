@@ -22,6 +22,7 @@ struct Scene : Stage {
             const Batch made = Author(publisher).message(++seq, "x");
             StoredBatch& batch = store.add(made.header, made.uid, made.signature,
                                            made.built.root, after(1min).monotonic);
+            batch.published_at = after(0s).monotonic;
             wire::Chunk chunk;
             chunk.bytes = made.built.bytes(0);
             store.add_chunk(batch, chunk);

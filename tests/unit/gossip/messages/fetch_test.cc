@@ -129,7 +129,7 @@ TEST_CASE("pieces of large messages have a queue and a bound of their own", "[fe
     }
     CHECK(scene.link(2).bulk_queued() == Link::kBulkQueuedMax);
     CHECK(scene.counted(Counter::queue_dropped) > 0);
-    CHECK(scene.link(2).has_room_for_chunks());
+    CHECK(scene.link(2).chunks_queued() < Link::kChunksQueuedMax);
 }
 
 TEST_CASE("each piece is asked of one of those that brought the first", "[fetch]") {

@@ -188,10 +188,13 @@ TEST_CASE("who asks to be pruned is only told, until it grafts, or a minute has 
     CHECK(scene.tree.lazy(node_of(51), after(1s).monotonic) == 0);
 }
 
-TEST_CASE("a publisher of whom nothing came cannot be pruned, but this node can", "[tree]") {
+TEST_CASE("a prune counts before anything has come, but cannot fill the table", "[tree]") {
     Scene scene;
     scene.tree.handle_prune(scene.link(3), kPublisher, after(1s).monotonic);
-    CHECK(scene.tree.size() == 0);
+    CHECK(scene.tree.lazy(kPublisher, after(1s).monotonic) == scene.link(3).mask());
+    for (unsigned number = 0; number < Tree::kPublishersMax; ++number)
+        scene.tree.handle_prune(scene.link(3), node_of(100 + number), after(1s).monotonic);
+    CHECK(scene.tree.size() == Tree::kPublishersMax / 2);
     scene.tree.handle_prune(scene.link(3), node_of(1), after(1s).monotonic);
     CHECK(scene.tree.lazy(node_of(1), after(1s).monotonic) == scene.link(3).mask());
 }

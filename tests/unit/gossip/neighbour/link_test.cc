@@ -363,10 +363,10 @@ TEST_CASE("a chunk is queued once and not sent to whom has shown it", "[link]") 
     StoredBatch& batch = pair.store_batch(10, 1);
     pair.link->queue_chunk(batch, 0);
     pair.link->queue_chunk(batch, 0);
-    CHECK(pair.link->chunks_queued() == 1);
+    CHECK(pair.link->all_chunks_queued() == 1);
     batch.chunks[0].held_by |= pair.link->mask();
     CHECK(only<wire::Chunk>(pair.turn(0s)).empty());
-    CHECK(pair.link->chunks_queued() == 0);
+    CHECK(pair.link->all_chunks_queued() == 0);
     CHECK((batch.chunks[0].queued_for & pair.link->mask()) == 0);
     CHECK(pair.next(0s) > 0s);
 }
@@ -461,17 +461,17 @@ TEST_CASE("a turn is cut at the outbox's bound and goes on in the next", "[link]
 TEST_CASE("the queues are bounded, and what finds no room is counted", "[link]") {
     Pair pair;
     std::uint64_t number = 1;
-    while (pair.link->has_room_for_chunks()) {
+    while (pair.link->all_chunks_queued() < Link::kChunksQueuedMax) {
         StoredBatch& batch = pair.store_batch(10'000, number++);
         for (std::size_t i = 0; i < batch.chunks.size(); ++i)
             pair.link->queue_chunk(batch, static_cast<std::uint16_t>(i));
     }
-    CHECK(pair.link->chunks_queued() == Link::kChunksQueuedMax);
+    CHECK(pair.link->all_chunks_queued() == Link::kChunksQueuedMax);
     StoredBatch& more = pair.store_batch(10, number);
     const std::uint64_t dropped = pair.ground.counted(Counter::queue_dropped);
     pair.link->queue_chunk(more, 0);
     CHECK(pair.ground.counted(Counter::queue_dropped) == dropped + 1);
-    CHECK(pair.link->chunks_queued() == Link::kChunksQueuedMax);
+    CHECK(pair.link->all_chunks_queued() == Link::kChunksQueuedMax);
     CHECK(more.chunks[0].queued_for == 0);
 
     for (std::size_t i = 0; i < Link::kControlsQueuedMax; ++i)

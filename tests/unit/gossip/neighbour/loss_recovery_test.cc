@@ -232,10 +232,15 @@ TEST_CASE("the window has a floor, lower where losses come with delay", "[loss]"
     for (int i = 1; i <= 10; ++i)
         window.handle_lost(kStart + i * 10ms, round_trip, kStart + i * 10ms + 1ms);
     CHECK(window.size() == CongestionWindow::kFloor);
-    for (int i = 0; i < 50; ++i) round_trip.add_sample(10ms, {});
-    for (int i = 11; i <= 20; ++i)
-        window.handle_lost(kStart + i * 10ms, round_trip, kStart + i * 10ms + 1ms);
-    CHECK(window.size() == CongestionWindow::kFloorDelayed);
+    // A busy receiver answers one packet in three at once; behind a queue none is quick.
+    const bool is_busy = GENERATE(true, false);
+    for (int i = 11; i <= 50; ++i) {
+        const Duration took = is_busy && i % 3 == 0 ? 1ms : 20ms;
+        round_trip.add_sample(took, {});
+        window.note_round_trip(took, kStart + i * 10ms);
+        if (i > 30) window.handle_lost(kStart + i * 10ms, round_trip, kStart + i * 10ms + 1ms);
+    }
+    CHECK(window.size() == (is_busy ? CongestionWindow::kFloor : CongestionWindow::kFloorDelayed));
 }
 
 TEST_CASE("at the end of a session everything unacknowledged is handed back", "[loss]") {

@@ -360,7 +360,7 @@ TEST_CASE("a lost neighbour is dialled again soon, one that left later", "[overl
         Scene scene;
         scene.link_up(2);
         scene.links.drop(*scene.links.find(node_of(2)), "test");
-        scene.overlay.handle_link_down(node_of(2), place(2), has_left, kStart);
+        scene.overlay.handle_link_down(scene.links.take_closed().back(), has_left, kStart);
         scene.run_for(1'100ms);
         CHECK(scene.to(2).empty() == has_left);
         scene.run_for(Overlay::kBackoffMax);

@@ -1,0 +1,70 @@
+#pragma once
+
+#include "daemon/gossip/messages/inventory.h"
+#include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/overlay/overlay.h"
+
+namespace hearsay::gossip {
+
+// A clean stop, in three steps:
+//   1. The node goes on as usual, and dials whoever it can, until a full host has acknowledged each
+//      of its living messages. What it has stated without a link, such as a value or a kept
+//      message, makes it wait for a link. This ends after kDrainTimeMax, and at once if there is
+//      nobody to dial.
+//   2. It floods its goodbye, and serves its neighbours until they have asked for nothing of its
+//      own for kGoodbyeTime.
+//   3. It closes its links.
+class Departure {
+public:
+    // Together they stay below the two seconds that the host allows.
+    static constexpr Duration kDrainTimeMax = std::chrono::milliseconds(1500);
+    static constexpr Duration kGoodbyeTime = std::chrono::milliseconds(300);
+    // A look at the messages takes time in their number.
+    static constexpr Duration kLookPause = std::chrono::milliseconds(10);
+    // So long after its start, an answer to the node's first beacons may still come.
+    static constexpr Duration kDiscoveryTime = std::chrono::seconds(2);
+
+    Departure(Core& core, MessageParts parts, const PublishGate& gate, Inventory& inventory,
+              Overlay& overlay)
+        : core_(core), parts_(parts), gate_(gate), inventory_(inventory), overlay_(overlay) {}
+
+    // `has_seeds`: their names may not have been looked up yet.
+    void begin(bool has_seeds) {
+        is_asked_ = true;
+        has_seeds_ = has_seeds;
+    }
+    // This node has signed a value, a decision or a kept message.
+    void note_statement() { has_stated_alone_ |= parts_.links.size() == 0; }
+
+    bool is_asked() const { return is_asked_; }
+    bool has_said_goodbye() const { return close_at_.has_value(); }
+    bool has_left() const { return has_left_; }
+    // Living messages of this node that no other host has, by topic. Takes time in their number.
+    std::map<std::string, std::size_t> unsent() const;
+
+    void handle_timeout(Now now);
+    std::optional<Instant> next_deadline() const;
+
+private:
+    // Newest first, until `visit` returns false.
+    template <typename Visit>
+    void for_each_unsent(const Visit& visit) const;
+    bool has_to_wait(Instant now) const;
+    bool is_serving(Instant now) const;
+
+    Core& core_;
+    MessageParts parts_;
+    const PublishGate& gate_;
+    Inventory& inventory_;
+    Overlay& overlay_;
+    bool is_asked_ = false;
+    bool has_seeds_ = false;
+    bool has_stated_alone_ = false;
+    bool has_left_ = false;
+    Instant leaf_linked_at_ = Instant::min();  // when there last was a link to a leaf
+    std::optional<Instant> drain_until_;
+    Instant look_at_;
+    std::optional<Instant> close_at_;
+};
+
+}  // namespace hearsay::gossip
