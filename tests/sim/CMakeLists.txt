@@ -10,14 +10,15 @@ target_link_libraries(sim_tests PRIVATE sim_world hearsay_catch)
 hearsay_test_sources(sim_tests)
 hearsay_unite_tests(sim_tests)
 
-file(GLOB LOAD_SOURCES CONFIGURE_DEPENDS load/*.cc)
+file(GLOB LOAD_SOURCES CONFIGURE_DEPENDS load/*.cc churn/*.cc)
+list(FILTER LOAD_SOURCES EXCLUDE REGEX "_test\\.cc$")
 add_library(sim_load STATIC ${LOAD_SOURCES})
 target_link_libraries(sim_load PUBLIC sim_world)
-hearsay_unite(sim_load)
+hearsay_unite(sim_load AS_ONE)
 
-# The tests in bandwidth/ are a unity group of their own. sim_bandwidth is a program of them alone,
-# which is quicker to rebuild while tuning the engine.
-file(GLOB BANDWIDTH_SOURCES CONFIGURE_DEPENDS bandwidth/*_test.cc)
+# The tests in bandwidth/ and churn/ are a unity group of their own. sim_bandwidth is a program of
+# them alone, which is quicker to rebuild while tuning the engine.
+file(GLOB BANDWIDTH_SOURCES CONFIGURE_DEPENDS bandwidth/*_test.cc churn/*_test.cc)
 set_source_files_properties(${BANDWIDTH_SOURCES} PROPERTIES UNITY_GROUP bandwidth)
 add_executable(sim_bandwidth EXCLUDE_FROM_ALL)
 hearsay_test_sources(sim_bandwidth)
@@ -35,7 +36,7 @@ function(sim_part NAME LABELS CASES)
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()
 
-set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]")
+set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]~[churn]")
 sim_part(sim_tests sim ${OTHERS}
   HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
@@ -44,6 +45,7 @@ sim_part(sim_liveness sim "[liveness]~[long]" HEARSAY_SIM_REPEATS=1)
 sim_part(sim_chaos "sim;later" "[chaos][even]")  # .ci/run
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
 sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
+sim_part(sim_churn sim "[churn]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_slow_links "sim;later" "[slow_links]")  # .ci/run
 
 # The same code with more seeds, hosts and hours: for what is rare.
@@ -52,6 +54,7 @@ sim_part(sim_tests_long "sim;long" ${OTHERS})
 sim_part(sim_liveness_long "sim;long" "[liveness]~[long]")
 sim_part(sim_liars_long "sim;long" "[liars]~[long]")
 sim_part(sim_invariant_long "sim;long" "[invariant]")
+sim_part(sim_churn_long "sim;long" "[churn]" HEARSAY_SIM_SEEDS=100)
 sim_part(sim_chaos_long "sim;long" "[chaos][odd]")
 sim_part(sim_hours_even_long "sim;long" "[hours][even]")
 sim_part(sim_hours_odd_long "sim;long" "[hours][odd]")

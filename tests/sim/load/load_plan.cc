@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "crypto/hash.h"
-
 namespace hearsay::sim {
 namespace {
 
@@ -15,16 +13,10 @@ constexpr std::size_t kPlanBytes = 16'000'000;
 // The most that three hosts publish, 5.3 MB, needs 530 s at 256 kbit/s and 3.2 bytes for each.
 constexpr Duration kSettleLimit = 15min;
 
-crypto::Random plan_random(std::uint64_t seed) {
-    INSIST(crypto::initialise());
-    const std::string name = "load plan " + std::to_string(seed);
-    return crypto::Random(crypto::Secret(crypto::blake2b({bytes_of(name)}).view()));
-}
-
 }  // namespace
 
 LoadPlan::LoadPlan(std::uint64_t seed)
-    : random_(plan_random(seed)),
+    : random_(plan_random("load", seed)),
       options_(ethernet(3 + random_.below(12), seed)),
       may_be_harsh_(happens(0.7)) {
     text_.precision(4);

@@ -28,6 +28,12 @@ bool is_verbose() { return std::getenv("HEARSAY_SIM_VERBOSE") != nullptr; }
 
 double in_seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
+crypto::Random plan_random(std::string_view kind, std::uint64_t seed) {
+    INSIST(crypto::initialise());
+    const std::string name = std::string(kind) + " plan " + std::to_string(seed);
+    return crypto::Random(crypto::Secret(crypto::blake2b({bytes_of(name)}).view()));
+}
+
 std::ostream& operator<<(std::ostream& out, const Figures& figures) {
     return out << "accepted " << figures.accepted << " in " << figures.batches << " batches, "
                << figures.rate / 1000 << " kB/s, held back " << figures.held_back << "; delivered "
@@ -50,14 +56,15 @@ Workload::Workload(Network& network)
 
 std::size_t Workload::start(const Flow& flow) {
     const std::size_t number = sources_.size();
-    INSIST(number < gossip::PublishOptions::kPrograms && flow.size >= sizeof(std::uint64_t));
+    INSIST(flow.size >= sizeof(std::uint64_t));
     gossip::Letter letter;
+    letter.to = flow.words;
     for (const std::size_t node : flow.to)
         letter.to.push_back(crypto::to_text(network_.node(node).id));
     Source& source = sources_.emplace_back(
         Source{flow, {flow.lifetime}, network_.time() + flow.after + flow.duration});
-    source.options.program = static_cast<std::uint8_t>(number);
-    if (!flow.to.empty()) source.options.letter = letter;
+    source.options.program = static_cast<std::uint8_t>(number % gossip::PublishOptions::kPrograms);
+    if (!letter.to.empty()) source.options.letter = letter;
     network_.at(flow.after, [this, number] { offer(number); });
     return number;
 }
@@ -68,7 +75,7 @@ void Workload::offer(std::size_t number) {
     if (network_.time() + flow.interval < source.ends)
         network_.at(flow.interval, [this, number] { offer(number); });
     const Node& node = network_.node(flow.publisher);
-    if (!node.is_running() || node.is_leaving) return;
+    if (!node.is_running() || node.is_leaving || node.is_paused) return;
     if (std::exchange(source.process, node.process) != node.process) source.waiting = 0;
     Bytes payload(flow.size, kFiller);
     std::size_t left = flow.burst;
@@ -87,12 +94,26 @@ void Workload::offer(std::size_t number) {
 }
 
 void Workload::kill(std::size_t node, Stop stop) {
-    read_events();
     network_.kill(node, stop);
-    if (stop == Stop::clean) return;
+    if (stop != Stop::clean) note_crash(node);
+}
+
+void Workload::note_crash(std::size_t node) {
+    read_events();
     hosts_[node].joined_at = Instant::max();
     hosts_[node].crashed_at = network_.time();
     hosts_[node].highest.clear();
+}
+
+void Workload::note_changed(std::size_t node) {
+    for (Message& message : messages_)
+        if (is_wanted_by(message, node) && network_.time() - message.accepted_at < kJudgedWithin)
+            message.is_wanted[node] = wants(node, sources_[message.flow]);
+}
+
+void Workload::add_role(std::size_t node, std::string role) {
+    hosts_.resize(network_.size());
+    hosts_[node].roles.push_back(std::move(role));
 }
 
 // ---- observing
@@ -113,6 +134,9 @@ void Workload::note_accepted(Published id) {
     message->accepted_at = network_.time();
     message->batch = signed_.at(network_.ledger().id(id).uid);
     --sources_[message->flow].waiting;
+    hosts_.resize(network_.size());
+    for (std::size_t node = 0; node < network_.size(); ++node)
+        message->is_wanted.push_back(wants(node, sources_[message->flow]));
 }
 
 void Workload::note_number(std::size_t node, const BatchNumber& number) {
@@ -138,11 +162,13 @@ void Workload::read_events() {
 
 // ---- the audit
 
-bool Workload::wants(std::size_t node, const Flow& flow) const {
-    if (!flow.to.empty()) return std::ranges::count(flow.to, node) > 0;
-    const config::Flood& flood = network_.node(node).settings.config.flood;
+bool Workload::wants(std::size_t node, const Source& source) const {
+    const Node& host = network_.node(node);
+    if (const auto& letter = source.options.letter)
+        return gossip::is_for({host.id, host.settings.tags, hosts_[node].roles}, *letter);
+    const config::Flood& flood = host.settings.config.flood;
     const auto matches = [&](std::string_view pattern) {
-        return config::glob_matches(pattern, flow.topic);
+        return config::glob_matches(pattern, source.flow.topic);
     };
     return !flood.leaf || matches(config::kInternalTopics) ||
            std::ranges::any_of(flood.topics, matches);
@@ -162,8 +188,8 @@ bool Workload::is_known(const Message& message) const {
 
 bool Workload::is_owed(std::size_t node, const Message& message) const {
     return message.accepted_at != Instant::max() && network_.is_running(node) &&
-           hosts_[node].joined_at < message.accepted_at &&
-           wants(node, sources_[message.flow].flow) && is_known(message);
+           hosts_[node].joined_at < message.accepted_at && is_wanted_by(message, node) &&
+           is_known(message);
 }
 
 bool Workload::is_reported(std::size_t node, const Message& message) const {

@@ -11,6 +11,8 @@ namespace hearsay::sim {
 Options ethernet(std::size_t nodes, std::uint64_t seed = base_seed());
 bool is_verbose();  // HEARSAY_SIM_VERBOSE
 double in_seconds(Duration duration);
+// The random stream of a plan, apart from that of its network.
+crypto::Random plan_random(std::string_view kind, std::uint64_t seed);
 
 // One program that publishes `burst` messages every `interval`, at least once. Like a writer on a
 // full pipe, it offers nothing while Workload::kWindow bytes of it wait to be accepted.
@@ -24,6 +26,7 @@ struct Flow {
     Duration duration{};
     Duration lifetime = 60s;
     std::vector<std::size_t> to{};  // a letter for these hosts; none: a message for all
+    std::vector<std::string> words{};  // and for those with these tags or roles
 };
 
 // What became of a flow. Deliveries count once for each host that is owed the message.
@@ -43,7 +46,8 @@ std::ostream& operator<<(std::ostream& out, const Figures& figures);
 
 // Publishes flows into a network and audits their delivery. (The ledger sees to "at most once".)
 //
-// A running host is owed each accepted message that its present settings want, unless
+// A running host is owed each accepted message that its settings wanted then, unless
+//  - they have changed within kJudgedWithin so that they no longer want it,
 //  - it was accepted before the host's first link after its first start or its latest crash, or
 //  - its publisher has crashed since, and had told nobody: see is_known().
 // What it misses within Progress::kJoinTime of that first link it need not report.
@@ -53,15 +57,42 @@ class Workload {
 public:
     static constexpr std::size_t kWindow = 256 << 10;
     static constexpr std::uint8_t kFiller = 'x';  // a payload is a serial number, then this
+    static constexpr Duration kJudgedWithin = 10s;
+
+    using StreamId = std::pair<crypto::NodeId, std::uint64_t>;  // publisher, epoch
+    struct BatchNumber {
+        StreamId stream;
+        std::uint64_t seq = 0;
+    };
+    struct Message {
+        Published id = 0;
+        std::size_t flow = 0;
+        Instant offered_at;
+        Instant accepted_at = Instant::max();
+        BatchNumber batch{};
+        std::vector<bool> is_wanted{};  // by each host
+    };
 
     explicit Workload(Network& network);
     Workload(const Workload&) = delete;
     Workload& operator=(const Workload&) = delete;
 
-    // Returns the flow's number, which is also its PublishOptions::program.
+    // Returns the flow's number.
     std::size_t start(const Flow& flow);
     // In place of Network::kill(), so that the audit knows.
     void kill(std::size_t node, Stop stop);
+    // Also for a host that has stopped without ever reaching another, which is as good as a crash.
+    void note_crash(std::size_t node);
+    // Its tags or its filter have changed.
+    void note_changed(std::size_t node);
+    // The host has learnt that it has this role.
+    void add_role(std::size_t node, std::string role);
+
+    const std::vector<Message>& messages() const { return messages_; }
+    const Flow& flow_of(const Message& message) const { return sources_[message.flow].flow; }
+    static bool is_wanted_by(const Message& message, std::size_t node) {
+        return node < message.is_wanted.size() && message.is_wanted[node];
+    }
 
     // A message that is not accepted yet, or is owed and neither delivered nor covered by a gap.
     // No gap excuses one whose lifetime is `must_arrive_from` or more.
@@ -78,11 +109,6 @@ public:
     std::string summary();
 
 private:
-    using StreamId = std::pair<crypto::NodeId, std::uint64_t>;  // publisher, epoch
-    struct BatchNumber {
-        StreamId stream;
-        std::uint64_t seq = 0;
-    };
     struct Source {
         Flow flow;
         gossip::PublishOptions options;
@@ -91,18 +117,12 @@ private:
         std::size_t waiting = 0;
         std::size_t held_back = 0;
     };
-    struct Message {
-        Published id = 0;
-        std::size_t flow = 0;
-        Instant offered_at;
-        Instant accepted_at = Instant::max();
-        BatchNumber batch{};
-    };
     struct Host {
         Instant joined_at = Instant::max();
         Instant crashed_at = Instant::min();
         std::map<StreamId, std::vector<gossip::MissedBatches>> gaps;
         std::map<StreamId, std::uint64_t> highest;  // delivered or reported since the last crash
+        std::vector<std::string> roles;
     };
 
     void offer(std::size_t flow);
@@ -110,7 +130,7 @@ private:
     void note_accepted(Published id);
     void note_number(std::size_t node, const BatchNumber& number);
     void read_events();
-    bool wants(std::size_t node, const Flow& flow) const;
+    bool wants(std::size_t node, const Source& source) const;
     bool is_known(const Message& message) const;
     bool is_owed(std::size_t node, const Message& message) const;
     bool is_reported(std::size_t node, const Message& message) const;

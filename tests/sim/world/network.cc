@@ -147,6 +147,13 @@ void Network::set_tags(std::size_t index, std::vector<config::Tag> tags) {
     settle(node);
 }
 
+std::optional<gossip::Refusal> Network::decide(std::size_t index, const gossip::Order& order) {
+    Node& node = *nodes_[index];
+    const auto refused = node.engine->decide(order, now_of(node));
+    settle(node);
+    return refused;
+}
+
 void Network::partition(const std::vector<std::vector<std::size_t>>& groups) {
     std::uint32_t number = 0;
     for (const auto& group : groups) {
@@ -216,6 +223,15 @@ std::size_t Network::add_node(std::vector<std::size_t> seeds, std::size_t lan) {
     add_node_at(lan, std::move(seeds));
     start(*nodes_.back());
     return nodes_.size() - 1;
+}
+
+std::size_t Network::add_host(Newcomer newcomer) {
+    const std::size_t index = nodes_.size();
+    options_.host(index) = std::move(newcomer.settings);
+    add_node_at(0, std::move(newcomer.seeds));
+    if (newcomer.at) change_address(index, *newcomer.at);
+    start(*nodes_.back());
+    return index;
 }
 
 std::size_t Network::inject(std::size_t index, const Endpoint& from, ByteView datagram) {

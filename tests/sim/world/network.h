@@ -26,6 +26,13 @@ struct EndpointHash {
     }
 };
 
+// A host that is added to a running network.
+struct Newcomer {
+    std::vector<std::size_t> seeds{};
+    HostSettings settings{};
+    std::optional<Endpoint> at{};  // of a host that has gone; unset: a new address
+};
+
 struct Traffic {
     std::uint64_t datagrams = 0;
     std::uint64_t bytes = 0;
@@ -75,6 +82,8 @@ public:
     // ---- settings: they hold at once, as after a reload, and for later processes
     void configure(std::size_t node, const config::Gossip& config);
     void set_tags(std::size_t node, std::vector<config::Tag> tags);
+    // Precondition: the node has the keeper key.
+    std::optional<gossip::Refusal> decide(std::size_t node, const gossip::Order& order);
 
     // ---- faults
     Bottlenecks& bottlenecks() { return options_.bottlenecks; }
@@ -100,6 +109,7 @@ public:
     void change_address(std::size_t node, const Endpoint& at);
     // A host that was not there before; starts now.
     std::size_t add_node(std::vector<std::size_t> seeds, std::size_t lan = 0);
+    std::size_t add_host(Newcomer newcomer);
     // The same with the key of another node, as when a disk was copied. by_id_ keeps the original.
     std::size_t add_clone(std::size_t of, std::vector<std::size_t> seeds, std::size_t lan = 0);
     // Of a stopped node: the epoch it had stored is lost, as by a restored backup of its disk.

@@ -237,6 +237,8 @@ void Network::settle(Node& node) {
         Kept kept{node.engine->save(now_of(node)), {}, node.engine->save_decisions()};
         kept.deliveries = node.engine->save_deliveries(kept.state, now_of(node));
         kept.progress = node.engine->save_progress(kept.state, now_of(node));
+        node.unsent = 0;
+        for (const auto& [topic, count] : node.engine->unsent()) node.unsent += count;
         end_process(node, std::move(kept), false);
         return;
     }

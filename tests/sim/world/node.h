@@ -50,6 +50,7 @@ struct Node {
     bool last_stop_was_crash = false;
     bool last_stop_was_rollback = false;
     bool has_forgotten = false;  // see Network::forget_state
+    std::size_t unsent = 0;      // messages that its last clean stop has warned of
 
     // The process.
     std::unique_ptr<gossip::Engine> engine;

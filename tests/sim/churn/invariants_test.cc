@@ -1,0 +1,26 @@
+#include <iostream>
+
+#include "tests/catch.h"
+#include "tests/sim/churn/churn_plan.h"
+
+namespace hearsay::sim {
+
+TEST_CASE("under churn lists are true, and messages arrive soon or are reported", "[sim][churn]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    std::set<std::string> episodes;
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO(replay_hint(seed) << " '[churn]'");
+        ChurnPlan plan(seed);
+        std::string violations;
+        for (const auto& [invariant, what] : plan.run())
+            violations += "seed " + std::to_string(seed) + ", " + invariant + ": " + what + "\n";
+        if (is_verbose()) std::cout << plan.describe() << violations << std::flush;
+        if (is_verbose() && count == 1) std::cout << plan.events();
+        INFO(plan.describe() << violations);
+        CHECK(violations.empty());
+        episodes.insert(plan.episodes().begin(), plan.episodes().end());
+    }
+    if (count >= 16) CHECK(episodes == ChurnPlan::all_episodes());
+}
+
+}  // namespace hearsay::sim
