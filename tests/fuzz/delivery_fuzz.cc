@@ -1,10 +1,13 @@
 #include "base/insist.h"
 #include "daemon/gossip/messages/congestion.h"
+#include "daemon/gossip/overlay/sites.h"
+#include "daemon/gossip/statements/failure_reports.h"
 #include "tests/fuzz/program.h"
 #include "tests/unit/gossip/stage.h"
 
-// A hub and a leaf that send any heads, inquiries, listings, filters and notices, whole or damaged.
-// Whatever they say, a genuine message is delivered exactly once, and what is sent back decodes.
+// A hub and a leaf that send any heads, inquiries, listings, filters, notices, failure reports and
+// routes, whole or damaged. Whatever they say, a genuine message is delivered exactly once, nobody
+// has failed, and what is sent back decodes.
 namespace hearsay::gossip::ground {
 namespace {
 
@@ -12,6 +15,7 @@ class Neighbours {
 public:
     explicit Neighbours(ByteView bytes) : program_(bytes) {
         stage_.core.config.flood.leaf = program_.coin();
+        stage_.add_member(4);
         stage_.add_tracking_link(2);
         stage_.add_tracking_link(3, true);
     }
@@ -21,6 +25,7 @@ public:
             act(stage_.link(program_.coin() ? 2 : 3), kStart + elapsed_);
             stage_.check_invariants();
         }
+        INSIST(stage_.membership.failed_count() == 0);
         INSIST(stage_.put.deliveries.size() == received_.size());
         for (const unsigned number : {2U, 3U})
             for (const auto& [extra, bytes] : stage_.far.at(number).extras()) {
@@ -45,7 +50,7 @@ private:
     }
 
     void act(Link& from, Instant now) {
-        switch (program_.below(8)) {
+        switch (program_.below(10)) {
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
@@ -82,8 +87,19 @@ private:
                 return;
             }
             case 5: return receive(std::max<std::uint64_t>(any_number(), 1));
+            case 6: return report_failures(from, now);
+            case 7:
+                sites_.handle_routes(from, damaged(Bytes(4 + 10 * any_number() % 200, 1)));
+                return sites_.plan();
             default: return pass_time();
         }
+    }
+
+    void report_failures(Link& from, Instant now) {
+        const Bytes failure = encode_suspect({node_of(1 + any_id()), any_number(), any_number()});
+        reports_.handle_extra(from, wire::Extra::failures, damaged(failure), now);
+        reports_.handle_extra(from, wire::Extra::living_digest, damaged(Bytes(9, 1)), now);
+        reports_.handle_extra(from, wire::Extra::living_buckets, damaged(Bytes(512, 1)), now);
     }
 
     void receive(std::uint64_t seq) {
@@ -99,6 +115,7 @@ private:
         stage_.filters.handle_timeout(now.monotonic);
         stage_.inventory.handle_timeout(now.monotonic);
         stage_.gaps.handle_timeout(now.monotonic);
+        reports_.handle_timeout(now.monotonic);
         stage_.repair.handle_timeout(now.monotonic);
         stage_.flush_to(2, now);
         stage_.flush_to(3, now);
@@ -109,6 +126,8 @@ private:
     Throttle throttle_{stage_.core};
     Congestion congestion_{stage_.core, stage_.links, stage_.store,
                            stage_.tree, stage_.filters, throttle_};
+    FailureReports reports_{stage_.core, stage_.links, stage_.membership};
+    Sites sites_{stage_.core, stage_.links, stage_.membership};
     StreamKey stream_{node_of(5), kEpoch};
     std::set<std::uint64_t> received_;
     Duration elapsed_{};

@@ -27,7 +27,7 @@ constexpr LinkMask mask_of(std::size_t slot) { return LinkMask{1} << slot; }
 struct SiteRoutes {
     LinkMask outside = 0;   // links to full hosts of other sites
     LinkMask trunks = 0;    // those of them that carry this site's messages
-    LinkMask unplaced = 0;  // links to hosts whose presence has not come yet
+    LinkMask unplaced = 0;  // links to hosts whose presence has come after the plan, or not yet
     std::map<crypto::NodeId, std::size_t> site_of;  // of all hosts that have one: place in `open`
     std::vector<LinkMask> open;                     // the trunks that carry each site's messages
 

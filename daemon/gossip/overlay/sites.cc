@@ -11,6 +11,10 @@ std::string_view Sites::site_of(const Presence& presence) const {
     return {};
 }
 
+std::string_view Sites::site_of(const Member& member) const {
+    return member.has_flag(wire::kFlagHasSite) ? site_of(member.presence()) : std::string_view();
+}
+
 void Sites::plan() {
     core_.sites = {};
     partners_.clear();
@@ -25,8 +29,7 @@ void Sites::plan() {
     const std::string_view own = site_of(membership_.own().says());
     add(core_.self_id, own, core_.config.flood.leaf);
     for (const auto& [id, member] : membership_.all())
-        if (!member.is_gone() && member.has_flag(wire::kFlagHasSite))
-            add(id, site_of(member.presence()), member.has_flag(wire::kFlagLeaf));
+        if (!member.is_gone()) add(id, site_of(member), member.has_flag(wire::kFlagLeaf));
     if (!sites.contains(own) || sites.size() > kSitesMax) return;
 
     for (auto& [site, hosts] : sites) std::ranges::sort(hosts);
@@ -64,9 +67,13 @@ void Sites::mark_links() {
     SiteRoutes& routes = core_.sites;
     links_.for_each([&](const Link& link) {
         if (link.is_leaf()) return;
-        if (membership_.find(link.id()) == nullptr) routes.unplaced |= link.mask();
         const auto found = routes.site_of.find(link.id());
-        if (found == routes.site_of.end() || found->second == *own_site_) return;
+        if (found == routes.site_of.end()) {
+            const Member* const member = membership_.find(link.id());
+            if (member == nullptr || !site_of(*member).empty()) routes.unplaced |= link.mask();
+            return;
+        }
+        if (found->second == *own_site_) return;
         routes.outside |= link.mask();
         if (partners_.contains(link.id())) routes.trunks |= link.mask();
     });

@@ -15,8 +15,8 @@ namespace hearsay::gossip {
 //   - In the order of their keys a site's full hosts form a binary tree of links, so the site is
 //     connected in itself, whatever the random overlay is.
 //   - Where two sites cannot reach each other, a third carries their messages. Gateways tell on
-//     their trunks how many trunks away each site is (distance vector routing, RFC 2453), and each
-//     asks the nearest neighbour for the messages of the sites that it has no trunk to.
+//     their trunks how many trunks away each site is (distance vector routing), and each asks
+//     the nearest neighbour for the messages of the sites that it has no trunk to.
 //   - A leaf prefers hubs of its site.
 // While hosts disagree about the members, or no gateway reaches another, Repair delivers over the
 // other links between the sites.
@@ -58,6 +58,7 @@ private:
     };
 
     std::string_view site_of(const Presence& presence) const;
+    std::string_view site_of(const Member& member) const;  // empty: it does not route by sites
     void choose_partners(const std::map<std::string_view, Hosts>& sites, const Hosts& local);
     void plan_routes(const std::vector<std::uint64_t>& sites);
     // How many trunks away that site is by this one; nullopt: there is no way.

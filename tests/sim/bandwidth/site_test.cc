@@ -106,4 +106,25 @@ TEST_CASE("a killed gateway is replaced and nothing is lost", "[sim][slow_links]
     run.check_no_loss();
 }
 
+TEST_CASE("a restarted host catches up from its own site", "[sim][slow_links][copies]") {
+    const std::size_t each = GENERATE(2U, 5U);
+    CAPTURE(each);
+    Scenario run(two_sites(each, {100 * kMbit}, "site"));
+    const std::size_t flow = run.workload.start(logs_at(1'000'000, 1s, 10min));
+    run.network.run_for(5s);
+    const std::uint64_t stored = run.workload.figures(flow).accepted * 200;
+    const auto& link = run.network.bottlenecks().site_link(0, 1);
+    for (std::size_t turn = 0; turn < 10; ++turn) {
+        const std::size_t node = each + turn % each;
+        const std::uint64_t before = link.bytes_passed();
+        run.workload.kill(node, Stop::clean);
+        run.network.run_for(1s);
+        run.network.restart(node);
+        run.network.run_for(3s);
+        CAPTURE(turn);
+        CHECK(run.network.snapshot(node).tables.bytes_stored >= stored);
+        CHECK(link.bytes_passed() - before < stored / 4);
+    }
+}
+
 }  // namespace hearsay::sim

@@ -1,6 +1,7 @@
 #include "daemon/node/findings.h"
 
 #include "daemon/net/interfaces.h"
+#include "daemon/node/delivery_findings.h"
 #include "daemon/node/recent_rise.h"
 #include "tests/catch.h"
 
@@ -318,6 +319,29 @@ TEST_CASE("a leaf without a hub and a host without its site tag are found", "[fi
     facts.snapshot.delivery.hubs.emplace_back();
     facts.snapshot.members[0].tags = {{"dc", "x"}};
     CHECK(codes(facts, config).empty());
+}
+
+TEST_CASE("hubs are short when they cannot give each leaf two places", "[findings]") {
+    const auto codes_with = [](std::size_t hubs, std::size_t leaves) {
+        NodeFacts facts = healthy();
+        for (std::uint8_t i = 0; i < hubs + leaves; ++i) {
+            auto& added = facts.snapshot.members.emplace_back(member("m" + std::to_string(i), i));
+            (i < hubs ? added.can_be_hub : added.is_leaf) = true;
+        }
+        return codes(facts);
+    };
+    CHECK(codes_with(2, 48).empty());
+    CHECK(codes_with(2, 49) == Codes{"few_hubs"});
+    CHECK(codes_with(3, 72).empty());
+    CHECK(codes_with(1, 48).empty());
+    CHECK(codes_with(1, 49) == Codes{"few_hubs"});
+}
+
+TEST_CASE("a stop names the topics of what it could not send", "[findings]") {
+    CHECK(unsent_text({}).empty());
+    CHECK(unsent_text({{"alarm", 1}}) ==
+          "1 message was not sent, as no other host took it before this one stopped: alarm");
+    CHECK(unsent_text({{"alarm", 1}, {"logs", 9}}).starts_with("10 messages were not sent"));
 }
 
 TEST_CASE("full tables that can cost messages are shown for ten minutes", "[findings]") {

@@ -52,6 +52,21 @@ struct Scene : Stage {
     std::uint64_t seq = 0;
 };
 
+TEST_CASE("one stalled neighbour is not waited for, and two are", "[backpressure]") {
+    Scene scene;
+    const auto stall = [&](unsigned number) {
+        scene.fill(number, 2 * Backpressure::kOwnQueueMax);
+        scene.flush_to(number, after(0s));
+    };
+    stall(3);
+    CHECK_FALSE(scene.may_publish(10ms));
+    REQUIRE(scene.link(3).is_stalled(after(990ms).monotonic));
+    CHECK(scene.may_publish(990ms));
+    SECTION("two share a bottleneck") { stall(4); }
+    SECTION("nor does the queue grow for ever") { scene.fill(3, Backpressure::kExcusedQueueMax); }
+    CHECK_FALSE(scene.may_publish(990ms));
+}
+
 TEST_CASE("who has long queues of its own publishes no more", "[backpressure]") {
     Scene scene;
     CHECK(scene.may_publish());

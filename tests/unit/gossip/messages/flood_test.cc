@@ -34,6 +34,20 @@ std::vector<std::string> payloads_of(const ground::Put& put) {
     return payloads;
 }
 
+TEST_CASE("history is delivered and not pushed, whatever the publisher's clock", "[flood]") {
+    const auto skew_ms = static_cast<std::uint64_t>(GENERATE(0, 20'000, -20'000));
+    Scene scene;
+    const auto relayed = [&](std::uint64_t seq, std::uint64_t created_ms) {
+        const Batch batch = scene.author.message(seq, "x", {.created_ms = created_ms + skew_ms});
+        scene.receive_and_check(2, batch.chunk(), after(1s));
+        return scene.chunks_to(3, 1s).size();
+    };
+    CHECK(relayed(10, kWallMs + 1000) == 1);
+    CHECK(relayed(9, kWallMs + 100) == 1);  // late, but published while the link was there
+    CHECK(relayed(8, kWallMs - 5000) == 0);
+    CHECK(scene.put.deliveries.size() == 3);
+}
+
 TEST_CASE("a message is delivered with all that was signed, once", "[flood]") {
     Scene scene;
     const Batch batch = scene.author.message(3, "payload", {.topic = "deploy"});

@@ -354,5 +354,20 @@ TEST_CASE("a session under a secret that was removed is known", "[links]") {
     CHECK(link->uses_removed_secret());
 }
 
+TEST_CASE("a node adopts the session that its neighbour keeps sending in", "[links]") {
+    Scene scene;
+    scene.establish(2, true);
+    const wire::SessionId first = scene.session;
+    // The same side has dialled twice, and the neighbour has seen them end in the other order.
+    Link& link = *scene.establish(2, true, 10ms);
+    const auto current_after = [&](Duration elapsed) {
+        link.follow_neighbour(*link.channel(first), kStart + elapsed);
+        return link.current().facts().our_session;
+    };
+    CHECK(current_after(1s) != first);
+    CHECK(current_after(4500ms) == first);
+    CHECK_FALSE(link.current().retire_at());
+}
+
 }  // namespace
 }  // namespace hearsay::gossip
