@@ -1,6 +1,6 @@
 """Messages are delivered, or their loss is told, while hosts arrive, stop and change their tags."""
 from support import changes
-from support.topologies import run_tests
+from support.topologies import add_fast_hosts, add_lan_host, leaf, run_tests, start
 from support.traffic import is_exactly_once
 from support.waiting import SLACK
 
@@ -27,7 +27,36 @@ def a_host_that_reached_nobody_says_what_was_not_sent(lab):
     assert found["warnings"] == 1 and found["names_count"] and not found["bad_exits"], found
 
 
+def unsent_at_stop(host):
+    assert host.stop(10) == 0
+    return [line for line in (host.folder / "log").read_text().splitlines() if "not sent" in line]
+
+
+def a_hub_says_what_its_only_leaf_wanted_and_did_not_get(lab):
+    (hub,) = add_fast_hosts(lab, 1)
+    add_lan_host(lab, "leaf", flood=leaf("news"))
+    start(lab)
+    lab.unplug("leaf")
+    with hub.api() as api:
+        api.publish("news", b"lost")
+    (warning,) = unsent_at_stop(hub)
+    assert "1 message was not sent" in warning and "news" in warning, warning
+
+
+def a_stop_waits_for_a_durable_message_or_names_it(lab):
+    stays, linked, unplugged = add_fast_hosts(lab, 3)
+    start(lab)
+    linked.command("publish", "--lifetime", "2h", "sent", "x")
+    assert not unsent_at_stop(linked)
+    assert [each["topic"] for each in stays.ask(op="kept")["kept"]] == ["sent"]
+    lab.unplug(unplugged.name)
+    unplugged.command("publish", "--lifetime", "2h", "stuck", "x")
+    (warning,) = unsent_at_stop(unplugged)
+    assert "1 message was not sent" in warning and "stuck" in warning, warning
+
+
 if __name__ == "__main__":
     run_tests(a_distant_leaf_gets_what_is_sent_to_its_new_tag,
               a_leaf_gets_what_is_sent_to_a_tag_that_it_set_in_a_dropout,
-              a_host_that_stops_just_after_joining_delivers_first, a_host_that_reached_nobody_says_what_was_not_sent)
+              a_host_that_stops_just_after_joining_delivers_first, a_host_that_reached_nobody_says_what_was_not_sent,
+              a_hub_says_what_its_only_leaf_wanted_and_did_not_get, a_stop_waits_for_a_durable_message_or_names_it)

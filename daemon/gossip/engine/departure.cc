@@ -4,20 +4,37 @@
 
 namespace hearsay::gossip {
 
+// A host that has only just met a leaf does not know the other members yet.
+bool Departure::are_all_others_leaves() const {
+    bool are_all = !parts_.membership.all().empty();
+    for (const auto& [id, member] : parts_.membership.all())
+        are_all &= member.is_gone() || member.has_flag(wire::kFlagLeaf);
+    parts_.links.for_each([&](const Link& link) {
+        are_all &= link.is_primary_hub || turn_at_ - link.opened_at >= Overlay::kSurplusTime;
+    });
+    return are_all;
+}
+
+// Leaves relay nothing, so this is enough only where there is no full host.
+bool Departure::have_leaves_got(StoredBatch& batch) const {
+    if (std::ranges::all_of(batch.chunks, &StoredChunk::is_acked_by_leaf)) return true;
+    bool is_unwanted = parts_.links.size() > 0;
+    parts_.links.for_each([&](const Link& link) {
+        is_unwanted &= parts_.filters.version_of(link) != 0 && !parts_.filters.wants(link, batch);
+    });
+    return is_unwanted;
+}
+
 template <typename Visit>
 void Departure::for_each_unsent(const Visit& visit) const {
-    // Where all others are leaves, those that want a message have been served themselves.
-    const bool are_all_leaves =
-        std::ranges::all_of(parts_.membership.all(), [](const auto& entry) {
-            return entry.second.is_gone() || entry.second.has_flag(wire::kFlagLeaf);
-        });
+    const bool are_leaves_enough = are_all_others_leaves();
     for (const std::uint64_t epoch : {core_.epoch, core_.epoch | wire::kLetterEpoch}) {
         const Stream* const stream = parts_.streams.find({core_.self_id, epoch});
         if (stream == nullptr) continue;
         for (auto slot = stream->slots.rbegin(); slot != stream->slots.rend(); ++slot) {
-            const StoredBatch& batch = parts_.store.at(slot->second);
-            if (are_all_leaves && batch.stored_at <= leaf_linked_at_) break;
-            if (batch.first_from == 0 && !batch.is_passed_on() && !visit(batch)) return;
+            StoredBatch& batch = parts_.store.at(slot->second);
+            if (batch.first_from != 0 || batch.is_passed_on()) continue;
+            if (!(are_leaves_enough && have_leaves_got(batch)) && !visit(batch)) return;
         }
     }
 }
@@ -28,6 +45,7 @@ std::map<std::string, std::size_t> Departure::unsent() const {
         if (batch.own_messages > 0) counts[batch.topic] += batch.own_messages;
         return true;
     });
+    for (const KeptMessage* const message : kept_.unsent()) ++counts[std::string(message->topic)];
     return counts;
 }
 
@@ -36,7 +54,10 @@ bool Departure::has_to_wait(Instant now) const {
     const bool is_discovering = core_.config.discovery.beacon &&
                                 now - parts_.membership.own().started() < kDiscoveryTime;
     if (!has_links && !has_seeds_ && !is_discovering && !overlay_.knows_anybody()) return false;
-    bool has_unsent = !gate_.is_empty() || (has_stated_alone_ && !has_links);
+    // A newer link gets the statement while the goodbye spreads: is_serving().
+    bool has_unsent = stated_at_.has_value();
+    parts_.links.for_each([&](const Link& link) { has_unsent &= link.opened_at <= stated_at_; });
+    has_unsent |= !gate_.is_empty() || !kept_.unsent().empty();
     for_each_unsent([&](const StoredBatch&) {
         has_unsent = true;
         return false;
@@ -48,22 +69,27 @@ bool Departure::is_serving(Instant now) const {
     bool is_busy = false;
     parts_.links.for_each([&](const Link& link) {
         is_busy |= link.has_chunks_of(flow_of(core_.self_id)) || link.bulk_queued() > 0 ||
-                   (has_stated_alone_ && link.has_extras_under_way() && link.is_heard(now));
+                   (stated_at_ && link.has_extras_under_way() && link.is_heard(now));
     });
     return is_busy;
 }
 
+// A statement goes to every neighbour at once, and to a later one within some round trips.
+void Departure::settle_statement(Instant now) {
+    bool is_passed_on = false;
+    parts_.links.for_each([&](const Link& link) {
+        const bool was_sent =
+            link.opened_at <= *stated_at_ || now - link.opened_at >= kDrainTimeMax;
+        is_passed_on |= was_sent && link.is_heard(now) && !link.has_extras_under_way();
+    });
+    if (is_passed_on) stated_at_.reset();
+}
+
 void Departure::handle_timeout(Now now) {
     const Instant time = now.monotonic;
-    if (parts_.links.leaves() != 0) leaf_linked_at_ = time;
-    if (!is_asked_) {
-        // Neighbours compare their statements within some round trips of meeting.
-        if (has_stated_alone_)
-            parts_.links.for_each([&](const Link& link) {
-                has_stated_alone_ &= time - link.opened_at < kDrainTimeMax;
-            });
-        return;
-    }
+    turn_at_ = time;
+    if (stated_at_) settle_statement(time);
+    if (!is_asked_) return;
     inventory_.hurry();  // what is still queued may never arrive
     if (!drain_until_) {
         drain_until_ = time + kDrainTimeMax;

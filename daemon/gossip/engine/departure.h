@@ -3,14 +3,14 @@
 #include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/overlay/overlay.h"
+#include "daemon/gossip/statements/kept.h"
 
 namespace hearsay::gossip {
 
 // A clean stop, in three steps:
 //   1. The node goes on as usual, and dials whoever it can, until a full host has acknowledged each
-//      of its living messages. What it has stated without a link, such as a value or a kept
-//      message, makes it wait for a link. This ends after kDrainTimeMax, and at once if there is
-//      nobody to dial.
+//      of its living messages, and a neighbour has its kept messages, values and decisions. This
+//      ends after kDrainTimeMax, and at once if there is nobody to dial.
 //   2. It floods its goodbye, and serves its neighbours until they have asked for nothing of its
 //      own for kGoodbyeTime.
 //   3. It closes its links.
@@ -24,17 +24,22 @@ public:
     // So long after its start, an answer to the node's first beacons may still come.
     static constexpr Duration kDiscoveryTime = std::chrono::seconds(2);
 
-    Departure(Core& core, MessageParts parts, const PublishGate& gate, Inventory& inventory,
-              Overlay& overlay)
-        : core_(core), parts_(parts), gate_(gate), inventory_(inventory), overlay_(overlay) {}
+    Departure(Core& core, MessageParts parts, const PublishGate& gate, const Kept& kept,
+              Inventory& inventory, Overlay& overlay)
+        : core_(core),
+          parts_(parts),
+          gate_(gate),
+          kept_(kept),
+          inventory_(inventory),
+          overlay_(overlay) {}
 
     // `has_seeds`: their names may not have been looked up yet.
     void begin(bool has_seeds) {
         is_asked_ = true;
         has_seeds_ = has_seeds;
     }
-    // This node has signed a value, a decision or a kept message.
-    void note_statement() { has_stated_alone_ |= parts_.links.size() == 0; }
+    // This node has signed a value, a decision or a withdrawal.
+    void note_statement(Instant now) { stated_at_ = now; }
 
     bool is_asked() const { return is_asked_; }
     bool has_said_goodbye() const { return close_at_.has_value(); }
@@ -49,19 +54,23 @@ private:
     // Newest first, until `visit` returns false.
     template <typename Visit>
     void for_each_unsent(const Visit& visit) const;
+    bool are_all_others_leaves() const;
+    bool have_leaves_got(StoredBatch& batch) const;
+    void settle_statement(Instant now);
     bool has_to_wait(Instant now) const;
     bool is_serving(Instant now) const;
 
     Core& core_;
     MessageParts parts_;
     const PublishGate& gate_;
+    const Kept& kept_;
     Inventory& inventory_;
     Overlay& overlay_;
     bool is_asked_ = false;
     bool has_seeds_ = false;
-    bool has_stated_alone_ = false;
     bool has_left_ = false;
-    Instant leaf_linked_at_ = Instant::min();  // when there last was a link to a leaf
+    std::optional<Instant> stated_at_;  // unset once a neighbour has the statement
+    Instant turn_at_;
     std::optional<Instant> drain_until_;
     Instant look_at_;
     std::optional<Instant> close_at_;

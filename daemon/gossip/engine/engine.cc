@@ -217,7 +217,6 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         if (const auto refused =
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))
             return *refused;
-        parts.departure.note_statement();
     } else if (!parts.gate.push(topic, payload, static_cast<std::uint32_t>(lifetime), options,
                                 ++parts.last_ticket, now)) {
         return refusals::kBusy;
@@ -402,7 +401,7 @@ void Engine::check_invariants() const {
 
 std::optional<Refusal> Engine::decide(const Order& order, Now now, std::string_view user) {
     parts_->is_due_now = true;
-    parts_->departure.note_statement();
+    parts_->departure.note_statement(now.monotonic);
     if (const auto* change = std::get_if<ChangeSecret>(&order))
         return parts_->secrets.decide(*change, now, user);
     return parts_->keeping.decide(order, now, user);
@@ -453,7 +452,7 @@ std::optional<Refusal> Engine::set_value(const ValueOrder& order, Now now) {
     if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
     parts_->watch_clock(now);  // or it would seem to be of the time before a step
-    parts_->departure.note_statement();
+    parts_->departure.note_statement(now.monotonic);
     return parts_->board.set(order, now);
 }
 
@@ -461,7 +460,7 @@ std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
     if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
     parts_->watch_clock(now);
-    parts_->departure.note_statement();
+    parts_->departure.note_statement(now.monotonic);
     return parts_->board.unset(key, now);
 }
 
@@ -498,7 +497,7 @@ std::optional<Bytes> Engine::open_kept(const KeptMessage& message) const {
 std::optional<Refusal> Engine::withdraw(const crypto::Uid& kept, Now now) {
     if (parts_->departure.is_asked()) return refusals::kLeaving;
     parts_->is_due_now = true;
-    parts_->departure.note_statement();
+    parts_->departure.note_statement(now.monotonic);
     return parts_->kept.withdraw(kept, now);
 }
 

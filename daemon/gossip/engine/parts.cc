@@ -423,7 +423,10 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
 void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now) {
     link.handle_ack(channel, ack, now);
     for (const ChunkRef& own : channel.recovery().own_acked())
-        if (StoredBatch* const batch = store.find(own)) batch->chunks[own.index].is_acked = true;
+        if (StoredBatch* const batch = store.find(own)) {
+            StoredChunk& chunk = batch->chunks[own.index];
+            (link.is_leaf() ? chunk.is_acked_by_leaf : chunk.is_acked) = true;
+        }
     backpressure.handle_credits(link, ack.credits, now);
 }
 

@@ -121,7 +121,7 @@ struct Engine::Parts {
     std::optional<std::string> name;
     std::vector<crypto::NodeId> disconnects;
     bool secrets_changed = false;
-    Departure departure{core, message_parts(), gate, inventory, overlay};
+    Departure departure{core, message_parts(), gate, kept, inventory, overlay};
     bool is_due_now = false;  // a command waits: the deadline is now
 
     std::map<crypto::NodeId, Instant> trials;  // neighbours that are out, and until when

@@ -282,15 +282,16 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
     if (batch.is_large() && !batch.is_whole()) fetch_rest(batch, pending, now.monotonic);
 }
 
-// Clocks differ, so a batch's age is measured against that of the last one that came as news, before
-// any neighbour had announced its number. What is merely late, as behind a narrow link, is no
-// history: it was published while that link was there.
+// Clocks differ, so a batch's age is measured against that of the last one that came as news,
+// before any neighbour had announced its number. What is merely late, as behind a narrow link, is
+// no history: it was published while that link was there.
 void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now) {
     const Progress::Entry* const known = parts_.streams.progress().find(stream.key);
     const auto age_ms = static_cast<std::int64_t>(now.wall.ms - batch.header.created_ms);
     if (known == nullptr || batch.header.seq > known->head) stream.news_age_ms = age_ms;
-    const Duration age =
-        std::chrono::milliseconds(std::max<std::int64_t>(age_ms - stream.news_age_ms, 0));
+    const Duration age = std::chrono::milliseconds(
+        std::max<std::int64_t>(age_ms - stream.news_age_ms.value_or(0), 0));
+    batch.is_age_known = stream.news_age_ms.has_value();
     batch.published_at = now.monotonic - age;
     batch.is_history =
         age >= kHistoryAge && from != nullptr && batch.published_at < from->opened_at;
@@ -304,8 +305,8 @@ void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {
     parts_.streams.progress().note_verified(stream.key, header.seq, created, now);
 }
 
-// Copies that came while the signature was being checked. History comes from whoever was asked, which
-// says nothing about the tree.
+// Copies that came while the signature was being checked. History comes from whoever was asked,
+// which says nothing about the tree.
 void Intake::note_arrivals(const PendingBatch& pending, const StoredBatch& batch, Instant now) {
     LinkMask earlier = 0;
     for (const std::size_t slot : pending.arrivals) {
@@ -632,7 +633,7 @@ void Intake::note_removed(const std::vector<RemovedBatch>& removed) {
         if (!wire::is_message(batch.kind)) continue;
         const StreamKey key{batch.publisher, batch.epoch};
         parts_.streams.note_removed(key, batch.seq);
-        parts_.streams.progress().note_milestone(key, {batch.seq, batch.published_at});
+        parts_.streams.progress().note_milestone(key, {batch.seq, batch.published_by});
         if (Stream* const stream = batch.is_expired ? nullptr : parts_.streams.find(key))
             stream->evicted_until = std::max(stream->evicted_until, batch.deadline);
         // One that was not whole may come again, though it has expired: a clock that is ahead makes

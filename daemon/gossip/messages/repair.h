@@ -137,7 +137,8 @@ private:
     bool may_be_outside(const Link& link) const;
     bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
     bool has_asked_enough(const Peer& peer) const {
-        const std::size_t most = asked_.size() < kOutstandingMax ? kOutstandingMax : kOutstandingMin;
+        const std::size_t most =
+            asked_.size() < kOutstandingMax ? kOutstandingMax : kOutstandingMin;
         return peer.outstanding.size() >= most;
     }
     void ask(Link& link, Peer& peer, Instant now);

@@ -122,8 +122,8 @@ void Tree::handle_link_up(Link& link, Instant now) {
 }
 
 void Tree::handle_prune(const Link& from, const crypto::NodeId& publisher, Instant now) {
-    // A node that has just started is pruned before anything of that publisher has come. But made-up
-    // publishers must not fill the table, which would reset every tree.
+    // A node that has just started is pruned before anything of that publisher has come. But
+    // made-up publishers must not fill the table, which would reset every tree.
     const bool is_known = publisher == core_.self_id || branches_.contains(publisher);
     if (!is_known && branches_.size() >= kPublishersMax / 2) return;
     Branch& branch = branch_of(publisher);

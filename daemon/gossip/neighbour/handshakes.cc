@@ -30,9 +30,11 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     return dials_.emplace(session, std::move(dial)).second;
 }
 
-void Handshakes::identify(const Endpoint& at, Instant now) {
-    if (!dial_of_.contains(at) && dial(at, kHellosToSeed, now))
-        dials_.at(dial_of_.at(at)).makes_link = false;
+bool Handshakes::identify(const Endpoint& at, Instant now) {
+    if (dial_of_.contains(at)) return true;
+    if (!dial(at, kHellosToSeed, now)) return false;
+    dials_.at(dial_of_.at(at)).makes_link = false;
+    return true;
 }
 
 bool Handshakes::is_dialling(const Endpoint& at) const {
@@ -41,14 +43,17 @@ bool Handshakes::is_dialling(const Endpoint& at) const {
 }
 
 void Handshakes::knock(const Endpoint& at, std::size_t secret_place) {
-    if (!knock_ || knock_->secret_place != secret_place) {
-        wire::Hello hello;
+    if (!knock_) {
+        wire::Hello& hello = knock_.emplace();
         core_.random.fill(hello.nonce.mutable_view());
         hello.session = core_.random.next();
         hello.ephemeral = crypto::Ephemeral::make(core_.random).public_key;
-        knock_ = Knock{hello.session, hello.nonce, secret_place, make_hello(hello, secret_place)};
     }
-    core_.outbox.send_copy(at, knock_->hello);
+    core_.outbox.send_copy(at, make_hello(*knock_, secret_place));
+}
+
+void Handshakes::knock(const Endpoint& at) {
+    for (std::size_t place = 0; place < core_.network.secrets.size(); ++place) knock(at, place);
 }
 
 Bytes Handshakes::make_hello(wire::Hello hello, std::size_t secret_place) const {

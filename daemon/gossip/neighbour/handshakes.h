@@ -59,9 +59,11 @@ public:
     // One HELLO, for which nothing is kept: whoever answers it is told by take_answers() and can
     // then be dialled. All knocks are one packet, so any of the places may answer for any other.
     void knock(const Endpoint& at, std::size_t secret_place);
+    // Under every secret: while the network's secret changes, a member may have only the next one.
+    void knock(const Endpoint& at);
     // A dial that ends with the other side's AUTH_R: it tells who is there, and makes no link.
-    // A real dial of that address tells the same, and takes its place.
-    void identify(const Endpoint& at, Instant now);
+    // A real dial of that address tells the same, and takes its place. False: there is no room.
+    bool identify(const Endpoint& at, Instant now);
     bool is_dialling(const Endpoint& at) const;
     bool has_room() const { return dials_.size() < kDialsMax; }
     // Dials that may well lead to a link: answered, or begun so recently that an answer may still
@@ -129,13 +131,6 @@ private:
         Peer peer;
     };
 
-    struct Knock {
-        wire::SessionId session = 0;
-        crypto::Nonce nonce;
-        std::size_t secret_place = 0;
-        Bytes hello;
-    };
-
     static Instant soon_again(const Dial& dial, Instant now) {
         return now + std::max<Duration>(kRetryQuick, (now - dial.begun_at) / 4);
     }
@@ -174,7 +169,7 @@ private:
     // Nothing is due before. It is asked for after each datagram, and 64 dials are far apart in
     // memory: to look at them each time took a third of what a network of 1,000 nodes costs.
     std::optional<Instant> due_at_;
-    std::optional<Knock> knock_;
+    std::optional<wire::Hello> knock_;
     std::vector<Endpoint> answers_;  // to the knock
 };
 

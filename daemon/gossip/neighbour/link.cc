@@ -188,7 +188,7 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
 ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
     ChunkRef ref = batch.ref(index);
     ref.is_catch_up = is_catch_up(batch);
-    ref.is_own = batch.is_message() && batch.first_from == 0 && !is_leaf_;
+    ref.is_own = batch.is_message() && batch.first_from == 0;
     return ref;
 }
 

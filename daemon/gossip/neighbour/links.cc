@@ -88,11 +88,12 @@ void Links::close(Link& link, const wire::Close& close, std::string why, Now now
 }
 
 void Links::keep_closing(Link& link, wire::CloseReason reason, Instant until, Instant answer_at) {
-    const std::shared_ptr<Link> kept = std::move(slots_[link.slot()]);
-    for (const wire::SessionId session : link.sessions()) {  // it may send in any of them
-        if (closing_.size() >= kClosingMax) closing_.erase(closing_.begin());
-        closing_[session] = {kept, reason, until, answer_at};
-    }
+    const wire::SessionId current = link.current().facts().our_session;
+    const std::vector<wire::SessionId> sessions = link.sessions();  // it may send in any of them
+    while (closing_.size() + sessions.size() > kClosingMax) closing_.erase(closing_.begin());
+    for (const wire::SessionId session : sessions)
+        closing_[session] = {nullptr, current, reason, until, answer_at};
+    closing_[current].link = std::move(slots_[link.slot()]);
     closing_until_ = std::min(closing_until_, until);
 }
 
@@ -104,7 +105,8 @@ void Links::end_closing(Instant now) {
 }
 
 void Links::answer_closed(wire::SessionId session, Now now) {
-    const auto found = closing_.find(session);
+    auto found = closing_.find(session);
+    if (found != closing_.end()) found = closing_.find(found->second.current);
     if (found == closing_.end() || found->second.answer_at > now.monotonic) return;
     found->second.answer_at = now.monotonic + kClosingPause;
     found->second.link->close_with({found->second.reason, {}});

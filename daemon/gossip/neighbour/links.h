@@ -105,7 +105,8 @@ private:
     std::unordered_map<wire::SessionId, std::size_t> by_session_;  // numbers of our own choosing
     std::vector<ClosedLink> closed_;
     struct Closing {
-        std::shared_ptr<Link> link;
+        std::unique_ptr<Link> link;  // in the entry of its `current` session alone
+        wire::SessionId current = 0;
         wire::CloseReason reason{};
         Instant until;
         Instant answer_at;

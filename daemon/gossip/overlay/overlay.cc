@@ -466,7 +466,7 @@ void Overlay::search(Instant now) {
     for (const Member* member : draw_to_dial(MemberState::alive, search_->count, now)) {
         const auto at = draw_address(*member);
         if (!at || !core_.outbox.has_room()) continue;
-        handshakes_.knock(*at, 0);
+        handshakes_.knock(*at);
         search_->asked.insert(*at);
     }
     search_->count = std::min(2 * search_->count, kSearchedMax);
@@ -487,7 +487,7 @@ void Overlay::handle_answer(const Endpoint& at, Instant now) {
 void Overlay::make_room(Now now) {
     if (Link* const guest = oldest_guest(now.monotonic)) return close_full(*guest, now);
     if (!links_.is_full()) return;
-    Link* spare = leaf_count() > kDependentsMax ? spare_leaf(now.monotonic) : nullptr;
+    Link* spare = leaf_count() > leaves_max() ? spare_leaf(now.monotonic) : nullptr;
     if (spare == nullptr) spare = spare_accepted(now.monotonic);
     if (spare == nullptr) spare = oldest_accepted();
     if (spare != nullptr) close_full(*spare, now);
@@ -541,7 +541,7 @@ void Overlay::trim(Now now) {
         close_full(*spare_accepted(now.monotonic), now);
     while (leaf_count() > leaves_max() && core_.outbox.has_room()) {
         Link* const leaf = spare_leaf(now.monotonic);
-        if (leaf == nullptr) break;
+        if (now.monotonic - leaf->opened_at < kSurplusTime) break;
         close_full(*leaf, now);
     }
     // Our own choice goes one at a time, so that the other end finds another before the next.
@@ -627,15 +627,15 @@ std::size_t Overlay::leaves_max() const {
 }
 
 // The newest leaf that has another hub, or else the newest of all. Within its first second
-// a leaf may not have said which it is.
+// a leaf may not have said which it is, so those come last.
 Link* Overlay::spare_leaf(Instant now) {
     Link* spare = nullptr;
-    const auto rank = [](const Link& link) {
-        return std::pair(!link.is_primary_hub, link.opened_at);
+    const auto rank = [&](const Link& link) {
+        const bool has_said = now - link.opened_at >= kSurplusTime;
+        return std::tuple(has_said, !link.is_primary_hub, link.opened_at);
     };
     links_.for_each([&](Link& link) {
-        if (!is_own_leaf(link) || now - link.opened_at < kSurplusTime) return;
-        if (spare == nullptr || rank(link) > rank(*spare)) spare = &link;
+        if (is_own_leaf(link) && (spare == nullptr || rank(link) > rank(*spare))) spare = &link;
     });
     return spare;
 }

@@ -1,8 +1,13 @@
 #include "daemon/gossip/overlay/sweep.h"
 
-#include "daemon/gossip/overlay/ways.h"
-
 namespace hearsay::gossip {
+namespace {
+
+bool knows_ring(const Member& member) {
+    return (member.presence().features & kFeatureSweepsRing) != 0;
+}
+
+}  // namespace
 
 void Sweep::handle_departure(Instant now) {
     const bool follows_another = departed_at_ && now - *departed_at_ < kWindow;
@@ -28,10 +33,11 @@ void Sweep::note_slept(Duration length) {
 
 void Sweep::handle_timeout(Instant now) {
     begin_due_walk(now);
-    if (walk_ && walk_->step_at <= now) step(now);
-    if (watched_due_ && *watched_due_ <= now) probe_watched(now);
+    Ways ways(membership_);
+    if (walk_ && walk_->step_at <= now) step(ways, now);
+    if (watched_due_ && *watched_due_ <= now) probe_watched(ways, now);
     while (const Member* const member = has_room() ? membership_.take_recheck(now) : nullptr)
-        begin_probe(*member, now);
+        begin_probe(*member, ways, now);
     if (!probes_due_ || *probes_due_ > now) return;
     probes_due_.reset();
     const bool is_counted = links_.heard_count(now) > 0;
@@ -59,11 +65,14 @@ void Sweep::begin_due_walk(Instant now) {
         links_.for_each([&](const Link& link) {
             is_told |= link.reads(wire::Extra::living_digest);
         });
+        // Among hosts of older releases, that neighbour may be as new and know as little.
+        for (const auto& [id, member] : membership_.all())
+            is_told &= member.is_gone() || knows_ring(member);
         if (!is_told) begin_walk(SIZE_MAX, now);
     }
     if (!walk_ && sweep_at_ && *sweep_at_ <= now) {
         sweep_at_.reset();
-        begin_walk(are_departures_many_ ? 2 : 1, now);
+        if (!links_.acts_as_leaf()) begin_walk(are_departures_many_ ? 2 : 1, now);
     }
 }
 
@@ -72,7 +81,7 @@ void Sweep::begin_walk(std::size_t wanted, Instant now) {
     walk_ = {core_.self_id, wanted, std::min(wanted, kStepMax), now};
 }
 
-void Sweep::step(Instant now) {
+void Sweep::step(Ways& ways, Instant now) {
     walk_->step_at = now + kStepPause;
     if (probes_.size() + walk_->step_size > kProbesMax) return;
     const std::vector<const Member*> members = next_in_ring(walk_->last, walk_->step_size);
@@ -82,7 +91,7 @@ void Sweep::step(Instant now) {
     for (auto member = members.begin(); walk_ && member != members.end(); ++member) {
         const Link* const link = links_.find((*member)->id);
         if (link == nullptr)
-            begin_probe(**member, now).is_of_walk = true;
+            begin_probe(**member, ways, now).is_of_walk = true;
         else if (link->is_heard(now))
             note_living(**member);
     }
@@ -104,11 +113,11 @@ std::vector<const Member*> Sweep::next_in_ring(const crypto::NodeId& after,
 }
 
 void Sweep::note_living(const Member& member) {
-    const bool sweeps = (member.presence().features & kFeatureSweepsRing) != 0;
+    const bool sweeps = knows_ring(member) && !member.has_flag(wire::kFlagLeaf);
     if (walk_ && sweeps && --walk_->wanted == 0) walk_.reset();
 }
 
-void Sweep::probe_watched(Instant now) {
+void Sweep::probe_watched(Ways& ways, Instant now) {
     watched_due_.reset();
     for (auto entry = watched_.begin(); entry != watched_.end();) {
         auto& [id, watch] = *entry;
@@ -117,7 +126,7 @@ void Sweep::probe_watched(Instant now) {
         if (!is_over && watch.probe_at <= now) {
             watch.probe_at = now + kWatchPause;
             is_over = has_room() && watch.probe_at > watch.until;
-            if (has_room()) begin_probe(*member, now);
+            if (has_room()) begin_probe(*member, ways, now);
         }
         if (!is_over) watched_due_ = earliest(watch.probe_at, watched_due_);
         entry = is_over ? watched_.erase(entry) : std::next(entry);
@@ -126,8 +135,8 @@ void Sweep::probe_watched(Instant now) {
 
 // ---- one probe ----------------------------------------------------------------------------------
 
-Sweep::Probe& Sweep::begin_probe(const Member& member, Instant now) {
-    std::vector<Endpoint> addresses = Ways(membership_).to(member);
+Sweep::Probe& Sweep::begin_probe(const Member& member, Ways& ways, Instant now) {
+    std::vector<Endpoint> addresses = ways.to(member);
     std::erase_if(addresses, [](const Endpoint& at) { return !at.is_dialable(); });
     Probe& probe = probes_.try_emplace(member.id, Probe{std::move(addresses), now}).first->second;
     probes_due_ = earliest(probe.again_at, probes_due_);
@@ -148,11 +157,9 @@ bool Sweep::go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Insta
     if (!core_.outbox.has_room()) return true;
     probe.again_at = now + kTryPause;
     if (probe.addresses.empty()) return true;
-    // Every other HELLO goes to the likeliest address. While the network's secret changes, the
-    // member may have only the next one.
+    // Every other HELLO goes to the likeliest address.
     const std::size_t place = probe.sent % 2 == 0 ? 0 : (probe.sent + 1) / 2;
-    handshakes_.knock(probe.addresses[place % probe.addresses.size()],
-                      probe.sent / 2 % core_.network.secrets.size());
+    handshakes_.knock(probe.addresses[place % probe.addresses.size()]);
     ++probe.sent;
     if (is_counted) --probe.tries_left;
     return true;
@@ -161,9 +168,9 @@ bool Sweep::go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Insta
 void Sweep::handle_answer(const Endpoint& at, Instant now) {
     for (auto& [id, probe] : probes_) {
         if (std::ranges::count(probe.addresses, at) == 0) continue;
-        // The handshake gets as long as the HELLOs had.
-        if (!std::exchange(probe.was_answered, true)) probe.tries_left = kTries;
-        handshakes_.identify(at, now);
+        // The handshake gets as long as the HELLOs had, from when there is room for it.
+        const bool has_begun = handshakes_.identify(at, now);
+        if (!std::exchange(probe.was_answered, has_begun) || !has_begun) probe.tries_left = kTries;
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "daemon/gossip/neighbour/handshakes.h"
 #include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/overlay/ways.h"
 #include "daemon/gossip/statements/membership.h"
 
 namespace hearsay::gossip {
@@ -21,8 +22,9 @@ namespace hearsay::gossip {
 //      a living member that sweeps too. Together they cover every member, with one probe each.
 //      After several departures they walk to the second such member, because two accusers are
 //      believed sooner than one. Each step of the walk probes twice as many as the one before.
-//   2. all of them, kSettle after the first link or a long sleep, if no neighbour reports failures
-//      (FailureReports).
+//      A leaf with a hub does not sweep: behind NAT it would accuse every other leaf.
+//   2. all of them, kSettle after the first link or a long sleep, unless all are of a release that
+//      reports failures (FailureReports).
 //   3. kWatchDelay after their link was closed in order, if it may have been their last. An
 //      operator can keep them from new links, so that is repeated for kWatchTime.
 //   4. when they are due for a recheck (Accusations, rule 3).
@@ -83,12 +85,12 @@ private:
 
     void begin_due_walk(Instant now);
     void begin_walk(std::size_t wanted, Instant now);
-    void step(Instant now);
+    void step(Ways& ways, Instant now);
     std::vector<const Member*> next_in_ring(const crypto::NodeId& after, std::size_t count) const;
     void note_living(const Member& member);
-    void probe_watched(Instant now);
+    void probe_watched(Ways& ways, Instant now);
     bool has_room() const { return probes_.size() < kProbesMax; }
-    Probe& begin_probe(const Member& member, Instant now);
+    Probe& begin_probe(const Member& member, Ways& ways, Instant now);
     // False: it is over.
     bool go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Instant now);
 

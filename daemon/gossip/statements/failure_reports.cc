@@ -46,7 +46,8 @@ void FailureReports::send_differing(Link& link, std::size_t, std::uint64_t bucke
 
 void FailureReports::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Instant now) {
     if (from.service() != Link::Service::all) return;
-    if (extra == wire::Extra::living_buckets) return comparison_.handle_buckets(from, bytes, now);
+    if (extra == wire::Extra::living_buckets)  // the answer is what this node lists as failed
+        return membership_.is_unsure(now) ? void() : comparison_.handle_buckets(from, bytes, now);
     const bool is_valid = extra == wire::Extra::living_digest ? handle_digest(from, bytes, now)
                                                               : handle_failures(bytes, now);
     if (!is_valid) core_.count(Counter::refused_malformed_frames);

@@ -215,6 +215,20 @@ void Kept::handle_digest(Link& from, ByteView bytes, Instant now) {
     const bool wants_answer = reader.u8() != 0;
     if (!reader.ok()) return core_.count(Counter::refused_malformed_frames);
     comparison_.handle_digest(from, theirs, wants_answer, now);
+    if (comparison_.agrees_with(from)) passed_on_ = published_;
+}
+
+std::vector<const KeptMessage*> Kept::unsent() const {
+    bool is_agreed = passed_on_ == published_;
+    links_.for_each([&](const Link& link) { is_agreed |= comparison_.agrees_with(link); });
+    std::vector<const KeptMessage*> messages;
+    if (is_agreed) return messages;
+    for (const KeptStatement* const statement : shelf_.messages()) {
+        const KeptMessage& says = statement->says;
+        if (says.publisher == core_.self_id && says.epoch == core_.epoch && says.seq > passed_on_)
+            messages.push_back(&says);
+    }
+    return messages;
 }
 
 void Kept::send_differing(Link& link, std::size_t bucket, std::uint64_t parts) {

@@ -71,6 +71,8 @@ public:
 
     // Oldest first, then those that were withdrawn.
     std::vector<ListedKept> list(Now now) const;
+    // Those of this run that no neighbour is known to hold. Good until the next input.
+    std::vector<const KeptMessage*> unsent() const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     KeptUse use(Now now) const;
     // KeepingSnapshot::has_compared
@@ -154,6 +156,7 @@ private:
     Shelf::Messages due_;
     std::set<crypto::Uid> unopened_;  // of those on the shelf: sealed for this host in name only
     std::uint64_t published_ = 0;  // in this run
+    std::uint64_t passed_on_ = 0;  // so many of them, when a neighbour last held the same
     std::uint64_t delivered_ = 0;
     std::uint64_t swept_ms_ = 0;  // what ends before is over
     std::uint64_t dropped_second_ = 0;  // when publish() last dropped what had expired

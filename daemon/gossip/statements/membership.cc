@@ -204,6 +204,7 @@ void Membership::handle_link_up(const crypto::NodeId& id, std::size_t slot, cons
     neighbours_[slot] = &member;
     if (!member.is_linked) ++linked_count_;
     alone_at_.reset();
+    unsure_until_ = std::min(unsure_until_, now + kAloneAfter);
     own_.note_linked(now);
     member.is_linked = true;
     member.was_linked = true;
@@ -310,6 +311,7 @@ void Membership::handle_timeout(Instant now) {
 
 void Membership::fail_everybody(Instant now) {
     alone_at_.reset();
+    unsure_until_ = Instant::max();
     for (auto& [id, member] : members_)
         if (!member.is_gone()) fail(member, {}, "this node has no link to anybody", now);
 }

@@ -91,6 +91,8 @@ public:
     std::vector<const Member*> draw(std::size_t count, const Fits& fits) const;
     std::size_t alive_count() const { return alive_others_ + 1; }
     std::size_t failed_count() const { return failed_count_; }
+    // It has failed everybody by rule 3, and the living have not had the time to answer.
+    bool is_unsure(Instant now) const { return now < unsure_until_; }
     // Of the members that are alive or suspect, this node included.
     const MemberSums& living() const { return living_; }
     // Everybody worth dialling after a restart.
@@ -124,6 +126,7 @@ private:
     std::size_t failed_count_ = 0;
     std::size_t linked_count_ = 0;
     std::optional<Instant> alone_at_;  // no link was left, and for how long that is borne
+    Instant unsure_until_ = Instant::min();
     Instant judge_at_{};               // nobody fails or is accused earlier
     Instant awake_at_{};               // kWaking after a long sleep
     std::vector<crypto::NodeId> news_;

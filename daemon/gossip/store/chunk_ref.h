@@ -14,7 +14,7 @@ struct ChunkRef {
     std::uint8_t flow = 0;  // the same for all messages of one publisher: see SendQueue
     std::uint16_t topic = 0;   // a hash of it
     bool is_catch_up = false;  // in a queue: it was published before the link could carry it
-    bool is_own = false;       // in a queue for a full host: this node has published it
+    bool is_own = false;       // in a queue: this node has published it
     bool operator==(const ChunkRef&) const = default;
 };
 

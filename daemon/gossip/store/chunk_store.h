@@ -97,6 +97,7 @@ struct StoredChunk {
     std::uint16_t lead = 0;
     bool is_held = false;
     bool is_acked = false;  // of this node's own: by a full host
+    bool is_acked_by_leaf = false;
 };
 
 // A batch whose signature has been checked, with the chunks held of it. Header and signature are
@@ -117,6 +118,7 @@ struct StoredBatch {
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
     bool is_history = false;         // it was old when it came: see Intake::note_age()
+    bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
     Instant published_at;            // by this node's clock, as near as is known
     Instant deadline;
@@ -151,7 +153,7 @@ struct RemovedBatch {
     bool was_whole = false;
     bool is_expired = false;  // else evicted for room
     Instant deadline{};
-    Instant published_at{};
+    Instant published_by{};  // at the latest, whatever the publisher's clock says
 };
 
 // Keeps verified chunks until their batch's deadline, to deliver them, relay them and answer

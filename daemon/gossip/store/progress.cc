@@ -8,8 +8,8 @@ namespace {
 // Two hosts' ideas of when a head grew differ by the time that it took to travel. A guess.
 constexpr Duration kHeadTimeError = std::chrono::seconds(5);
 
-// The first milestone after this host's start also covers the last numbers before it. To excuse it
-// stays within Progress::kJoinTime.
+// The first milestone after this host's start also covers the last numbers before it. To excuse
+// those below it stays within Progress::kJoinTime.
 constexpr Duration kMilestoneError = std::chrono::seconds(2);
 
 bool may_live(const Progress::Entry& entry, Instant now) {
@@ -81,7 +81,12 @@ void Progress::note_claim(const StreamKey& key, std::uint64_t head, Instant grow
     }
     Entry& entry = get(key);
     if (grown_at < entry.refuted_at) return;  // or hosts would tell it to each other for ever
-    note_earlier(entry, head, head < entry.head ? grown_at - kMilestoneError : grown_at, now);
+    note_earlier(entry, head, grown_at, now);
+    const auto is_since_joining = [&](const Milestone& known) {
+        return known.number < head && known.at >= *joined_at_;
+    };
+    if (head < entry.head && std::ranges::none_of(entry.milestones, is_since_joining))
+        note_earlier(entry, head - 1, grown_at - kMilestoneError, now);
     if (head > entry.head) set_head(key, entry, head, grown_at);
     update_holes(key, entry, now);
 }

@@ -11,7 +11,8 @@ TEST_CASE("hosts that cannot be dialled keep their links", "[sim][slow_links][fi
     const std::uint64_t before = lost();
     run.network.run_for(2min);
     // Each host tries one more link every 30 s to heal partitions, and both ends count its end.
-    CHECK(Scenario::show("links lost in two minutes at rest", lost() - before) <= 12);
+    // That makes 0 to 18, depending on the seed.
+    CHECK(Scenario::show("links lost in two minutes at rest", lost() - before) <= 24);
     CHECK(run.network.members_agree());
     run.workload.start({.publisher = 12});
     run.check_no_loss();

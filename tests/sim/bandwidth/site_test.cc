@@ -122,7 +122,7 @@ TEST_CASE("a restarted host catches up from its own site", "[sim][slow_links][co
         run.network.restart(node);
         run.network.run_for(3s);
         CAPTURE(turn);
-        CHECK(run.network.snapshot(node).tables.bytes_stored >= stored);
+        CHECK(run.network.snapshot(node).bytes_stored >= stored);
         CHECK(link.bytes_passed() - before < stored / 4);
     }
 }

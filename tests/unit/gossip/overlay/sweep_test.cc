@@ -181,6 +181,27 @@ TEST_CASE("a newcomer probes everybody unless a neighbour reports failures", "[s
     CHECK(scene.sweep.next_deadline() == std::nullopt);
 }
 
+TEST_CASE("among older releases a newcomer probes everybody in any case", "[sweep]") {
+    Scene scene(9, 0);
+    scene.links.find(node_of(kBystander))->set_extras_read(wire::kExtrasRead);
+    scene.sweep.handle_link_up(kStart);
+    scene.run_for(10s);
+    for (const unsigned number : scene.ring) CHECK(scene.is_accused(number));
+}
+
+TEST_CASE("a leaf with a hub does not sweep", "[sweep]") {
+    Scene scene;
+    scene.ground.core.config.flood.leaf = true;
+    auto hub = ground::make_session(scene.ground, 98, true, kEpoch).near;
+    hub.tracks_streams = true;
+    bool is_new = false;
+    scene.links.establish(std::move(hub), kStart, is_new);
+    REQUIRE(scene.links.acts_as_leaf());
+    scene.depart();
+    scene.run_for(10s);
+    CHECK(scene.hellos.empty());
+}
+
 TEST_CASE("a member that cannot be dialled is accused once a minute at most", "[sweep]") {
     Scene scene;
     const unsigned hidden = scene.ring[0];
