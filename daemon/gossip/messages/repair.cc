@@ -28,6 +28,9 @@ void Repair::handle_link_up(Link& link, Instant now) {
     records_.handle_link_up(link, now);
     tell_streams(link, now);
     tell_at_ = std::min(tell_at_, now + kTellInterval);
+    if (!is_behind(link)) return;
+    peers_[link.slot()].retell_at = now + kRetellAfter;
+    peers_due_ = std::min(peers_due_, now + kRetellAfter);
 }
 
 void Repair::handle_link_down(std::size_t slot) {
@@ -438,7 +441,12 @@ void Repair::tend_peers(Instant now) {
             peer.told_at = now;
             tell_round(link, 0, now);
         }
-        for (const auto& due : {peer.ask_at, peer.tell_at}) peers_due_ = earliest(peers_due_, due);
+        if (peer.retell_at && *peer.retell_at <= now) {
+            peer.retell_at.reset();
+            tell_streams(link, now);
+        }
+        for (const auto& due : {peer.ask_at, peer.tell_at, peer.retell_at})
+            peers_due_ = earliest(peers_due_, due);
     });
 }
 

@@ -44,6 +44,9 @@ public:
     static constexpr Duration kWantDelayMax = std::chrono::seconds(1);
     static constexpr Duration kDelayHalfLife = std::chrono::milliseconds(500);
     static constexpr Duration kWantOutsideDelay = std::chrono::milliseconds(500);  // of the site
+    // The first Have on a link may come before the neighbour has its keys. The second must come
+    // before it asks another site.
+    static constexpr Duration kRetellAfter = std::chrono::milliseconds(200);
     static constexpr Duration kTellLazily = std::chrono::milliseconds(5);
     static constexpr Duration kTellLazilyPause = std::chrono::milliseconds(100);
     static constexpr Duration kWantRetry = std::chrono::milliseconds(200);
@@ -117,6 +120,7 @@ private:
         std::vector<Delay> delays;  // oldest first
         std::optional<Instant> ask_at;
         std::optional<Instant> tell_at;  // of what it is not sent
+        std::optional<Instant> retell_at;
         Instant told_at{};
     };
     // One Want being put together.
