@@ -58,8 +58,10 @@ void Progress::note_verified(const StreamKey& key, std::uint64_t seq, Instant cr
     Entry& entry = get(key);
     if (key.publisher != core_.self_id) note_earlier(entry, seq - 1, now, now);
     // Published after a higher number was claimed: that claim must not hide real losses.
-    const bool refutes_head =
-        seq < entry.head && created > entry.grown_at + kHeadTimeError && !entry.first_hole();
+    // An expired batch that a waking host passes on looks new, but lies below a verified number.
+    const bool refutes_head = entry.verified_to < seq && seq < entry.head &&
+                              created > entry.grown_at + kHeadTimeError && !entry.first_hole();
+    entry.verified_to = std::max(entry.verified_to, seq);
     if (refutes_head) {
         entry.refuted_at = entry.grown_at + kHeadTimeError;
         entry.accounted.remove({seq, kNumberMax});

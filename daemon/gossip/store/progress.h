@@ -49,6 +49,7 @@ public:
         std::optional<std::uint64_t> first_head{};  // that this process heard of
         Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
+        std::uint64_t verified_to = 0;              // the highest number seen with a signature
         // When numbers that can no longer be fetched were published, ascending. By these a host
         // that has found the network late tells what was before its time from what it has missed.
         std::vector<Milestone> milestones{};

@@ -134,11 +134,16 @@ void ChurnAudit::check_gaps() {
         Instant began = Instant::min();
         for (const Instant start : hosts_[noticed.node].fresh_starts)
             if (start <= noticed.at) began = start;
+        // Cut off, it cannot learn whether what it lacks is unwanted or will still come.
+        const bool is_away = was_disturbed(noticed.node, {noticed.at, noticed.at});
         const auto is_cause = [&](const Workload::Message& message) {
+            const auto got_at = network_.ledger().first_delivery(message.id, noticed.node);
+            const bool is_awaited = is_away && (!got_at || *got_at > noticed.at);
             const auto& [stream, seq] = message.batch;
             return stream == std::pair(noticed.event.member, gap.epoch) &&
                    gap.within.first <= seq && seq <= gap.within.last &&
-                   message.accepted_at >= began && is_explained(message, noticed.node);
+                   message.accepted_at >= began &&
+                   (is_awaited || is_explained(message, noticed.node));
         };
         if (std::ranges::none_of(workload_.messages(), is_cause))
             violate("false gap", network_.node(noticed.node).name() + " reports batches " +

@@ -25,5 +25,16 @@ TEST_CASE("milestones stay few and true, and keep the last before a pause", "[ga
     CHECK(milestones.back().number == 200);
 }
 
+TEST_CASE("an old batch that looks new does not reopen what has come since", "[gaps]") {
+    Ground ground;
+    Progress progress(ground.core, 10);
+    const StreamKey key{node_of(5), kEpoch};
+    progress.note_verified(key, 21, kStart, kStart);
+    progress.account(key, {1, 21});
+    progress.note_verified(key, 5, kStart + 10s, kStart + 10s);
+    CHECK(progress.find(key)->head == 21);
+    CHECK_FALSE(progress.find(key)->first_hole());
+}
+
 }  // namespace
 }  // namespace hearsay::gossip::ground
