@@ -118,7 +118,8 @@ void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRang
     };
     if (!is_overdue && std::ranges::any_of(peer.announced, covers)) return;
     if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
-    const Instant ready_at = now + delay_of(peer, key, now);
+    const Instant ready_at =
+        now + (is_only_sender(from, now) ? kWantDelay : delay_of(peer, key, now));
     peer.announced.push_back({key, range, now, ready_at, 0, 0, is_overdue});
     peer.ask_at = earliest(peer.ask_at, ready_at);
     peers_due_ = std::min(peers_due_, ready_at);
@@ -217,6 +218,15 @@ Duration Repair::delay_of(const Peer& peer, const StreamKey& key, Instant now) c
     const double halvings = std::chrono::duration<double>(calm) / kDelayHalfLife;
     return std::max(kWantDelay,
                     std::chrono::duration_cast<Duration>(delay->length * std::exp2(-halvings)));
+}
+
+// What a hub lists is not on its way from another that has sent nothing since it came.
+bool Repair::is_only_sender(const Link& hub, Instant now) const {
+    bool is_only = parts_.links.acts_as_leaf();
+    parts_.links.for_each([&](const Link& link) {
+        is_only = is_only && (&link == &hub || link.silence(now) >= LeafFilters::kListAfter);
+    });
+    return is_only;
 }
 
 // A host that has just started hears of messages before it knows its neighbours' sites.

@@ -138,6 +138,7 @@ private:
     // Returns whether the batch has come from another neighbour than that of `slot`.
     bool learn_delay(std::size_t slot, const Seq& seq, Instant offered_at, Instant now);
     Duration delay_of(const Peer& peer, const StreamKey& key, Instant now) const;
+    bool is_only_sender(const Link& hub, Instant now) const;
     bool may_be_outside(const Link& link) const;
     bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
     bool has_asked_enough(const Peer& peer) const {
