@@ -31,8 +31,8 @@ void Departure::for_each_unsent(const Visit& visit) const {
     for (const std::uint64_t epoch : {core_.epoch, core_.epoch | wire::kLetterEpoch}) {
         const Stream* const stream = parts_.streams.find({core_.self_id, epoch});
         if (stream == nullptr) continue;
-        for (auto slot = stream->slots.rbegin(); slot != stream->slots.rend(); ++slot) {
-            StoredBatch& batch = parts_.store.at(slot->second);
+        for (auto slot = stream->slots.end(); slot != stream->slots.begin();) {
+            StoredBatch& batch = parts_.store.at((--slot)->second);
             if (batch.first_from != 0 || batch.is_passed_on()) continue;
             if (!(are_leaves_enough && have_leaves_got(batch)) && !visit(batch)) return;
         }

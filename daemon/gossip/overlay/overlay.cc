@@ -244,9 +244,12 @@ bool Overlay::is_spared_leaf(const Member& member) const {
            (!core_.config.flood.leaf || links_.acts_as_leaf());
 }
 
+// A full host that is running out of relays asks again whoever had no room: by rule 3 each takes it
+// for a while, and by rule 7 for good if it keeps coming back.
 bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
     const auto found = full_.find(id);
-    return found != full_.end() && found->second > now;
+    if (found == full_.end() || found->second <= now) return false;
+    return core_.config.flood.leaf || heard_relays(now) >= kRelaysMin;
 }
 
 bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {

@@ -50,6 +50,7 @@ public:
     static constexpr std::size_t kEveryoneMax = 9;
     static constexpr std::size_t kChosen = 4;
     static constexpr std::size_t kAccepted = 6;
+    static constexpr std::size_t kRelaysMin = 2;  // with fewer, one fault cuts a host off
     static constexpr std::size_t kGuestsMax = 16;
     static constexpr std::size_t kHandedMax = 8;
     static constexpr std::size_t kCandidatesMax = 4096;

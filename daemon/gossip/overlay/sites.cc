@@ -40,6 +40,7 @@ void Sites::plan() {
     own_site_ = core_.sites.site_of.at(core_.self_id);
     mark_links();
     std::vector<std::uint64_t> hashes;
+    hashes.reserve(sites.size());
     for (const auto& [site, hosts] : sites)
         hashes.push_back(ByteReader(crypto::blake2b({bytes_of(site)}).view()).u64());
     plan_routes(hashes);

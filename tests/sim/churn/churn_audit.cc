@@ -191,6 +191,9 @@ void ChurnAudit::check_delays() {
             if (!Workload::is_wanted_by(message, node) || was_disturbed(node, span)) continue;
             const auto at = network_.ledger().first_delivery(message.id, node);
             const Duration delay = at.value_or(network_.time()) - message.offered_at;
+            if (delay > limit && delay <= kDelayOfManyMax + path &&
+                (had_one_hub(node, span.from) || had_one_hub(flow.publisher, span.from)))
+                continue;
             if (!are_many) delay_max_ = std::max(delay_max_, delay);
             if (delay > limit)
                 violate("delay", flow.topic + " of " + network_.node(flow.publisher).name() +
@@ -221,6 +224,16 @@ std::size_t ChurnAudit::faults_within(Span span) const {
 
 bool ChurnAudit::is_leaf(std::size_t node) const {
     return network_.node(node).settings.config.flood.leaf;
+}
+
+bool ChurnAudit::had_one_hub(std::size_t node, Instant at) const {
+    std::set<crypto::NodeId> hubs;
+    for (const Noticed& noticed : network_.noticed()) {
+        if (noticed.node != node || noticed.at > at) continue;
+        if (noticed.event.kind == gossip::EventKind::link_up) hubs.insert(noticed.event.member);
+        if (noticed.event.kind == gossip::EventKind::link_lost) hubs.erase(noticed.event.member);
+    }
+    return is_leaf(node) && hubs.size() == 1;
 }
 
 std::size_t ChurnAudit::index_of(const crypto::NodeId& id) const {

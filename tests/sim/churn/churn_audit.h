@@ -14,7 +14,8 @@ namespace hearsay::sim {
 //     host began, and whose loss has a cause: see is_explained().
 //  4. Bystanders do not wait. A message between undisturbed hosts takes at most kDelayMax beside
 //     the fault of one host, and kDelayOfManyMax beside several, plus kHopsMax times the delay of
-//     the network, and kLossDelay if it loses datagrams.
+//     the network, and kLossDelay if it loses datagrams. The longer bound also holds for a leaf
+//     that has only one hub.
 //
 // The network must not run after the audit is destroyed.
 class ChurnAudit {
@@ -74,6 +75,7 @@ private:
     bool was_disturbed(std::size_t node, Span span) const;
     std::size_t faults_within(Span span) const;
     bool is_leaf(std::size_t node) const;
+    bool had_one_hub(std::size_t node, Instant at) const;
     std::size_t index_of(const crypto::NodeId& id) const;
     std::string time_text(Instant at) const;
     void violate(const std::string& invariant, const std::string& what);

@@ -145,7 +145,8 @@ bool ChurnPlan::depart_in_bulk() {
     // A host that is away would be left with the addresses of the dead alone.
     std::vector<std::size_t> hosts = steady_hosts();
     if (hosts.size() < 8 || hosts.size() < network_.running_count()) return false;
-    std::ranges::stable_partition(hosts, [&](std::size_t node) { return !is_leaf(node); });
+    std::stable_partition(hosts.begin(), hosts.end(),
+                          [&](std::size_t node) { return !is_leaf(node); });
     if (is_leaf(hosts[1])) return false;
     for (std::size_t i = 2; i < hosts.size(); ++i)  // two full hosts stay, and some others
         std::swap(hosts[i], hosts[i + random_.below(hosts.size() - i)]);

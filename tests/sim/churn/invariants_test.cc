@@ -1,4 +1,5 @@
 #include <iostream>
+#include <sstream>
 
 #include "tests/catch.h"
 #include "tests/sim/churn/churn_plan.h"
@@ -11,9 +12,10 @@ TEST_CASE("under churn lists are true, and messages arrive soon or are reported"
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO(replay_hint(seed) << " '[churn]'");
         ChurnPlan plan(seed);
-        std::string violations;
+        std::ostringstream lines;
         for (const auto& [invariant, what] : plan.run())
-            violations += "seed " + std::to_string(seed) + ", " + invariant + ": " + what + "\n";
+            lines << "seed " << seed << ", " << invariant << ": " << what << "\n";
+        const std::string violations = lines.str();
         if (is_verbose()) std::cout << plan.describe() << violations << std::flush;
         if (is_verbose() && count == 1) std::cout << plan.events();
         INFO(plan.describe() << violations);
