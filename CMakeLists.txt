@@ -112,6 +112,7 @@ configure_file(config/version.h.in generated/config/version.h @ONLY)
 # Dependencies run one way, top to bottom; tests/tidy.py holds every #include to the same table.
 add_library(hearsay_base INTERFACE)
 target_link_libraries(hearsay_base INTERFACE hearsay_options)
+add_subdirectory(api)
 if(HEARSAY_CLIENT_ONLY)
   add_subdirectory(client)
   return()

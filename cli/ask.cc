@@ -2,13 +2,13 @@
 #include <optional>
 #include <sstream>
 
+#include "api/json/reader.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/recipients.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
-#include "client/json_scan.h"
 #include "config/text/hint.h"
 
 namespace hearsay::client {

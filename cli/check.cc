@@ -1,7 +1,9 @@
 // One line for monitoring plugins, with their exit codes.
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
+#include "api/status.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -27,42 +29,42 @@ struct Conclusion {
 
 std::string sentence_of(const Stop& stop) { return stop.text.substr(0, stop.text.find('\n')); }
 
-Conclusion conclusion_of(const Json& status, int wanted) {
-    const int alive = status["members"]["alive"].get<int>();
-    if (status["network"].is_null()) return {Verdict::critical, "in no network yet"};
-    if (alive < wanted)
+Conclusion conclusion_of(const api::Status& status, int wanted) {
+    const std::uint64_t alive = status.members.alive;
+    if (!status.network) return {Verdict::critical, "in no network yet"};
+    if (std::cmp_less(alive, wanted))
         return {Verdict::critical, "only " + std::to_string(alive) + " of " +
                                        std::to_string(wanted) +
                                        (wanted == 1 ? " member alive" : " members alive")};
-    const Json& findings = status["health"];
+    const api::Texts& findings = status.health.sentences;
     if (!findings.empty())
         return {
             Verdict::warning,
-            printable(findings[0].get<std::string>()) +
+            printable(findings[0]) +
                 (findings.size() == 1 ? ""
                                       : " (and " + std::to_string(findings.size() - 1) +
                                             " more: " + config::hint::sudo() + "hearsay status)")};
-    const int links = status["links"].get<int>();
+    const std::uint64_t links = status.links;
     return {Verdict::ok, std::to_string(alive) +
                              (alive == 1 ? " member alive, " : " members alive, ") +
                              std::to_string(links) + (links == 1 ? " link" : " links")};
 }
 
 // `status`: null when the daemon gave none.
-[[noreturn]] void conclude(const Conclusion& found, const Json& status, bool is_json) {
+[[noreturn]] void conclude(const Conclusion& found, const api::Status* status, bool is_json) {
     static constexpr const char* kWords[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
     const int code = static_cast<int>(found.verdict);
     Json figures = Json::object();
-    if (!status.is_null()) {
-        for (const char* const state : {"alive", "suspect", "failed"})
-            figures[state] = status["members"][state];
-        figures["links"] = status["links"];
-    }
+    if (status != nullptr)
+        figures = {{"alive", status->members.alive},
+                   {"suspect", status->members.suspect},
+                   {"failed", status->members.failed},
+                   {"links", status->links}};
     if (is_json) {
         print_json({{"verdict", kWords[code]},
                     {"text", found.text},
                     {"figures", figures},
-                    {"health", status.is_null() ? Json::array() : status["health"]}});
+                    {"health", status == nullptr ? api::Texts() : status->health.sentences}});
     } else {
         std::string performance;
         for (const auto& [name, value] : figures.items())
@@ -76,15 +78,15 @@ Conclusion conclusion_of(const Json& status, int wanted) {
 }
 
 void check_host(const Globals& globals, const CheckOptions& options) {
-    Json status;
+    api::Status status;
     try {
-        status = Visit(globals, kCheckTimeoutMs).ask("status");
+        status = Visit(globals, kCheckTimeoutMs).ask<api::Status>();
     } catch (const Stop& stop) {
         const bool is_down = stop.exit_code == kExitNotRunning;
         conclude({is_down ? Verdict::critical : Verdict::unknown, sentence_of(stop)}, nullptr,
                  options.is_json);
     }
-    conclude(conclusion_of(status, options.members), status, options.is_json);
+    conclude(conclusion_of(status, options.members), &status, options.is_json);
 }
 
 }  // namespace

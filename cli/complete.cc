@@ -3,6 +3,11 @@
 #include <cstdio>
 #include <set>
 
+#include "api/kept.h"
+#include "api/links.h"
+#include "api/members.h"
+#include "api/rules.h"
+#include "api/values.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -21,43 +26,40 @@ bool is_word(const std::string& text) {
     return !text.empty() && printable(text) == text && text.find(' ') == std::string::npos;
 }
 
-void print_names(const Json& list, const char* key) {
-    for (const Json& entry : list) {
-        const std::string name = entry[key].get<std::string>();
-        if (is_word(name)) std::printf("%s\n", name.c_str());
-    }
-}
-
-void print_members(const Json& list) {
-    for (const Json& member : list) {
-        const std::string label = label_of(member);
-        if (is_word(label)) std::printf("%s\n", label.c_str());
-    }
+void print_word(const std::string& text) {
+    if (is_word(text)) std::printf("%s\n", text.c_str());
 }
 
 // For --to: tags, each once, and hosts.
-void print_recipients(const Json& list) {
+void print_recipients(const api::Members& reply) {
     std::set<std::string> words;
-    for (const Json& member : list) {
+    for (const api::Member& member : reply.members) {
         words.insert(label_of(member));
-        for (const auto& [key, value] : member["tags"].items())
-            words.insert(key + "=" + value.get<std::string>());
+        for (const auto& [key, value] : member.tags) words.insert((key + "=").append(value));
     }
-    for (const std::string& word : words)
-        if (is_word(word)) std::printf("%s\n", word.c_str());
+    for (const std::string& word : words) print_word(word);
 }
 
 void complete(const Globals& globals, const CompleteOptions& options) {
     try {
         Visit visit(globals);
         visit.client().set_timeout(kCompleteTimeoutMs);
-        if (options.what == "topics") print_names(visit.ask("topics")["topics"], "topic");
-        if (options.what == "members") print_members(visit.ask("members")["members"]);
-        if (options.what == "recipients") print_recipients(visit.ask("members")["members"]);
-        if (options.what == "keys") print_names(visit.ask("get")["values"], "key");
-        if (options.what == "kept") print_names(visit.ask("kept", {{"brief", true}})["kept"], "id");
-        if (options.what == "neighbours") print_members(visit.ask("links")["links"]);
-        if (options.what == "hosts") print_names(visit.ask("network.rules")["hosts"], "name");
+        if (options.what == "topics") {
+            const Json topics = visit.ask("topics")["topics"];
+            for (const Json& topic : topics) print_word(topic["topic"]);
+        }
+        if (options.what == "members")
+            for (const auto& host : visit.ask<api::Members>().members) print_word(label_of(host));
+        if (options.what == "recipients") print_recipients(visit.ask<api::Members>());
+        if (options.what == "keys")
+            for (const auto& value : visit.ask<api::Values>().values) print_word(value.key);
+        if (options.what == "kept")
+            for (const auto& kept : visit.ask<api::Kept>({{"brief", true}}).messages)
+                print_word(kept.id);
+        if (options.what == "neighbours")
+            for (const auto& link : visit.ask<api::Links>().links) print_word(label_of(link));
+        if (options.what == "hosts")
+            for (const auto& host : visit.ask<api::Rules>().hosts) print_word(host.name);
         if (options.what == "tags") {
             const Json tags = visit.ask("tags")["tags"];
             for (const auto& [key, value] : tags.items())

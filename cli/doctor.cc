@@ -28,15 +28,15 @@ struct Examination {
 };
 
 // None where there is no network, or a daemon that knows no rules.
-Json rules_of(Visit& visit) {
+api::Rules rules_of(Visit& visit) {
     try {
-        return visit.ask("network.rules");
+        return visit.ask<api::Rules>();
     } catch (const Stop&) {
-        return {{"topics", Json::array()}, {"hosts", Json::array()}};
+        return {};
     }
 }
 
-std::vector<Finding> review_access(Visit& visit, const Json& rules) {
+std::vector<Finding> review_access(Visit& visit, const api::Rules& rules) {
     AccessFacts facts;
     try {
         facts.api = platform::config_in_force(visit.client()).api;
@@ -48,9 +48,9 @@ std::vector<Finding> review_access(Visit& visit, const Json& rules) {
     }
     facts.users = socket_users(facts.api, owner_of_socket(visit.client().socket_path()));
     facts.key = visit.ask("key").value("node", "");
-    facts.is_keeper = rules.value("is_keeper", false);
-    for (const Json& host : rules["hosts"])
-        if (host["id"] == facts.key) facts.roles = host["roles"].get<std::vector<std::string>>();
+    facts.is_keeper = rules.keeper.is_here;
+    for (const api::ListedHost& host : rules.hosts)
+        if (host.id == facts.key) facts.roles = host.roles;
     for (const auto& file : config::load_handlers(Installation::current().handlers_folder()))
         facts.handlers.insert(facts.handlers.end(), file.handlers.begin(), file.handlers.end());
     return access_findings(facts);
@@ -67,8 +67,8 @@ Examination examine(const Globals& globals) {
         Visit visit(globals);
         result.facts = visit.ask("doctor");
         if (!result.facts.contains("findings"))
-            result.facts["health"] = visit.ask("status")["health"];
-        const Json rules = rules_of(visit);
+            result.facts["health"] = visit.ask<api::Status>().health.sentences;
+        const api::Rules rules = rules_of(visit);
         result.notes = unheard_handlers(Installation::current().handlers_folder(), rules);
         for (Finding& finding : review_access(visit, rules))
             result.notes.push_back(std::move(finding));
@@ -87,7 +87,7 @@ Examination examine(const Globals& globals) {
     return result;
 }
 
-Json json_of(const std::vector<Finding>& findings) {
+Json findings_json(const std::vector<Finding>& findings) {
     Json list = Json::array();
     for (const Finding& finding : findings)
         list.push_back(
@@ -114,8 +114,8 @@ void print(const Examination& examination, const Painter& paint) {
 void diagnose(const Globals& globals, const DoctorOptions& options) {
     const Examination examination = examine(globals);
     if (options.is_json)
-        print_json({{"findings", json_of(examination.findings)},
-                    {"notes", json_of(examination.notes)},
+        print_json({{"findings", findings_json(examination.findings)},
+                    {"notes", findings_json(examination.notes)},
                     {"facts", examination.facts}});
     else
         print(examination, globals.paint);

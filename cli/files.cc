@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "addons/files/local/original.h"
+#include "api/json/reader.h"
 #include "base/utf8.h"
 #include "cli/files/arrival.h"
 #include "cli/files/live_lines.h"
@@ -16,7 +17,6 @@
 #include "cli/shared/sending.h"
 #include "cli/verbs.h"
 #include "client/handle.h"
-#include "client/json_scan.h"
 #include "platform/connection.h"
 
 namespace hearsay::client {
@@ -110,9 +110,9 @@ bool is_narrowed(const std::vector<std::string>& words) {
     return std::ranges::any_of(words, narrows);
 }
 
-std::vector<std::string> words_for_hosts(const Json& selected) {
+std::vector<std::string> words_for_hosts(const api::Selection& selected) {
     std::vector<std::string> words;
-    for (const Json& host : selected.at("hosts")) words.push_back(host.at("word"));
+    for (const api::SelectedHost& host : selected.hosts) words.push_back(host.word);
     if (words.empty()) throw Stop{kExitRefused, "no host is selected"};
     return words;
 }
@@ -135,13 +135,12 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     FilesDesk desk(visit.client());
     const std::string own_key = visit.ask("key").at("node");
     // Words are asked one by one if an offline host is among them, which only suits a few.
-    const Json selected = is_narrowed(to) || (!options.is_sealed && to.size() > kWordsAskedMax)
-                              ? select_hosts(visit, to, true)
-                              : Json();
+    const bool is_listed = is_narrowed(to) || (!options.is_sealed && to.size() > kWordsAskedMax);
+    const api::Selection selected = is_listed ? select_hosts(visit, to, true) : api::Selection{};
     if (is_narrowed(to)) to = words_for_hosts(selected);
-    Arrival arrival = options.is_sealed    ? Arrival(visit, recipients)
-                      : selected.is_null() ? Arrival(visit, to)
-                                           : Arrival::of_selected(visit, selected);
+    Arrival arrival = options.is_sealed ? Arrival(visit, recipients)
+                      : is_listed       ? Arrival::of_selected(visit, selected)
+                                        : Arrival(visit, to);
     arrival.look();
     const bool is_held = options.is_sealed ? std::ranges::count(to, own_key) == 0
                                            : !to.empty() && !arrival.is_meant(own_key);

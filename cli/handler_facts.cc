@@ -21,20 +21,19 @@ bool share_one(const Roles& a, const Roles& b) {
 
 // Of each rule for the topic one of its roles is needed. Of a topic that is a pattern: of each rule
 // that is for all it stands for.
-std::vector<Roles> roles_needed(const std::string& topic, const Json& rules) {
+std::vector<Roles> roles_needed(const std::string& topic, const api::Rules& rules) {
     std::vector<Roles> needed;
-    for (const Json& rule : rules["topics"])
-        if (config::glob_matches(rule["topic"].get<std::string>(), topic) && !rule["roles"].empty())
-            needed.push_back(rule["roles"].get<Roles>());
+    for (const api::TopicRule& rule : rules.topics)
+        if (config::glob_matches(rule.topic, topic) && !rule.roles.empty())
+            needed.push_back(rule.roles);
     return needed;
 }
 
-bool has_publisher(const std::vector<Roles>& needed, const Json& rules) {
-    return std::any_of(rules["hosts"].begin(), rules["hosts"].end(), [&](const Json& host) {
-        const auto roles = host["roles"].get<Roles>();
-        return host["standing"] == "in" &&
+bool has_publisher(const std::vector<Roles>& needed, const api::Rules& rules) {
+    return std::ranges::any_of(rules.hosts, [&](const api::ListedHost& host) {
+        return host.standing == api::Standing::in &&
                std::all_of(needed.begin(), needed.end(),
-                           [&](const Roles& one) { return share_one(one, roles); });
+                           [&](const Roles& one) { return share_one(one, host.roles); });
     });
 }
 
@@ -63,7 +62,7 @@ std::vector<Finding> handler_findings(const std::string& folder) {
     return found;
 }
 
-std::vector<Finding> unheard_handlers(const std::string& folder, const Json& rules) {
+std::vector<Finding> unheard_handlers(const std::string& folder, const api::Rules& rules) {
     std::vector<Finding> found;
     for (const config::HandlerFile& file : config::load_handlers(folder))
         for (const config::Handler& handler : file.handlers) {

@@ -3,12 +3,14 @@
 #include <ctime>
 #include <iostream>
 
+#include "api/kept.h"
+#include "api/rules.h"
+#include "api/run.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "client/run_protocol.h"
 #include "config/text/hint.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
@@ -33,53 +35,49 @@ struct KeepingOptions {
     bool is_json = false;
 };
 
-std::string printed(const Json& json) { return printable(json.get<std::string>()); }
-
-std::string listed(const Json& texts) {
+std::string comma_list(const api::Texts& texts) {
     std::string all;
-    for (const Json& text : texts) all += (all.empty() ? "" : ", ") + printed(text);
+    for (const std::string& text : texts) all += (all.empty() ? "" : ", ") + printable(text);
     return all;
 }
 
-std::string name_of(const Json& host) {
-    return host["name"].get<std::string>().empty() ? printed(host["short"]) : printed(host["name"]);
+std::string shown_name(const api::ListedHost& host) {
+    return printable(host.name.empty() ? host.short_id : host.name);
 }
 
 // "a, b and 3 more" of the hosts that are so; empty: none is.
 template <typename Is>
-std::string names_of(const Json& hosts, Is is) {
+std::string names_of(const std::vector<api::ListedHost>& hosts, Is is) {
     std::string names;
     std::size_t count = 0;
-    for (const Json& host : hosts)
-        if (is(host) && ++count <= kNamed) names += (names.empty() ? "" : ", ") + name_of(host);
+    for (const api::ListedHost& host : hosts)
+        if (is(host) && ++count <= kNamed) names += (names.empty() ? "" : ", ") + shown_name(host);
     return count > kNamed ? names + " and " + std::to_string(count - kNamed) + " more" : names;
 }
 
-bool is_recent(const Json& host) {
-    if (host["since"].is_null() || host["standing"] != "in" || host["keeps"].get<bool>())
-        return false;
+bool is_recent(const api::ListedHost& host) {
+    if (!host.since || host.standing != api::Standing::in || host.is_keeper) return false;
     const std::time_t then = std::time(nullptr) - kRecent;
     std::tm parts{};
     gmtime_r(&then, &parts);
     std::array<char, 24> text{};
     std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-    return host["since"].get<std::string>() > text.data();
+    return *host.since > text.data();
 }
 
 // A thief may have invited others before the ban.
 void ban(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
     visit.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
-    const Json rules = visit.ask("network.rules");
+    const auto rules = visit.ask<api::Rules>();
     advise(printable(options.host) +
            " is out, on every host. Tokens handed out so far let nobody in any more; a new one: " +
            config::hint::sudo() + "hearsay network token --new\n");
-    const std::string recent = names_of(rules["hosts"], is_recent);
+    const std::string recent = names_of(rules.hosts, is_recent);
     if (!recent.empty())
         std::fprintf(stderr, "Came in the last 7 days and stays in: %s\n", recent.c_str());
-    const std::string old = names_of(rules["hosts"], [](const Json& host) {
-        return host["too_old"].get<bool>() && host["here"].get<bool>();
-    });
+    const std::string old = names_of(
+        rules.hosts, [](const api::ListedHost& host) { return host.is_too_old && host.is_online; });
     if (!old.empty())
         std::fprintf(stderr, "Too old to refuse anybody, until hearsay is upgraded there: %s\n",
                      old.c_str());
@@ -92,12 +90,12 @@ void accept(const Globals& globals, const KeepingOptions& options) {
 // Offline hosts judge them when they return, so a new role lets them run. One of release fa1f5ea
 // may still run them after the role is revoked.
 void list_standing_orders(Visit& visit, const std::string& host, const std::string& key) {
-    const Json orders = visit.ask("kept", {{"topics", {kRunTopic}}});
-    for (const Json& order : orders["kept"])
-        if (order["publisher"] == key && order["waiting_count"] != 0)
-            advise(printable(host) + " has a command that waits for " + listed(order["waiting"]) +
+    const auto orders = visit.ask<api::Kept>({{"topics", {api::kRunTopic}}});
+    for (const api::KeptMessage& order : orders.messages)
+        if (order.publisher == key && order.waiting_count != 0)
+            advise(printable(host) + " has a command that waits for " + comma_list(order.waiting) +
                    "; to cancel it: " + config::hint::sudo() + "hearsay withdraw " +
-                   printed(order["id"]) + "\n");
+                   printable(order.id) + "\n");
 }
 
 void set_role(const Globals& globals, const KeepingOptions& options) {
@@ -116,46 +114,47 @@ void allow(const Globals& globals, const KeepingOptions& options) {
                        {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
 }
 
-std::string joining_text(const Json& rules) {
-    if (!rules["closed"].get<bool>()) return "with the token";
-    if (rules["invitations"].empty())
+std::string joining_text(const api::Rules& rules) {
+    if (!rules.is_closed) return "with the token";
+    if (rules.invitations.empty())
         return "nobody, until `" + config::hint::sudo() +
                "hearsay network token --new`; others wait to be accepted";
-    const Json& until = rules["invitations"].front()["until"];
-    return "with the newest token" + (until.is_null() ? "" : " until " + printed(until)) +
+    const std::optional<std::string>& until = rules.invitations.front().until;
+    return "with the newest token" + (until ? " until " + printable(*until) : "") +
            "; others wait to be accepted";
 }
 
-std::string keeper_text(const Json& rules) {
-    if (rules["keeper"].is_null())
+std::string keeper_text(const api::Rules& rules) {
+    if (!rules.keeper.key)
         return "nobody: " + config::hint::sudo() + "hearsay network keeper create";
     const std::string hosts =
-        names_of(rules["hosts"], [](const Json& host) { return host["keeps"].get<bool>(); });
-    const std::string key = printed(rules["keeper"]).substr(0, 16);
+        names_of(rules.hosts, [](const api::ListedHost& host) { return host.is_keeper; });
+    const std::string key = printable(*rules.keeper.key).substr(0, 16);
     return (hosts.empty() ? "not seen yet" : hosts) + " (key " + key + ")";
 }
 
 void show_rules(const Globals& globals, const KeepingOptions& options) {
-    const Json rules = Visit(globals).ask("network.rules");
-    if (options.is_json) return print_json(rules);
+    Visit visit(globals);
+    if (options.is_json) return print_json(visit.ask(api::Rules::kOperation));
+    const auto rules = visit.ask<api::Rules>();
     std::printf("kept by  %s\njoining  %s\n\n", keeper_text(rules).c_str(),
                 joining_text(rules).c_str());
     Table hosts({"HOST", "KEY", "STANDS", "SINCE", "BY", "ROLES"});
-    for (const Json& host : rules["hosts"]) {
-        const std::string standing = printed(host["standing"]);
-        const Color color = standing == "in"    ? Color::green
-                            : standing == "out" ? Color::red
-                                                : Color::yellow;
-        const std::string since = host["since"].is_null() ? "-" : printed(host["since"]);
-        hosts.row({name_of(host), printed(host["short"]), standing, since.substr(0, 10),
-                   host["by"] == "nobody" ? "-" : printed(host["by"]), listed(host["roles"])},
+    for (const api::ListedHost& host : rules.hosts) {
+        const Color color = host.standing == api::Standing::in    ? Color::green
+                            : host.standing == api::Standing::out ? Color::red
+                                                                  : Color::yellow;
+        hosts.row({shown_name(host), printable(host.short_id), name_of(host.standing),
+                   printable(host.since.value_or("-")).substr(0, 10),
+                   host.decided_by == "nobody" ? "-" : printable(host.decided_by),
+                   comma_list(host.roles)},
                   color, 2);
     }
     std::fputs(hosts.text(globals.paint).c_str(), stdout);
-    if (!rules["topics"].empty()) {
+    if (!rules.topics.empty()) {
         Table topics({"TOPIC", "ONLY"});
-        for (const Json& rule : rules["topics"])
-            topics.row({printed(rule["topic"]), listed(rule["roles"])});
+        for (const api::TopicRule& rule : rules.topics)
+            topics.row({printable(rule.topic), comma_list(rule.roles)});
         std::printf("\n%s", topics.text(globals.paint).c_str());
     }
 }
@@ -176,29 +175,31 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
                        "hearsay network keeper follow KEY, as `" + config::hint::sudo() +
                        "hearsay network keeper` prints it on the host that keeps the network"};
     }
-    const Json reply = Visit(globals).ask("network.keeper", request);
-    if (options.is_json) return print_json(reply);
+    Visit visit(globals);
+    if (options.is_json) return print_json(visit.ask(api::Keeper::kOperation, request));
     if (options.step == "export") {
         print_secret(
-            "recovery line", printed(reply["token"]),
+            "recovery line",
+            printable(visit.ask(api::Keeper::kOperation, request).value("token", "")),
             "Whoever has this line decides who belongs to the network. Put it into a safe as the "
             "recovery line, or on another host: " +
-            config::hint::sudo() + "hearsay network keeper import\n");
+                config::hint::sudo() + "hearsay network keeper import\n");
         return;
     }
-    if (!reply["keeper"].is_null())
-        std::printf("%s\n", printed(reply["keeper"]).c_str());
+    const auto reply = visit.ask<api::Keeper>(request);
+    if (reply.key)
+        std::printf("%s\n", printable(*reply.key).c_str());
     else
         std::fputs("Nobody keeps this network, as far as this host was told.\n", stderr);
-    for (const Json& claim : reply["claims"])
-        std::fprintf(stderr, "%zu of the neighbours follow %s\n", claim["by"].size(),
-                     printed(claim["keeper"]).c_str());
+    for (const api::Claim& claim : reply.claims)
+        std::fprintf(stderr, "%zu of the neighbours follow %s\n", claim.by.size(),
+                     printable(claim.keeper).c_str());
     if (options.is_recovery)
         advise(
             "The line is right, and this host keeps the network. To revoke a host that was "
             "lost: " +
             config::hint::sudo() + "hearsay network ban HOST\n");
-    if (options.step == "create" && !reply["proven"].get<bool>())
+    if (options.step == "create" && !reply.is_proven)
         advise("This host keeps the network now. On each other host, once: " +
                config::hint::sudo() + "hearsay network keeper follow and that key\n");
 }

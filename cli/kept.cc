@@ -1,6 +1,7 @@
 // Messages that every host keeps for those that are off: kept, withdraw.
 #include <cstdio>
 
+#include "api/kept.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
@@ -18,16 +19,16 @@ struct KeptOptions {
     bool is_json = false;
 };
 
-Json kept_of(Visit& visit, const KeptOptions& options) {
-    return Json::parse(visit.use([&](Client& client) { return client.kept(options.topics); }));
+std::vector<api::KeptMessage> kept_of(Visit& visit, const KeptOptions& options) {
+    return visit.ask<api::Kept>({{"topics", options.topics}}).messages;
 }
 
-std::string waiting_words(const Json& kept, std::size_t shown) {
-    if (kept["held_back"].get<bool>()) return "(held back by a rule for its topic)";
-    auto names = kept["waiting"].get<std::vector<std::string>>();
+std::string waiting_words(const api::KeptMessage& kept, std::size_t shown) {
+    if (kept.is_held_back) return "(held back by a rule for its topic)";
+    api::Texts names = kept.waiting;
     names.resize(std::min(names.size(), shown));
-    const std::size_t more = kept["waiting_count"].get<std::size_t>() - names.size();
-    const auto too_old = kept["too_old"].get<std::vector<std::string>>();
+    const std::uint64_t more = kept.waiting_count - names.size();
+    const api::Texts& too_old = kept.too_old;
     return (names.empty() ? "nobody" : all_of(names)) +
            (more == 0 ? "" : " and " + std::to_string(more) + " more") +
            (too_old.empty() ? "" : "; too old: " + some_of(too_old));
@@ -35,16 +36,15 @@ std::string waiting_words(const Json& kept, std::size_t shown) {
 
 void list_kept(const Globals& globals, const KeptOptions& options) {
     Visit visit(globals);
-    const Json all = kept_of(visit, options);
-    if (options.is_json) return print_json({{"kept", all}});
+    const auto all = kept_of(visit, options);
+    if (options.is_json) return print_json({{"kept", sources_of(all)}});
     Table table({"ID", "TOPIC", "SIZE", "FROM", "UNTIL", "WAITS FOR"});
     table.right_align(2);
-    for (const Json& kept : all)
-        table.row({kept["id"].get<std::string>().substr(0, kKeptIdShown),
-                   printable(kept["topic"].get<std::string>()) +
-                       (kept.value("sealed", false) ? " (sealed)" : ""),
-                   bytes_text(kept["bytes"].get<double>()), label_of(kept),
-                   clock_text(kept["until"].get<std::string>(), "%Y-%m-%d %H:%M"),
+    for (const api::KeptMessage& kept : all)
+        table.row({kept.id.substr(0, kKeptIdShown),
+                   printable(kept.topic) + (kept.is_sealed ? " (sealed)" : ""),
+                   size_text(kept.bytes), printable(kept.label),
+                   clock_text(kept.until, "%Y-%m-%d %H:%M"),
                    waiting_words(kept, all.size() == 1 ? SIZE_MAX : kWaitingShown)});
     if (table.empty())
         std::fprintf(stderr,
@@ -55,10 +55,10 @@ void list_kept(const Globals& globals, const KeptOptions& options) {
 }
 
 std::vector<std::string> own_kept_ids(Visit& visit, const KeptOptions& options) {
-    const Json self = visit.ask("key")["node"];
+    const std::string self = visit.ask("key")["node"];
     std::vector<std::string> ids;
-    for (const Json& kept : kept_of(visit, options))
-        if (kept["publisher"] == self) ids.push_back(kept["id"].get<std::string>());
+    for (const api::KeptMessage& kept : kept_of(visit, options))
+        if (kept.publisher == self) ids.push_back(kept.id);
     if (ids.empty())
         throw Stop{kExitRefused, "no kept message of this host has the topic " +
                                      all_of(options.topics) + "; see `hearsay kept`"};

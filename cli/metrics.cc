@@ -12,8 +12,8 @@ namespace {
 std::string ask_for_metrics(const Globals& globals) {
     Visit visit(globals);
     return visit.use([](Client& client) {
-        const std::string status = client.request(R"({"op":"status"})");
-        return platform::metrics_text(status, client.request(R"({"op":"links"})"));
+        const auto status = ask_for<api::Status>(client);
+        return platform::metrics_text(status, ask_for<api::Links>(client));
     });
 }
 

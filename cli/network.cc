@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "api/rules.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
@@ -110,9 +111,8 @@ void invite(Visit& visit, const NetworkOptions& options) {
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
 bool is_let_in_by_hand(Visit& visit) {
     try {
-        const Json rules = visit.ask("network.rules");
-        return rules["closed"].get<bool>() &&
-               (rules["invitations"].empty() || !rules["is_keeper"].get<bool>());
+        const auto rules = visit.ask<api::Rules>();
+        return rules.is_closed && (rules.invitations.empty() || !rules.keeper.is_here);
     } catch (const Stop&) {
         return false;  // a daemon of the first release knows no keeper
     }
@@ -136,11 +136,11 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     visit.ask("network.trust");
     const Json network = visit.ask("network.show")["network"];
-    const Json rules = network.is_null() ? Json::object() : visit.ask("network.rules");
-    const Json keeper = rules.value("keeper", Json());
-    const bool is_keeper = rules.value("is_keeper", false);
+    const api::Keeper keeper = network.is_null() ? api::Keeper{} : visit.ask<api::Rules>().keeper;
     if (options.is_json)
-        return print_json({{"network", network}, {"keeper", keeper}, {"is_keeper", is_keeper}});
+        return print_json({{"network", network},
+                           {"keeper", keeper.key ? Json(*keeper.key) : Json()},
+                           {"is_keeper", keeper.is_here}});
     if (network.is_null()) {
         std::puts(
             "This host is in no network. The next one is trusted if root joins or creates it.");
@@ -149,8 +149,8 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
     std::printf("Handlers, runs and files now trust the roles of the network \"%s\".\n",
                 printable(network["name"].get<std::string>()).c_str());
     std::printf("id      %s\nkeeper  %s%s\n", printable(network.value("id", "")).c_str(),
-                keeper.is_null() ? "none" : printable(keeper.get<std::string>()).c_str(),
-                is_keeper ? " (this host has its key)" : "");
+                printable(keeper.key.value_or("none")).c_str(),
+                keeper.is_here ? " (this host has its key)" : "");
 }
 
 // Until the goodbye is said: then the host can join another network.

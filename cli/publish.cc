@@ -11,6 +11,7 @@
 #include <sstream>
 #include <thread>
 
+#include "api/json/reader.h"
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/lines.h"
@@ -18,7 +19,6 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
-#include "client/json_scan.h"
 #include "client/requests.h"
 
 namespace hearsay::client {

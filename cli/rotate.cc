@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "api/rules.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/visit.h"
@@ -24,64 +25,66 @@ struct RotateOptions {
     bool is_json = false;
 };
 
-using HostClaim = bool (*)(const Json& host);
+using ListedHosts = std::vector<api::ListedHost>;
+using HostClaim = bool (*)(const api::ListedHost& host);
 
-// Empty from a released daemon.
-std::string secret_at(const Json& host) { return host.value("secret", ""); }
-bool may_lack_secret(const Json& host) {
-    return secret_at(host) == "no" || secret_at(host) == "unknown";
+bool may_lack_secret(const api::ListedHost& host) {
+    return host.secret == "no" || host.secret == "unknown";
 }
-bool lives_without_secret(const Json& host) {
-    return host["here"] == true && secret_at(host) == "no";
+bool lives_without_secret(const api::ListedHost& host) {
+    return host.is_online && host.secret == "no";
 }
-bool is_a_step_behind(const Json& host) { return host["here"] == true && secret_at(host) == "yes"; }
+bool is_a_step_behind(const api::ListedHost& host) {
+    return host.is_online && host.secret == "yes";
+}
 
 // Those that belong and are still so after that time; none as soon as there is none.
-Json hosts_that_stay(Visit& visit, HostClaim is_so, Milliseconds time) {
+ListedHosts hosts_that_stay(Visit& visit, HostClaim is_so, Milliseconds time) {
     const auto end = std::chrono::steady_clock::now() + time;
     while (true) {
-        Json hosts = Json::array();
-        for (const Json& host : visit.ask("network.rules").value("hosts", Json::array()))
-            if (host["standing"] == "in" && is_so(host)) hosts.push_back(host);
+        ListedHosts hosts = visit.ask<api::Rules>().hosts;
+        std::erase_if(hosts, [&](const api::ListedHost& host) {
+            return host.standing != api::Standing::in || !is_so(host);
+        });
         if (hosts.empty() || std::chrono::steady_clock::now() >= end) return hosts;
         std::this_thread::sleep_for(kRotatePause);
     }
 }
 
-std::string with_reasons(const Json& hosts) {
+std::string with_reasons(const ListedHosts& hosts) {
     std::string text;
-    for (const Json& host : hosts) {
-        const Json& name = host["name"] == "" ? host["short"] : host["name"];
-        text += (text.empty() ? "" : ", ") + printable(name.get<std::string>());
-        if (host["here"] == false)
+    for (const api::ListedHost& host : hosts) {
+        text +=
+            (text.empty() ? "" : ", ") + printable(host.name.empty() ? host.short_id : host.name);
+        if (!host.is_online)
             text += " (away)";
-        else if (secret_at(host) == "unknown")
+        else if (host.secret == "unknown")
             text += " (older hearsay)";
     }
     return text;
 }
 
-void print_rotated(Json reply, const Json& lacking, const RotateOptions& options,
+void print_rotated(Json reply, const ListedHosts& lacking, const RotateOptions& options,
                    const std::string& advice = "") {
-    reply["lacking"] = lacking;
+    reply["lacking"] = sources_of(lacking);
     if (!options.is_json)
         return print_secret("join token", reply["token"].get<std::string>(), advice);
     print_json(reply);
     advise(advice);
 }
 
-std::string cut_off_text(const Json& lacking) {
+std::string cut_off_text(const ListedHosts& lacking) {
     if (lacking.empty()) return "";
     return "Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
            ". There, with this token: " + config::hint::sudo() + "hearsay network join\n";
 }
 
-Json wait_for_everybody(Visit& visit, Milliseconds wait) {
+ListedHosts wait_for_everybody(Visit& visit, Milliseconds wait) {
     const auto began = std::chrono::steady_clock::now();
     hosts_that_stay(visit, lives_without_secret, kStepTime);
     const auto left =
         wait - std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now() - began);
-    Json lacking = hosts_that_stay(visit, may_lack_secret, {});
+    ListedHosts lacking = hosts_that_stay(visit, may_lack_secret, {});
     if (lacking.empty() || left <= Milliseconds{}) return lacking;
     std::fprintf(stderr, "Waiting for %s\n", with_reasons(lacking).c_str());
     return hosts_that_stay(visit, may_lack_secret, left);
@@ -91,7 +94,7 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
     const Milliseconds wait = duration_argument("--wait", options.wait);
     Visit visit(globals);
     visit.ask("network.secret", {{"step", "offer"}});
-    const Json lacking = wait_for_everybody(visit, wait);
+    const ListedHosts lacking = wait_for_everybody(visit, wait);
     if (!lacking.empty() && !options.is_forced) {
         print_rotated(visit.ask("network.token"), lacking, options);
         throw Stop{kExitRefused,
@@ -103,12 +106,12 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
                        "Then run this again. To go on without them, or with an older hearsay: " +
                        config::hint::sudo() + "hearsay network rotate --force"};
     }
-    Json behind;
+    ListedHosts behind;
     for (const char* const step : {"use", "retire"}) {
         visit.ask("network.secret", {{"step", step}});
         behind = hosts_that_stay(visit, is_a_step_behind, kStepTime);
     }
-    const Json cut_off = hosts_that_stay(visit, may_lack_secret, {});
+    const ListedHosts cut_off = hosts_that_stay(visit, may_lack_secret, {});
     std::string advice = "The secret is changed. This token replaces all before it.\n";
     if (!behind.empty())
         advice += "Still taking the old secret too: " + with_reasons(behind) + "\n";
@@ -116,13 +119,13 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
 }
 
 // Who may be cut off by `finish`; stops if a living host is known to be.
-Json look_before_finish(Visit& visit, const RotateOptions& options) {
+ListedHosts look_before_finish(Visit& visit, const RotateOptions& options) {
     const Json network = visit.ask("network.show").value("network", Json());
     // A daemon that tells no id knows no network.rules either.
-    if (!network.contains("id") || network["secrets"] == 1) return Json::array();
-    const Json living = options.is_forced
-                            ? Json::array()
-                            : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);
+    if (!network.contains("id") || network["secrets"] == 1) return ListedHosts();
+    const ListedHosts living = options.is_forced
+                                   ? ListedHosts()
+                                   : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);
     if (!living.empty())
         throw Stop{kExitRefused,
                    "nothing was changed, as this would cut off " + with_reasons(living) +
@@ -135,8 +138,8 @@ Json look_before_finish(Visit& visit, const RotateOptions& options) {
 
 void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
     Visit visit(globals);
-    const Json lacking =
-        options.step == "finish" ? look_before_finish(visit, options) : Json::array();
+    const ListedHosts lacking =
+        options.step == "finish" ? look_before_finish(visit, options) : ListedHosts();
     const Json reply = visit.ask("network.rotate", {{"step", options.step}});
     std::string next =
         "Only the secret of this token is left, the first one this host had: the new one if it was "

@@ -14,6 +14,7 @@
 #include "addons/duties/hold.h"
 #include "addons/duties/once.h"
 #include "addons/services/view/offers.h"
+#include "api/names.h"
 #include "base/installation.h"
 #include "config/text/timestamp.h"
 #include "os/process/program.h"
@@ -192,9 +193,9 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
 
 void add_services(CLI::App& app, Globals& globals) {
     add_listing(*app.add_subcommand("services", "List services and their health"), globals,
-                {services::kServiceKeys, services::services_json, services_text});
+                {api::kServiceKeys, services::services_json, services_text});
     add_listing(*app.add_subcommand("duties", "List duties: holders, standbys and last runs"),
-                globals, {duties::kDutyKeys, duties::duties_json, duties_text});
+                globals, {api::kDutyKeys, duties::duties_json, duties_text});
     CLI::App& once =
         *app.add_subcommand("once", "Of all hosts that call this now, one runs the command");
     add_duration(once, "--within", add_duty(once, globals, run_once).within,

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "addons/duties/duty.h"
+#include "api/json/reader.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/once_events.h"
 #include "cli/shared/arguments.h"
@@ -10,7 +11,6 @@
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
-#include "client/json_scan.h"
 #include "os/process/program.h"
 #include "platform/fields.h"
 #include "platform/missing.h"
@@ -67,7 +67,7 @@ void print_message(const hearsay_item& item, const SubscribeOptions& options,
     const std::string name =
         *item.label == '\0' ? std::string(item.publisher).substr(0, 16) : printable(item.label);
     // Before the payload, which could imitate it.
-    const char* const mark = platform::flag_at(item.line, "sealed") ? "(sealed) " : "";
+    const char* const mark = flag_at(item.line, "sealed") ? "(sealed) " : "";
     std::printf("%s %s%s %s %s%s\n", paint(Color::dim, clock_text(item.created)).c_str(), mark,
                 paint(Color::bold, name).c_str(),
                 paint(Color::green, printable(item.topic)).c_str(), printable(payload).c_str(),

@@ -6,6 +6,8 @@
 #include <map>
 #include <thread>
 
+#include "api/links.h"
+#include "api/status.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/refusals.h"
 #include "cli/shared/screen.h"
@@ -29,14 +31,14 @@ struct TopOptions {
 
 // Everything the view is made of, asked at one moment.
 struct Sample {
-    Json status;
-    Json links;
+    api::Status status;
+    std::vector<api::Link> links;
     Json topics;
     Clock::time_point at;
 };
 
 Sample take(Visit& visit) {
-    return {visit.ask("status"), visit.ask("links")["links"], visit.ask("topics")["topics"],
+    return {visit.ask<api::Status>(), visit.ask<api::Links>().links, visit.ask("topics")["topics"],
             Clock::now()};
 }
 
@@ -46,36 +48,33 @@ class Rates {
 public:
     Rates(const Sample& before, const Sample& now)
         : seconds_(std::max(std::chrono::duration<double>(now.at - before.at).count(), 1e-3)) {
-        for (const Json& link : before.links) links_[link["id"].get<std::string>()] = link;
+        for (const api::Link& link : before.links) links_[link.id] = link;
         for (const Json& topic : before.topics) topics_[topic["topic"].get<std::string>()] = topic;
-        counters_ = before.status["counters"];
+        counters_ = before.status.counters;
     }
-    double of_link(const Json& link, const char* key) const {
-        return rate(before_of(links_, link["id"].get<std::string>(), key), link[key]);
+    double of_link(const api::Link& link, std::uint64_t api::Link::*figure) const {
+        const auto before = links_.find(link.id);
+        return rate(before == links_.end() ? 0 : before->second.*figure, link.*figure);
     }
     double of_topic(const Json& topic, const char* key) const {
-        return rate(before_of(topics_, topic["topic"].get<std::string>(), key), topic[key]);
+        const auto before = topics_.find(topic["topic"].get<std::string>());
+        return rate(before == topics_.end() ? 0 : before->second[key].get<std::uint64_t>(),
+                    topic[key]);
     }
-    double of_counter(const std::string& name, const Json& now) const {
-        return rate(counters_.value(name, 0.0), now);
+    double of_counter(const std::string& name, std::uint64_t now) const {
+        return rate(api::count_of(counters_, name), now);
     }
     double seconds() const { return seconds_; }
 
 private:
-    static double before_of(const std::map<std::string, Json>& entries, const std::string& id,
-                            const char* key) {
-        const auto found = entries.find(id);
-        return found == entries.end() ? 0 : found->second[key].get<double>();
-    }
-    double rate(double before, const Json& value) const {
-        const double now = value.get<double>();
-        return (before > now ? now : now - before) / seconds_;
+    double rate(std::uint64_t before, std::uint64_t now) const {
+        return static_cast<double>(before > now ? now : now - before) / seconds_;
     }
 
     double seconds_;
-    std::map<std::string, Json> links_;
+    std::map<std::string, api::Link> links_;
     std::map<std::string, Json> topics_;
-    Json counters_;
+    api::Entries<std::uint64_t> counters_;
 };
 
 // Sorted by rate, the busiest first.
@@ -97,17 +96,15 @@ std::string per_second(double rate) { return count_text(rate) + "/s"; }
 std::string bytes_per_second(double rate) { return bytes_text(rate) + "/s"; }
 
 std::string head_text(const Sample& now, const Rates& rates, const Painter& paint) {
-    const Json& counters = now.status["counters"];
-    const auto rate = [&](const char* name) { return rates.of_counter(name, counters[name]); };
-    const Json& self = now.status["self"];
-    const Json& network = now.status["network"];
-    return paint(Color::bold, printable(self["name"].get<std::string>())) + ", " +
-           (network.is_null() ? "no network"
-                              : "network " + printable(network["name"].get<std::string>())) +
-           ", " + std::to_string(now.status["members"]["alive"].get<int>()) + " alive, " +
+    const auto rate = [&](const char* name) {
+        return rates.of_counter(name, api::count_of(now.status.counters, name));
+    };
+    const std::optional<api::Network>& network = now.status.network;
+    return paint(Color::bold, printable(now.status.daemon.name)) + ", " +
+           (network ? "network " + printable(network->name) : "no network") + ", " +
+           std::to_string(now.status.members.alive) + " alive, " +
            std::to_string(now.links.size()) + (now.links.size() == 1 ? " link\n" : " links\n") +
-           "in  " +
-           per_second(rate("datagrams_received")) + " datagrams, " +
+           "in  " + per_second(rate("datagrams_received")) + " datagrams, " +
            bytes_per_second(rate("bytes_received")) + "   out  " +
            per_second(rate("datagrams_sent")) + " datagrams, " +
            bytes_per_second(rate("bytes_sent")) + "   messages  " +
@@ -138,14 +135,15 @@ std::string links_text(const Sample& now, const Rates& rates, const Painter& pai
     Table table({"LINK", "IN", "OUT", "PACKETS IN", "PACKETS OUT", "LOST", "QUEUED", "RTT"});
     for (std::size_t column = 1; column <= 7; ++column) table.right_align(column);
     std::vector<Row> rows;
-    for (const Json& link : now.links) {
-        const auto rate = [&](const char* key) { return rates.of_link(link, key); };
-        rows.push_back(
-            {rate("bytes_received") + rate("bytes_sent"),
-             {label_of(link), bytes_per_second(rate("bytes_received")),
-              bytes_per_second(rate("bytes_sent")), per_second(rate("packets_received")),
-              per_second(rate("packets_sent")), per_second(rate("packets_lost")),
-              count_text(link["chunks_queued"].get<double>()), optional_rtt(link["rtt"])}});
+    for (const api::Link& link : now.links) {
+        const auto rate = [&](auto figure) { return rates.of_link(link, figure); };
+        rows.push_back({rate(&api::Link::bytes_received) + rate(&api::Link::bytes_sent),
+                        {label_of(link), bytes_per_second(rate(&api::Link::bytes_received)),
+                         bytes_per_second(rate(&api::Link::bytes_sent)),
+                         per_second(rate(&api::Link::packets_received)),
+                         per_second(rate(&api::Link::packets_sent)),
+                         per_second(rate(&api::Link::packets_lost)), total_text(link.chunks_queued),
+                         optional_rtt(link.rtt)}});
     }
     if (rows.empty()) return "\nNo links.\n";
     add_rows(table, std::move(rows), most);
@@ -158,11 +156,10 @@ std::string refusals_text(const Sample& now, const Rates& rates, const Painter& 
     table.right_align(0);
     table.right_align(1);
     std::vector<Row> rows;
-    for (const auto& [name, count] : now.status["counters"].items()) {
-        if (!is_refusal(name) || count.get<double>() == 0) continue;
+    for (const auto& [name, count] : now.status.counters) {
+        if (!is_refusal(name) || count == 0) continue;
         const double rate = rates.of_counter(name, count);
-        rows.push_back(
-            {rate, {per_second(rate), count_text(count.get<double>()), refusal_words(name)}});
+        rows.push_back({rate, {per_second(rate), total_text(count), refusal_words(name)}});
     }
     if (rows.empty()) return "\nNothing was refused.\n";
     add_rows(table, std::move(rows), most);
@@ -176,16 +173,18 @@ Json rates_json(const Sample& now, const Rates& rates) {
                           {"messages", rates.of_topic(topic, "messages")},
                           {"bytes", rates.of_topic(topic, "bytes")}});
     Json links = Json::array();
-    for (const Json& link : now.links) {
-        Json entry{{"id", link["id"]}, {"label", label_of(link)}, {"rtt", link["rtt"]}};
-        for (const char* const key :
-             {"bytes_received", "bytes_sent", "packets_received", "packets_sent", "packets_lost"})
-            entry[key] = rates.of_link(link, key);
-        links.push_back(std::move(entry));
-    }
+    for (const api::Link& link : now.links)
+        links.push_back({{"id", link.id},
+                         {"label", label_of(link)},
+                         {"rtt", seconds_json(link.rtt)},
+                         {"bytes_received", rates.of_link(link, &api::Link::bytes_received)},
+                         {"bytes_sent", rates.of_link(link, &api::Link::bytes_sent)},
+                         {"packets_received", rates.of_link(link, &api::Link::packets_received)},
+                         {"packets_sent", rates.of_link(link, &api::Link::packets_sent)},
+                         {"packets_lost", rates.of_link(link, &api::Link::packets_lost)}});
     Json counters = Json::object();
     Json refused = Json::object();
-    for (const auto& [name, count] : now.status["counters"].items())
+    for (const auto& [name, count] : now.status.counters)
         (is_refusal(name) ? refused : counters)[name] = rates.of_counter(name, count);
     return {{"schema", 1},    {"over", rates.seconds()}, {"topics", topics},
             {"links", links}, {"refused", refused},      {"counters", counters}};

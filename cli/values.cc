@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <map>
 
+#include "api/values.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/while_running.h"
 #include "cli/shared/arguments.h"
@@ -62,45 +63,46 @@ void set(const Globals& globals, const SetOptions& options) {
 // "2026-03-01 12:00:05" of this host's time zone.
 std::string date_text(const std::string& time) { return clock_text(time, "%F %T"); }
 
-std::string text_in(const Json& object, const char* key) {
-    const auto found = object.find(key);
-    return found == object.end() || !found->is_string() ? "" : found->get<std::string>();
-}
-
 // Only the newest of each key: who wants one value wants that.
-void print_raw(const Json& values) {
+void print_raw(const std::vector<api::Value>& values) {
     std::string last;
-    for (const Json& value : values) {
-        const std::string key = text_in(value, "key");
-        if (std::exchange(last, key) != key) std::printf("%s\n", text_in(value, "value").c_str());
-    }
+    for (const api::Value& value : values)
+        if (std::exchange(last, value.key) != value.key)
+            std::printf("%s\n", value.text.value_or("").c_str());
 }
 
-void print_values(const Json& values, const Globals& globals, const GetOptions& options) {
+// As the daemon has sent it, unless this command has found that it is unset.
+void print_value_json(const api::Value& value) {
+    Json line = Json::parse(value.json);
+    line.erase("event");
+    if (!value.text) line["value"] = nullptr;
+    print_json_line(with_schema(line));
+}
+
+void print_values(const std::vector<api::Value>& values, const Globals& globals,
+                  const GetOptions& options) {
     if (options.is_raw) return print_raw(values);
     Table table({"HOST", "KEY", "VALUE", "SINCE"});
-    for (const Json& value : values) {
+    for (const api::Value& value : values) {
         if (options.is_json)
-            print_json_line(with_schema(value));
+            print_value_json(value);
         else
-            table.row({label_of(value), printable(text_in(value, "key")),
-                       printable(text_in(value, "value")), date_text(text_in(value, "since"))});
+            table.row({label_of(value), printable(value.key), printable(value.text.value_or("")),
+                       date_text(value.since)});
     }
     if (!table.empty()) std::fputs(table.text(globals.paint).c_str(), stdout);
 }
 
-void print_change(Json change, const Globals& globals, const GetOptions& options) {
-    change.erase("event");
-    if (options.is_json) return print_json_line(with_schema(change));
-    const bool is_gone = change["value"].is_null();
-    const std::string value = text_in(change, "value");
+void print_change(const api::Value& change, const Globals& globals, const GetOptions& options) {
+    if (options.is_json) return print_value_json(change);
     if (options.is_raw) {
-        if (!is_gone) std::printf("%s\n", value.c_str());
+        if (change.text) std::printf("%s\n", change.text->c_str());
         return;
     }
+    const std::string value =
+        change.text ? printable(*change.text) : globals.paint(Color::dim, "(unset)");
     std::printf("%s %s %s\n", globals.paint(Color::bold, label_of(change)).c_str(),
-                globals.paint(Color::green, printable(text_in(change, "key"))).c_str(),
-                is_gone ? globals.paint(Color::dim, "(unset)").c_str() : printable(value).c_str());
+                globals.paint(Color::green, printable(change.key)).c_str(), value.c_str());
 }
 
 // What a watch has shown, so that after a restart of the daemon, which tells all anew, it shows
@@ -112,14 +114,14 @@ public:
     static constexpr auto kSettle = std::chrono::seconds(5);
 
     // Whether it is to be shown.
-    bool note(const Json& change) {
-        const std::pair place(text_in(change, "key"), text_in(change, "host"));
+    bool note(const api::Value& change) {
+        const std::pair place(change.key, change.host);
         const auto before = doubted_.extract(place);
-        if (change["value"].is_null())
+        if (!change.text)
             shown_.erase(place);
         else
             shown_[place] = change;
-        return !before || before.mapped()["value"] != change["value"];
+        return !before || before.mapped().text != change.text;
     }
 
     void note_restart() {
@@ -132,16 +134,16 @@ public:
     }
 
     // As the changes that unset them.
-    std::vector<Json> take_gone() {
-        std::vector<Json> gone;
+    std::vector<api::Value> take_gone() {
+        std::vector<api::Value> gone;
         if (Clock::now() < settled_at_) return gone;
         for (const auto& [place, value] : std::exchange(doubted_, {}))
-            gone.emplace_back(value)["value"] = nullptr;
+            gone.emplace_back(value).text.reset();
         return gone;
     }
 
 private:
-    using ByKeyAndHost = std::map<std::pair<std::string, std::string>, Json>;
+    using ByKeyAndHost = std::map<std::pair<std::string, std::string>, api::Value>;
 
     ByKeyAndHost shown_;
     ByKeyAndHost doubted_;  // shown before the restart, and not told since
@@ -160,14 +162,14 @@ void watch(const Globals& globals, const GetOptions& options,
             auto ready = client.next(0);
             if (ready) return ready;
             if (client.fd() < 0) shown.note_restart();
-            for (const Json& gone : shown.take_gone()) print_change(gone, globals, options);
+            for (const api::Value& gone : shown.take_gone()) print_change(gone, globals, options);
             std::fflush(stdout);
             wait_for_daemon(client, wait_ms(shown.deadline()));
             return client.next(0);
         });
         if (item && item->kind == HEARSAY_GAP) shown.note_restart();
         if (item && item->kind == HEARSAY_VALUE) {
-            const Json change = Json::parse(item->line, nullptr, false);
+            const auto change = api::read_leniently<api::Value>(item->line);
             if (shown.note(change)) print_change(change, globals, options);
         }
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
@@ -180,15 +182,14 @@ void get(const Globals& globals, const GetOptions& options) {
     const bool is_all = keys.empty();
     if (is_all) keys.emplace_back("*");
     if (options.is_watch) watch(globals, options, keys);
-    const Json reply = Visit(globals).ask("get", {{"keys", keys}});
-    if (reply.value("clock_skewed", false))
+    const auto reply = Visit(globals).ask<api::Values>({{"keys", keys}});
+    if (reply.is_clock_skewed)
         std::fputs(
             "hearsay: values may be missing: this host's clock is too far from its neighbours'; "
             "see `hearsay status`\n",
             stderr);
-    const Json& values = reply.at("values");
-    print_values(values, globals, options);
-    if (!values.empty()) return;
+    print_values(reply.values, globals, options);
+    if (!reply.values.empty()) return;
     if (is_all) std::fputs("No host has set a value; `hearsay set KEY VALUE` does.\n", stderr);
     if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};
 }

@@ -1,33 +1,29 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
-#include <thread>
 
+#include "api/status.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/reconnect.h"
 
 namespace hearsay::client {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-using namespace std::chrono_literals;
-
-constexpr auto kRetryPause = 200ms;
 
 struct WaitOptions {
     int members = 0;
     std::string timeout = "30s";
 };
 
-int alive_in(const Json& status) { return status["members"]["alive"].get<int>(); }
-
 // Looks again at every event, and now and then in case one was missed.
 void wait_in(const Globals& globals, int members, Clock::time_point end, int& seen) {
     Visit visit(globals);
     visit.use([](Client& client) { client.events(); });
     while (true) {
-        seen = alive_in(visit.ask("status"));
+        seen = static_cast<int>(visit.ask<api::Status>().members.alive);
         if (seen >= members || Clock::now() >= end) return;
         const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());
         visit.use([&](Client& client) {
@@ -42,17 +38,17 @@ void wait(const Globals& globals, const WaitOptions& options) {
     const auto end = Clock::now() + duration_argument("--timeout", options.timeout);
     int seen = 0;
     std::optional<Stop> problem;
-    do {
-        problem.reset();
+    const auto attempt = [&] {
         try {
             wait_in(globals, options.members, end, seen);
-            if (seen >= options.members) return;
+            problem.reset();
         } catch (const Stop& stop) {
             if (stop.exit_code != kExitNotRunning) throw;
             problem = stop;
-            std::this_thread::sleep_for(kRetryPause);
         }
-    } while (Clock::now() < end);
+        return !problem;
+    };
+    if (Reconnect().run(attempt, end) && seen >= options.members) return;
     if (problem) throw Stop(*problem);
     throw Stop{kExitRefused, "only " + std::to_string(seen) + " of " +
                                  std::to_string(options.members) + " members are alive after " +

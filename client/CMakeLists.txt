@@ -7,7 +7,7 @@ add_library(hearsay::hearsay ALIAS hearsay_shared)
 hearsay_unite(hearsay_shared)
 set_target_properties(hearsay_shared PROPERTIES OUTPUT_NAME hearsay SOVERSION 0 EXPORT_NAME hearsay
   VERSION "0.${PROJECT_VERSION}" LINK_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
-target_link_libraries(hearsay_shared PRIVATE hearsay_base)
+target_link_libraries(hearsay_shared PRIVATE hearsay_api)
 target_link_options(hearsay_shared PRIVATE
   "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
 if(NOT HEARSAY_SANITIZE)  # clang leaves the runtime to the program
@@ -33,4 +33,4 @@ endif()
 
 # The same for what is in this tree; everything that talks to the daemon uses it.
 add_library(hearsay_client STATIC $<TARGET_OBJECTS:hearsay_shared>)
-target_link_libraries(hearsay_client PUBLIC hearsay_base hearsay_config)
+target_link_libraries(hearsay_client PUBLIC hearsay_api hearsay_config)

@@ -2,20 +2,28 @@
 #include <algorithm>
 #include <cstring>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
+#include "api/kept.h"
+#include "api/values.h"
 #include "base/utf8.h"
 #include "client/call.h"
-#include "client/json_scan.h"
+#include "client/replies.h"
 #include "client/requests.h"
 
+namespace api = hearsay::api;
+using hearsay::append_json_string;
 using hearsay::is_utf8;
-using hearsay::client::append_json_text;
+using hearsay::json_member;
+using hearsay::json_number;
+using hearsay::json_text;
+using hearsay::JsonWriter;
 using hearsay::client::copy_id;
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
-using hearsay::client::json_member;
-using hearsay::client::json_number;
-using hearsay::client::json_text;
 using hearsay::client::list_member;
+using hearsay::client::operation_member;
+using hearsay::client::read_reply;
 using hearsay::client::refuse_topic;
 using hearsay::client::seconds_text;
 using hearsay::client::Secrecy;
@@ -39,7 +47,7 @@ bool are_texts(const char* const* texts, std::size_t count) {
 
 std::string text_member(const char* name, const char* text) {
     std::string member = std::string(",\"") + name + "\":";
-    append_json_text(member, text);
+    append_json_string(member, text);
     return member;
 }
 
@@ -102,7 +110,7 @@ hearsay_code put_question(hearsay_client* handle, const char* const* to, std::si
 
 std::string labels_in(std::string_view reply, const char* member) {
     std::string text;
-    hearsay::client::ListScanner labels(json_member(reply, member));
+    hearsay::ListScanner labels(json_member(reply, member));
     for (std::string_view label; labels.next(label);)
         text += (text.empty() ? "" : ", ") + json_text(label).value_or("");
     return text;
@@ -169,9 +177,15 @@ hearsay_code hearsay_kept(hearsay_client* handle, const char* const* topics, std
         if (!are_texts(topics, count) || list == nullptr)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "topics of UTF-8 and a place for the list are needed");
-        const hearsay_code code =
-            handle->ask_newer(R"("op":"kept",)" + list_member("topics", topics, count));
-        handle->value = code == HEARSAY_OK ? json_member(handle->reply, "kept") : "[]";
+        const hearsay_code code = handle->ask_newer(operation_member<api::Kept>() + "," +
+                                                    list_member("topics", topics, count));
+        handle->value.clear();
+        JsonWriter json(handle->value);
+        json.begin_array();
+        if (code == HEARSAY_OK)
+            for (const api::KeptMessage& kept : read_reply<api::Kept>(handle->reply).messages)
+                json.raw(kept.json);
+        json.end_array();
         *list = handle->value.c_str();
         return code;
     });
@@ -256,11 +270,11 @@ hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** v
             return handle->fail(HEARSAY_BAD_ARGUMENT, "a key and a place for its value are needed");
         *value = nullptr;
         const hearsay_code code =
-            handle->ask_newer(R"("op":"get",)" + list_member("keys", &key, 1));
-        hearsay::client::ListScanner values(json_member(handle->reply, "values"));
-        std::string_view newest;
-        if (code != HEARSAY_OK || !values.next(newest)) return code;
-        handle->value = json_text(json_member(newest, "value")).value_or("");
+            handle->ask_newer(operation_member<api::Values>() + "," + list_member("keys", &key, 1));
+        if (code != HEARSAY_OK) return code;
+        const auto reply = read_reply<api::Values>(handle->reply);
+        if (reply.values.empty()) return code;
+        handle->value = reply.values.front().text.value_or("");
         *value = handle->value.c_str();
         return code;
     });
@@ -270,8 +284,8 @@ hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, std:
     return guarded(handle, [&] {
         if (count == 0 || !are_texts(keys, count))
             return handle->fail(HEARSAY_BAD_ARGUMENT, "keys are needed");
-        const std::string request =
-            R"("op":"get","watch":true,)" + list_member("keys", keys, count);
+        const std::string request = operation_member<api::Values>() + R"(,"watch":true,)" +
+                                    list_member("keys", keys, count);
         const hearsay_code code = handle->ask_newer(request);
         if (code != HEARSAY_OK) return code;
         handle->listening.repeat("watch", request);

@@ -6,6 +6,7 @@
 
 #include "client/fork_count.h"
 #include "client/handle.h"
+#include "client/hearsay.hpp"
 
 // What every function of hearsay.h begins with.
 namespace hearsay::client {
@@ -35,7 +36,7 @@ private:
     bool is_alone_;
 };
 
-// Only memory can run out.
+// No exception reaches the caller.
 template <typename Work>
 hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
     if (handle == nullptr) return HEARSAY_BAD_ARGUMENT;
@@ -43,6 +44,8 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
     if (!call.is_alone()) return HEARSAY_BAD_ARGUMENT;
     try {
         return work();
+    } catch (const Error& error) {  // of a reply that cannot be read
+        return handle->fail(error.code(), error.what());
     } catch (const std::length_error&) {  // a size that no memory has, such as (size_t)-1
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a size is too large");
     } catch (const std::bad_alloc&) {

@@ -14,8 +14,8 @@
 #include <thread>
 #include <utility>
 
+#include "api/json/reader.h"
 #include "client/fork_count.h"
-#include "client/json_scan.h"
 
 namespace hearsay::client {
 namespace {

@@ -7,8 +7,9 @@
 #include <random>
 #include <utility>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "base/utf8.h"
-#include "client/json_scan.h"
 #include "client/requests.h"
 
 namespace hearsay::client {
@@ -102,7 +103,7 @@ bool add_follow_options(const hearsay_follow_options& options, std::string& requ
     if (is_named && (std::strlen(options.name) > kNameSizeMax || !is_utf8(options.name)))
         return false;
     request += R"(,"name":)";
-    append_json_text(request, is_named ? options.name : own_name().c_str());
+    append_json_string(request, is_named ? options.name : own_name().c_str());
     // Always there: a daemon that knows no readers with names refuses this key, and not the name.
     request += R"(,"keep":)" + std::to_string(is_named ? kKeepNamed : kKeepOwn);
     const hearsay_subscribe_options others{nullptr, options.since_ms, options.ordered};

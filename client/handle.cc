@@ -1,20 +1,19 @@
 #include "client/handle.h"
 
-#include <poll.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "client/json_scan.h"
+#include "api/json/reader.h"
+#include "api/values.h"
 #include "client/requests.h"
 
+using hearsay::json_member;
+using hearsay::json_number;
+using hearsay::json_text;
 using hearsay::client::Deadline;
 using hearsay::client::deadline_in;
 using hearsay::client::Failure;
 using hearsay::client::Frame;
-using hearsay::client::json_member;
-using hearsay::client::json_number;
-using hearsay::client::json_text;
 using hearsay::client::Patience;
 
 namespace {
@@ -24,24 +23,12 @@ constexpr std::size_t kFinishedToldAtOnce = 256;
 
 using Clock = std::chrono::steady_clock;
 
-// Between two looks whether the daemon is back.
-constexpr auto kPause = std::chrono::milliseconds(100);
 // Events and changes of values are not kept for who was away.
 constexpr auto kMissedEvents = R"({"event":"gap","reason":"restarted","messages":0})";
 
 // A daemon that starts lets its group in a moment after it has made the socket.
 bool is_away(hearsay_code code) {
     return code == HEARSAY_NOT_RUNNING || code == HEARSAY_NO_PERMISSION || code == HEARSAY_CLOSED;
-}
-
-// Milliseconds until the next look whether the daemon is back; 0: there is no time left.
-int pause_before(const Deadline& deadline) {
-    auto left = kPause;
-    if (deadline) {
-        const auto rest = std::chrono::ceil<std::chrono::milliseconds>(*deadline - Clock::now());
-        left = std::clamp(rest, left.zero(), left);
-    }
-    return static_cast<int>(left.count());
 }
 
 bool is_publishing(std::string_view members) {
@@ -55,7 +42,7 @@ std::string last_id_in(std::string_view line) {
     const std::string_view event = json_member(line, "event");
     std::string_view entry = event == "\"message\"" ? line : std::string_view();
     if (event == "\"messages\"") {
-        hearsay::client::ListScanner list(json_member(line, "messages"));
+        hearsay::ListScanner list(json_member(line, "messages"));
         while (list.next(entry)) continue;
     }
     std::string id = json_text(json_member(entry, "id")).value_or("");
@@ -155,7 +142,7 @@ void hearsay_client::note_warnings(std::string_view answer) {
     if (answer.find(R"("warnings")") == std::string_view::npos) return;
     const std::string_view list = json_member(answer, "warnings");
     if (!list.empty()) warnings = list;
-    hearsay::client::ListScanner texts(list);
+    hearsay::ListScanner texts(list);
     for (std::string_view text; on_warning != nullptr && texts.next(text);)
         on_warning(json_text(text).value_or(""));
 }
@@ -263,7 +250,7 @@ hearsay_code hearsay_client::next_of_frame(Frame&& frame) {
         batch_index = entry_index = 0;
         run_left = 0;
         batch_entries.clear();
-        hearsay::client::ListScanner list(json_member(batch.line, "messages"));
+        hearsay::ListScanner list(json_member(batch.line, "messages"));
         for (std::string_view entry; list.next(entry);) batch_entries.push_back(entry);
         if (next_of_batch()) return HEARSAY_OK;
     } else if (json_member(frame.line, "event").empty()) {
@@ -366,23 +353,25 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
     if (!connection.is_ours()) listening.let_go_of_values();
     lose_questions();
     Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
-    while (true) {
-        // So it does when all are taken: that is no reason to ask without a pause.
-        if (!reconnects || Clock::now() - opened_at >= kPause) {
-            opened_at = Clock::now();
-            failure = connection.open(path, deadline);
-            if (failure.code == HEARSAY_OK) failure = listen_again(deadline);
-        }
-        if (failure.code == HEARSAY_OK || !reconnects || !is_away(failure.code)) return failure;
-        const int pause_ms = pause_before(deadline);
-        if (pause_ms == 0) return failure;
+    const auto attempt = [&] {
+        opened_at = Clock::now();
+        failure = connection.open(path, deadline);
+        if (failure.code == HEARSAY_OK) failure = listen_again(deadline);
+        return !is_away(failure.code);
+    };
+    const auto pause = [&](int ms) {
         short ready = 0;
-        if (!can_be_interrupted) {
-            poll(nullptr, 0, pause_ms);
-        } else if (interrupt.poll(-1, 0, pause_ms, &ready) != 0 && interrupt.is_over()) {
-            return {HEARSAY_TIMEOUT, "the wait was interrupted"};
-        }
-    }
+        if (interrupt.poll(-1, 0, ms, &ready) == 0 || !interrupt.is_over()) return true;
+        failure = {HEARSAY_TIMEOUT, "the wait was interrupted"};
+        return false;
+    };
+    if (!reconnects)
+        attempt();
+    else if (can_be_interrupted)
+        reconnect.run(attempt, deadline, pause);
+    else
+        reconnect.run(attempt, deadline);
+    return failure;
 }
 
 // Does not wait for the answers: note_answer() sees them.
@@ -422,9 +411,8 @@ void hearsay_client::lose_questions() {
 
 // The answer to hearsay_watch(), as the events that tell changes.
 void hearsay_client::keep_values(std::string_view answer) {
-    hearsay::client::ListScanner values(json_member(answer, "values"));
-    for (std::string_view one; values.next(one);)
-        keep(Frame{R"({"event":"value",)" + std::string(one.substr(1)), {}});
+    for (const auto& one : hearsay::api::read_leniently<hearsay::api::Values>(answer).values)
+        keep(Frame{R"({"event":"value",)" + one.json.substr(1), {}});
 }
 
 Failure hearsay_client::take_in() {

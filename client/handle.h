@@ -14,6 +14,7 @@
 #include "client/interrupt.h"
 #include "client/listening.h"
 #include "client/patience.h"
+#include "client/reconnect.h"
 
 namespace hearsay::client {
 
@@ -64,6 +65,7 @@ struct hearsay_client {
 
     hearsay::client::Connection connection;
     hearsay::client::Interrupt interrupt;
+    hearsay::client::Reconnect reconnect;
     hearsay::client::Listening listening;
     hearsay::client::Following following;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection

@@ -6,21 +6,21 @@
 #include <cstring>
 #include <new>
 
+#include "api/json/reader.h"
 #include "base/installation.h"
 #include "base/utf8.h"
 #include "client/call.h"
 #include "client/following.h"
-#include "client/json_scan.h"
 #include "client/requests.h"
 #include "config/version.h"
 
+using hearsay::json_member;
+using hearsay::json_number;
+using hearsay::json_text;
 using hearsay::client::Call;
 using hearsay::client::copy_id;
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
-using hearsay::client::json_member;
-using hearsay::client::json_number;
-using hearsay::client::json_text;
 using hearsay::client::publish_request;
 using hearsay::client::refuse_topic;
 using hearsay::client::topics_request;

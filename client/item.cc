@@ -1,8 +1,8 @@
 #include <charconv>
 #include <utility>
 
+#include "api/json/reader.h"
 #include "client/handle.h"
-#include "client/json_scan.h"
 
 namespace hearsay::client {
 namespace {

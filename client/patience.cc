@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "client/json_scan.h"
+#include "api/status.h"
+#include "client/replies.h"
 
 namespace hearsay::client {
 
@@ -15,15 +16,13 @@ void Patience::probe() {
     Connection second;
     Frame status;
     if (second.open(path_, deadline_).code != HEARSAY_OK ||
-        second.write("{\"op\":\"status\"}\n", deadline_).code != HEARSAY_OK ||
+        second.write("{" + operation_member<api::Status>() + "}\n", deadline_).code != HEARSAY_OK ||
         second.read(status, deadline_).code != HEARSAY_OK)
         return;
-    const std::string_view waiting = json_member(status.line, "waiting");
-    if (!json_text(json_member(waiting, "for")) &&
-        !json_member(waiting, "topics").starts_with("[{"))
-        return;
+    const auto waiting = api::read_leniently<api::Status>(status.line).waiting;
+    if (!waiting || (!waiting->reason && waiting->topics.empty())) return;
     deadline_ = deadline_in(timeout_ms_);
-    if (on_held_) on_held_(json_text(json_member(waiting, "slowed")).value_or(""));
+    if (on_held_) on_held_(waiting->slowed);
 }
 
 }  // namespace hearsay::client

@@ -4,8 +4,9 @@
 #include <cstring>
 #include <vector>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "base/utf8.h"
-#include "client/json_scan.h"
 
 namespace hearsay::client {
 
@@ -20,7 +21,7 @@ std::string publish_request(const char* topic, const hearsay_publish_options* op
                             Secrecy secrecy) {
     std::string request = secrecy == Secrecy::sealed ? R"("op":"publish.sealed","topic":)"
                                                      : R"("op":"publish","topic":)";
-    append_json_text(request, topic);
+    append_json_string(request, topic);
     if (options != nullptr && options->lifetime_ms > 0)
         request += R"(,"lifetime":)" + seconds_text(options->lifetime_ms);
     if (options != nullptr && options->no_wait != 0) request += R"(,"wait":false)";
@@ -35,7 +36,7 @@ std::string list_member(const char* name, const char* const* texts, std::size_t 
     std::string member = std::string("\"") + name + R"(":[)";
     for (std::size_t i = 0; i < count; ++i) {
         if (i > 0) member += ',';
-        append_json_text(member, texts[i]);
+        append_json_string(member, texts[i]);
     }
     return member + "]";
 }
@@ -67,7 +68,7 @@ std::optional<std::string> selection_members(const char* const* words, std::size
 
 std::string confirm_request(const std::string& message_id, bool is_alone) {
     std::string request = R"("op":"confirm","message":)";
-    append_json_text(request, message_id);
+    append_json_string(request, message_id);
     return is_alone ? request + R"(,"alone":true)" : request;
 }
 
@@ -77,7 +78,7 @@ bool add_subscribe_options(const hearsay_subscribe_options& options, std::string
             !is_utf8(options.since_id))
             return false;
         request += R"(,"since":)";
-        append_json_text(request, options.since_id);
+        append_json_string(request, options.since_id);
     } else if (options.since_ms > 0) {
         request += R"(,"since":)" + seconds_text(options.since_ms);
     }

@@ -2,9 +2,10 @@
 #include <algorithm>
 #include <cstring>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "client/call.h"
 #include "client/run/course.h"
-#include "client/run/json.h"
 
 namespace hearsay::client {
 namespace {
@@ -16,7 +17,7 @@ hearsay_code with_run(hearsay_client* handle, bool is_new, Work work) {
             return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_run() comes before");
         try {
             const hearsay_code code = work();
-            if (handle->run) handle->warnings = runs::json_list_of(handle->run->warnings());
+            if (handle->run) handle->warnings = json_list_of(handle->run->warnings());
             return code;
         } catch (const Error& error) {  // of the run's own connection
             handle->error_text = error.what();
@@ -60,7 +61,7 @@ hearsay_run_plan whole_plan(const hearsay_run_plan* given) {
 }
 
 RunOrder order_of(const hearsay_run_plan& given) {
-    RunOrder order{"start", "", (std::uint64_t{given.options.timeout_ms} + 999) / 1000};
+    RunOrder order{RunStep::start, "", (std::uint64_t{given.options.timeout_ms} + 999) / 1000};
     order.input = copy_of(given.input);
     order.script = copy_of(given.script);
     order.directory = given.directory == nullptr ? "" : given.directory;
@@ -71,7 +72,7 @@ RunOrder order_of(const hearsay_run_plan& given) {
             throw Error(HEARSAY_BAD_ARGUMENT, "a variable is written NAME=VALUE", "");
         order.environment[variable.substr(0, equals)] = variable.substr(equals + 1);
     }
-    if (order.needs_exec()) order.step = "exec";
+    if (order.needs_exec()) order.step = RunStep::exec;
     order.is_live = given.on_output != nullptr;
     order.reboots = given.wait_reboot != 0;
     return order;

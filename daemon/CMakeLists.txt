@@ -11,7 +11,7 @@ list(FILTER HOST_SOURCES EXCLUDE REGEX "/daemon/(gossip/.*|main|codec_check)\\.c
 add_library(hearsay_host STATIC ${HOST_SOURCES})
 hearsay_unite(hearsay_host)
 target_link_libraries(hearsay_host
-  PUBLIC hearsay_gossip hearsay_os
+  PUBLIC hearsay_api hearsay_gossip hearsay_os
   PRIVATE hearsay_commit PkgConfig::UV Threads::Threads nlohmann_json::nlohmann_json)
 
 add_executable(hearsayd main.cc)

@@ -1,7 +1,5 @@
 #include "platform/connection.h"
 
-#include <poll.h>
-
 #include "config/load.h"
 #include "config/text/hint.h"
 #include "os/service_log.h"
@@ -9,16 +7,23 @@
 
 namespace hearsay::platform {
 
-void wait_for_daemon(const std::function<void()>& attempt) {
-    for (std::string logged;; poll(nullptr, 0, kReconnectMs)) {
+void wait_for_daemon(const std::function<void()>& attempt, client::Reconnect& reconnect) {
+    std::string logged;
+    reconnect.run([&] {
         try {
             attempt();
-            if (!logged.empty()) os::log_info("hearsayd is there");
-            return;
+            return true;
         } catch (const client::Error& error) {
             os::log_new_warning(logged, std::string("waiting for hearsayd: ") + error.what());
+            return false;
         }
-    }
+    });
+    if (!logged.empty()) os::log_info("hearsayd is there");
+}
+
+void wait_for_daemon(const std::function<void()>& attempt) {
+    client::Reconnect reconnect;
+    wait_for_daemon(attempt, reconnect);
 }
 
 void pin_network(client::Client& client) try {
@@ -28,8 +33,8 @@ void pin_network(client::Client& client) try {
 }
 
 int bounded_wait(const client::Client& client, int wait_ms) {
-    const bool is_bounded = wait_ms >= 0 && wait_ms < kReconnectMs;
-    return client.fd() >= 0 || is_bounded ? wait_ms : kReconnectMs;
+    const bool is_bounded = wait_ms >= 0 && wait_ms < client::Reconnect::kPauseMs;
+    return client.fd() >= 0 || is_bounded ? wait_ms : client::Reconnect::kPauseMs;
 }
 
 config::Config config_in_force(client::Client& daemon) {

@@ -3,15 +3,15 @@
 #include <functional>
 
 #include "client/hearsay.hpp"
+#include "client/reconnect.h"
 #include "config/settings/config.h"
 
 // Reaching the daemon, which may not have started yet, or may be restarting.
 namespace hearsay::platform {
 
-inline constexpr int kReconnectMs = 200;
-
 // Repeats `attempt` for as long as it throws client::Error. Logs each new cause, and that the
-// daemon is back.
+// daemon is back. A caller that may lose the daemon again and again passes the same `reconnect`.
+void wait_for_daemon(const std::function<void()>& attempt, client::Reconnect& reconnect);
 void wait_for_daemon(const std::function<void()>& attempt);
 
 // For a service that grants rights, whenever it connects: binds its grants to the network and

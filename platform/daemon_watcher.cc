@@ -4,15 +4,15 @@
 
 #include <algorithm>
 
+#include "api/json/reader.h"
+#include "api/names.h"
 #include "base/installation.h"
-#include "client/json_scan.h"
+#include "client/replies.h"
 #include "config/text/hint.h"
-#include "platform/connection.h"
 
 namespace hearsay::platform {
 namespace {
 
-constexpr Span kConnectPause{kReconnectMs};
 constexpr Span kPingPause = 250ms;
 constexpr Span kRefreshPause = 10s;  // for what no event tells, as this host's own addresses
 constexpr Span kOrderPause = 2s;
@@ -25,7 +25,7 @@ constexpr int kFramesPerTurn = 4096;
 }  // namespace
 
 std::string refusal_in(std::string_view reply) {
-    return text_at(client::json_member(reply, "error"), "message");
+    return text_at(json_member(reply, "error"), "message");
 }
 
 DaemonWatcher::DaemonWatcher(const std::string& socket, std::vector<std::string> keys)
@@ -35,7 +35,7 @@ void DaemonWatcher::advance() {
     const Moment before = std::exchange(now_, moment_now());
     stall_ = now_ - before >= kStall ? now_ - before : Span{};
     if (epoch_ && now_ - heard_at_ >= kStall) disturbed_at_ = now_;
-    if (fd() < 0 && now_ >= connect_at_) connect();
+    if (fd() < 0) reconnect_.run([this] { return connect(); }, client::deadline_in(0));
     read();
     if (fd() < 0) return;
     if (now_ >= refresh_at_ && !is_refreshing_) refresh();
@@ -43,24 +43,27 @@ void DaemonWatcher::advance() {
         request(Fields().text("op", "ping"), [](std::string_view) {});
 }
 
-void DaemonWatcher::connect() {
+bool DaemonWatcher::connect() {
     failure_ = connection_.open(socket_, client::deadline_in(0));
-    if (failure_.code != HEARSAY_OK) return disconnect(failure_);
+    if (failure_.code != HEARSAY_OK) {
+        disconnect(failure_);
+        return false;
+    }
     heard_at_ = refresh_at_ = now_;
     request(Fields().text("op", "events"), [](std::string_view) {});
-    request(Fields().text("op", "get").texts("keys", keys_).flag("watch", true),
+    request(Fields().text("op", api::Values::kOperation).texts("keys", keys_).flag("watch", true),
             [this](std::string_view reply) {
                 if (!flag_at(reply, "ok")) return disconnect({HEARSAY_REFUSED, refusal_in(reply)});
-                for (const std::string_view value : list_at(reply, "values"))
+                for (const api::Value& value : client::read_reply<api::Values>(reply).values)
                     state_.take_value(value);
             });
     if (on_connected) on_connected();
+    return true;
 }
 
 void DaemonWatcher::disconnect(client::Failure why) {
     failure_ = std::move(why);
     connection_.close();
-    connect_at_ = now_ + kConnectPause;
     replies_.clear();
     orders_.clear();
     state_ = {};
@@ -78,26 +81,28 @@ void DaemonWatcher::request(Fields fields, Reply reply, std::string_view payload
         shutdown(fd(), SHUT_RDWR);
 }
 
-void DaemonWatcher::read() {
+void DaemonWatcher::read() try {
     client::Frame frame;
     for (int count = 0; count < kFramesPerTurn && fd() >= 0; ++count) {
         const client::Failure failure = connection_.read(frame, client::deadline_in(0));
         if (failure.code == HEARSAY_TIMEOUT) return;
         if (failure.code != HEARSAY_OK) return disconnect(failure);
         heard_at_ = now_;
-        if (client::json_member(frame.line, "ok").empty() || !text_at(frame.line, "event").empty())
+        if (json_member(frame.line, "ok").empty() || !text_at(frame.line, "event").empty())
             handle_event(frame);
         else if (const auto reply = replies_.extract(number_at(frame.line, "id")))
             reply.mapped()(frame.line);
         else
             disconnect({HEARSAY_REFUSED, refusal_in(frame.line)});
     }
+} catch (const client::Error& error) {  // a reply cannot be read
+    disconnect({error.code(), error.what()});
 }
 
 void DaemonWatcher::handle_event(const client::Frame& frame) {
     const std::string kind = text_at(frame.line, "event");
     if (kind == "value") {
-        state_.take_value(frame.line);
+        state_.take_value(api::read_leniently<api::Value>(frame.line));
         has_changed_ = true;
     } else if (kind == "message") {
         if (on_message) on_message(frame);
@@ -113,13 +118,17 @@ void DaemonWatcher::handle_event(const client::Frame& frame) {
 void DaemonWatcher::refresh() {
     is_refreshing_ = true;
     refresh_at_ = now_ + kRefreshPause;
-    request(Fields().text("op", "network.rules"),
-            [this](std::string_view reply) { state_.take_rules(reply); });
-    request(Fields().text("op", "members"),
-            [this](std::string_view reply) { handle_members(reply); });
+    request(Fields().text("op", api::Rules::kOperation), [this](std::string_view reply) {
+        // A daemon of the first release refuses, and so has no rules.
+        state_.take_rules(flag_at(reply, "ok") ? client::read_reply<api::Rules>(reply)
+                                               : api::Rules{});
+    });
+    request(Fields().text("op", api::Members::kOperation), [this](std::string_view reply) {
+        handle_members(client::read_reply<api::Members>(reply));
+    });
 }
 
-void DaemonWatcher::handle_members(std::string_view reply) {
+void DaemonWatcher::handle_members(const api::Members& reply) {
     const bool had_link = state_.has_link();
     state_.take_members(reply);
     is_refreshing_ = false;
@@ -127,12 +136,11 @@ void DaemonWatcher::handle_members(std::string_view reply) {
     if (state_.self().empty())
         return disconnect({HEARSAY_REFUSED, "this host is in no network: `" + config::hint::sudo() +
                                                 "hearsay network join`"});
-    const std::string_view self = list_at(reply, "members").front();
-    if (text_at(self, "state") == "left")
-        return disconnect({HEARSAY_CLOSED, "hearsayd is leaving"});
+    const api::Member& self = reply.members.front();
+    if (self.state == HostState::left) return disconnect({HEARSAY_CLOSED, "hearsayd is leaving"});
     if (!epoch_) {
-        epoch_ = number_at(self, "epoch");
-    } else if (epoch_ != number_at(self, "epoch")) {
+        epoch_ = self.epoch;
+    } else if (epoch_ != self.epoch) {
         return disconnect({HEARSAY_CLOSED, "this host has joined a network anew"});
     } else if (!had_link && state_.has_link()) {
         disturbed_at_ = now_;
@@ -202,13 +210,12 @@ bool DaemonWatcher::has_heard_all_since(Moment moment) {
     if (roll_call_ || now_ < moment || !is_answering()) return false;
     roll_call_ = {now_, std::nullopt};
     // The one question that every daemon answers by itself.
-    Fields question = Fields().text("op", "ask").text("topic", "hearsay/links").number("size", 0);
+    Fields question = Fields().text("op", "ask").text("topic", api::kLinksTopic).number("size", 0);
     request(question.number("timeout", kRollCallSeconds), [this](std::string_view reply) {
         roll_call_refusal_ = refusal_in(reply);
         if (roll_call_ && !roll_call_refusal_.empty()) roll_call_->over = now_ + kOrderPause;
         // Where a rule forbids the question, that pause has to do.
-        if (text_at(client::json_member(reply, "error"), "code") == "no_role")
-            roll_call_refusal_.clear();
+        if (text_at(json_member(reply, "error"), "code") == "no_role") roll_call_refusal_.clear();
     });
     return false;
 }

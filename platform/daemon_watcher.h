@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/connection.h"
+#include "client/reconnect.h"
 #include "platform/clock.h"
 #include "platform/fields.h"
 #include "platform/network_state.h"
@@ -73,30 +74,30 @@ private:
         bool is_whole = true;
     };
 
-    void connect();
+    bool connect();
     void disconnect(client::Failure why);
     void read();
     void handle_event(const client::Frame& frame);
     void refresh();
     void end_roll_call();
-    void handle_members(std::string_view reply);
+    void handle_members(const api::Members& reply);
     void order(const std::string& key, Fields fields);
 
     std::string socket_;
     std::vector<std::string> keys_;
     client::Connection connection_;
+    client::Reconnect reconnect_;
     client::Failure failure_;
     std::int64_t last_id_ = 0;
     std::map<std::int64_t, Reply> replies_;
     std::map<std::string, Order> orders_;
 
     NetworkState state_;
-    std::optional<std::int64_t> epoch_;  // there when the state is whole
+    std::optional<std::uint64_t> epoch_;  // there when the state is whole
     bool has_changed_ = false;
     bool is_refreshing_ = false;
 
     Moment now_ = moment_now();
-    Moment connect_at_;
     Moment refresh_at_;
     Moment heard_at_;
     Moment disturbed_at_;

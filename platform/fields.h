@@ -5,17 +5,10 @@
 #include <string_view>
 #include <vector>
 
-// Small objects of JSON, read and written. What is missing or of another type is empty or zero:
-// any member may have written it.
-namespace hearsay::platform {
+#include "api/json/reader.h"
 
-std::string text_at(std::string_view object, std::string_view key);
-// At most 2^53, so that sums of some do not overflow.
-std::int64_t number_at(std::string_view object, std::string_view key);
-bool flag_at(std::string_view object, std::string_view key);
-std::vector<std::string_view> list_at(std::string_view object, std::string_view key);
-std::vector<std::string> texts_at(std::string_view object, std::string_view key);
-std::vector<std::string> texts_in(std::string_view list);
+// Small objects of JSON, for requests and values.
+namespace hearsay::platform {
 
 class Fields {
 public:

@@ -1,12 +1,10 @@
 #include "platform/network_state.h"
 
 #include <algorithm>
-#include <cstdlib>
 
-#include "client/json_scan.h"
+#include "client/replies.h"
 #include "config/text/glob.h"
 #include "config/text/typed.h"
-#include "platform/fields.h"
 
 namespace hearsay::platform {
 namespace {
@@ -16,20 +14,12 @@ constexpr Span kYouth = 2s;
 // One that has none may have missed a beacon, of which one comes every five seconds.
 constexpr Span kYouthAlone = 6s;
 
-// A state of a later version is neither known to be alive nor known to be gone.
-HostState host_state_of(const std::string& name) {
-    if (name == "alive") return HostState::alive;
-    if (name == "failed") return HostState::failed;
-    return name == "left" ? HostState::left : HostState::suspect;
-}
-
 }  // namespace
 
 NetworkState NetworkState::ask(client::Client& client, const std::vector<std::string>& keys) {
     NetworkState state;
-    const std::string reply =
-        client.request(Fields().text("op", "get").texts("keys", keys).object());
-    for (const std::string_view value : list_at(reply, "values")) state.take_value(value);
+    const auto reply = client::ask_for<api::Values>(client, R"("keys":)" + json_list_of(keys));
+    for (const api::Value& value : reply.values) state.take_value(value);
     if (state.values_.empty()) return state;
     state.ask_members(client);
     state.ask_rules(client);
@@ -37,57 +27,52 @@ NetworkState NetworkState::ask(client::Client& client, const std::vector<std::st
 }
 
 void NetworkState::ask_members(client::Client& client) {
-    take_members(client.request(R"({"op":"members"})"));
+    take_members(client::ask_for<api::Members>(client));
 }
 
 void NetworkState::ask_rules(client::Client& client) {
-    take_rules(client.request(R"({"op":"network.rules"})"));
+    take_rules(client::ask_for<api::Rules>(client));
 }
 
-void NetworkState::take_members(std::string_view reply) {
+void NetworkState::take_members(const api::Members& reply) {
     hosts_.clear();
     self_.clear();
     has_link_ = false;
     const Moment now = moment_now();
-    for (const std::string_view member : list_at(reply, "members")) {
-        const std::string id = text_at(member, "id");
-        hosts_[id] = {text_at(member, "short"), text_at(member, "name"), text_at(member, "label"),
-                      host_state_of(text_at(member, "state")), texts_at(member, "addresses")};
-        hosts_[id].epoch = number_at(member, "epoch");
-        const std::string age(client::json_member(member, "age"));
-        hosts_[id].since =
-            now - Span(static_cast<std::int64_t>(std::strtod(age.c_str(), nullptr) * 1000));
-        if (flag_at(member, "self")) self_ = id;
-        if (flag_at(member, "linked")) has_link_ = true;
+    for (const api::Member& member : reply.members) {
+        // A state of a later version is neither known to be alive nor known to be gone.
+        const HostState state =
+            member.state == HostState::unknown ? HostState::suspect : member.state;
+        hosts_[member.id] = {member.short_id, member.name,      member.label,
+                             state,           member.addresses, member.epoch};
+        hosts_[member.id].since = now - std::chrono::duration_cast<Span>(member.age);
+        if (member.is_self) self_ = member.id;
+        if (member.is_linked) has_link_ = true;
     }
 }
 
-void NetworkState::take_rules(std::string_view reply) {
+void NetworkState::take_rules(const api::Rules& reply) {
     roles_of_host_.clear();
     roles_for_pattern_.clear();
     outsiders_.clear();
     banned_.clear();
-    distrust_ = text_at(reply, "untrusted");
-    for (const std::string_view listed : list_at(reply, "hosts")) {
-        const std::string id = text_at(listed, "id");
-        const bool is_in = text_at(listed, "standing") == "in";
-        roles_of_host_[id] = is_in ? texts_at(listed, "roles") : std::vector<std::string>();
-        if (!is_in) outsiders_.insert(id);
-        if (text_at(listed, "standing") == "out") banned_.insert(id);
+    distrust_ = reply.untrusted;
+    for (const api::ListedHost& listed : reply.hosts) {
+        const bool is_in = listed.standing == api::Standing::in;
+        roles_of_host_[listed.id] = is_in ? listed.roles : std::vector<std::string>();
+        if (!is_in) outsiders_.insert(listed.id);
+        if (listed.standing == api::Standing::out) banned_.insert(listed.id);
     }
-    for (const std::string_view rule : list_at(reply, "topics"))
-        roles_for_pattern_[text_at(rule, "topic")] = texts_at(rule, "roles");
+    for (const api::TopicRule& rule : reply.topics) roles_for_pattern_[rule.topic] = rule.roles;
 }
 
-void NetworkState::take_value(std::string_view value) {
-    const std::string key = text_at(value, "key");
-    const std::string id = text_at(value, "host");
-    SaidByHost& said = values_[key];
-    if (const auto text = client::json_text(client::json_member(value, "value")))
-        said[id] = {*text, text_at(value, "since"), flag_at(value, "while_connected")};
+void NetworkState::take_value(const api::Value& value) {
+    SaidByHost& said = values_[value.key];
+    if (value.text)
+        said[value.host] = {*value.text, value.since, value.is_held};
     else
-        said.erase(id);
-    if (said.empty()) values_.erase(key);
+        said.erase(value.host);
+    if (said.empty()) values_.erase(value.key);
 }
 
 const Host& NetworkState::host(const std::string& id) const {

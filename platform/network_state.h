@@ -6,13 +6,16 @@
 #include <string_view>
 #include <vector>
 
+#include "api/members.h"
+#include "api/rules.h"
+#include "api/values.h"
 #include "client/hearsay.hpp"
 #include "config/text/host_selector.h"
 #include "platform/clock.h"
 
 namespace hearsay::platform {
 
-enum class HostState { alive, suspect, failed, left };
+using HostState = api::MemberState;
 
 struct Host {
     std::string short_key;
@@ -20,10 +23,10 @@ struct Host {
     std::string label;
     HostState state = HostState::alive;
     std::vector<std::string> addresses;
-    std::int64_t epoch = 0;  // grows with each start of its daemon
+    std::uint64_t epoch = 0;  // grows with each start of its daemon
     Moment since = {};       // of its state; for this host, when it started or joined
 
-    bool is_gone() const { return state == HostState::failed || state == HostState::left; }
+    bool is_gone() const { return api::is_gone(state); }
 };
 
 // What one host says about a key.
@@ -45,10 +48,9 @@ public:
     void ask_members(client::Client& client);
     void ask_rules(client::Client& client);
 
-    void take_members(std::string_view reply);
-    void take_rules(std::string_view reply);
-    // An entry of the reply to `get`, or an event.
-    void take_value(std::string_view value);
+    void take_members(const api::Members& reply);
+    void take_rules(const api::Rules& reply);
+    void take_value(const api::Value& value);
 
     // Empty: this host is in no network.
     const std::string& self() const { return self_; }

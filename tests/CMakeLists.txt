@@ -74,10 +74,15 @@ function(hearsay_link_first NAME)
   target_link_options(${NAME} PRIVATE -Wl,--whole-archive ${FILES} -Wl,--no-whole-archive)
 endfunction()
 
-# hearsay_test(NAME LABEL unit LINK libs...): one Catch2 program of every *_test.cc below the caller.
+# hearsay_test(NAME LABEL unit LINK libs... [ALSO folders...] [WITHOUT folder]): one Catch2 program of every
+# *_test.cc below the caller.
 function(hearsay_test NAME)
-  cmake_parse_arguments(ARG "" "LABEL" "LINK" ${ARGN})
-  file(GLOB_RECURSE SOURCES CONFIGURE_DEPENDS *.cc)
+  cmake_parse_arguments(ARG "" "LABEL;WITHOUT" "LINK;ALSO" ${ARGN})
+  list(TRANSFORM ARG_ALSO REPLACE ".+" "${PROJECT_SOURCE_DIR}/tests/unit/\\0/*.cc")
+  file(GLOB_RECURSE SOURCES CONFIGURE_DEPENDS *.cc ${ARG_ALSO})
+  if(ARG_WITHOUT)
+    list(FILTER SOURCES EXCLUDE REGEX "/tests/unit/${ARG_WITHOUT}/")
+  endif()
   add_executable(${NAME} ${SOURCES})
   target_link_libraries(${NAME} PRIVATE ${ARG_LINK} hearsay_options hearsay_catch)
   hearsay_test_sources(${NAME})
@@ -120,7 +125,7 @@ set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source 
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
 
 add_subdirectory(plugins)
-foreach(FOLDER crypto wire config gossip daemon shared client handlers files services)
+foreach(FOLDER crypto wire config daemon/gossip daemon platform client addons/handlers addons/files addons/services)
   add_subdirectory(unit/${FOLDER})
 endforeach()
 add_subdirectory(sim)

@@ -155,7 +155,7 @@ def check_man_references():
 @functools.cache
 def sources():
     """Every file of the tree that is no document: path -> text."""
-    tops = ["addons", "base", "cli", "client", "config", "crypto", "daemon", "os", "packaging", "platform",
+    tops = ["addons", "api", "base", "cli", "client", "config", "crypto", "daemon", "os", "packaging", "platform",
             "tests", "wire"]
     paths = [path for top in tops for path in (ROOT / top).rglob("*") if path.is_file()]
     return {path.relative_to(ROOT): path.read_text(encoding="utf-8", errors="replace")
@@ -166,7 +166,7 @@ def sources():
 def check_paths():
     """Files and folders of the tree that documents name in code: as a path from the root, or by the
     end of their path where the text has named the folder. `NAME_fuzz.cc` stands for many."""
-    tops = r"(?:base|crypto|wire|config|os|daemon|client|platform|addons|cli|tests|packaging|docs)/[\w./-]+"
+    tops = r"(?:api|base|crypto|wire|config|os|daemon|client|platform|addons|cli|tests|packaging|docs)/[\w./-]+"
     files = rf"(?:[\w.-]+/)*[\w-]+\.(?:{'|'.join(FILE_ENDS)}|\*)"
     known = ["/" + str(path) for path in sources()]
     known += [path.rsplit(".", 1)[0] + ".*" for path in known]

@@ -14,7 +14,7 @@ import sys
 # A room (a folder with all below it that is no room of its own) may include itself and what is
 # listed here, nothing else. docs/ARCHITECTURE.md says what each is for.
 LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/settings"}
-SHARED = {"base", "config", "config/text", "config/settings", "os", "client", "platform"}
+SHARED = {"base", "api", "config", "config/text", "config/settings", "os", "client", "platform"}
 GOSSIP = "daemon/gossip/"
 
 
@@ -23,7 +23,11 @@ def parts(names):
 
 
 def rooms(names):
-    return LIBRARIES | {"os"} | {"daemon/" + name for name in names.split()}
+    return LIBRARIES | {"api", "os"} | {"daemon/" + name for name in names.split()}
+
+
+def connection_part(names):
+    return rooms("api/access api/answers api/lines node gossip/told " + names)
 
 
 def above(names):
@@ -32,12 +36,13 @@ def above(names):
 
 MAY_INCLUDE = {
     "base": set(),
+    "api": {"base"},
     "crypto": {"base"},
     "wire": {"base", "crypto"},
     "wire/protobuf": {"base", "crypto", "wire"},
-    "config/settings": {"base", "crypto"},
+    "config/settings": {"base", "api", "crypto"},
     "config/text": {"base", "crypto", "config/settings"},
-    "config": {"base", "crypto", "config/text", "config/settings"},
+    "config": {"base", "api", "crypto", "config/text", "config/settings"},
     "daemon/gossip/told": LIBRARIES,
     "daemon/gossip/core": parts("told"),
     "daemon/gossip/store": parts("told core"),
@@ -57,14 +62,18 @@ MAY_INCLUDE = {
     "daemon/api/lines": rooms("gossip/told"),
     "daemon/api/access": rooms("api/lines loop gossip/told"),
     "daemon/api/answers": rooms("api/access api/lines health node gossip/told"),
-    "daemon/api/questions": rooms("api/access api/answers api/lines node gossip/told"),
-    "daemon/api": rooms("api/access api/answers api/lines api/questions node loop state gossip/told"),
+    "daemon/api/questions": connection_part(""),
+    "daemon/api/values": connection_part(""),
+    "daemon/api/runs": connection_part("loop state"),
+    "daemon/api/subscriptions": connection_part("api/runs loop state"),
+    "daemon/api/publishing": connection_part("api/questions api/runs loop"),
+    "daemon/api": connection_part("api/questions api/values api/runs api/subscriptions api/publishing loop state"),
     "daemon": rooms("api node loop"),
-    "client": {"base", "config"},  # of config the version alone
+    "client": {"base", "api", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},
-    "platform/metrics": {"base"},
+    "platform/metrics": {"base", "api", "platform"},
     "addons/duties": above("os/process"),
-    "addons/files/local": {"base", "config/text", "os"},
+    "addons/files/local": {"base", "api", "config/text", "os"},
     "addons/files/store": above("addons/files/local"),
     "addons/files/transfer": above("addons/files/local addons/files/store"),
     "addons/files": above("addons/files/local addons/files/store addons/files/transfer"),
@@ -94,7 +103,7 @@ OWNERS = {
     "flatbuffers/": {"wire"},
     "google/protobuf/": {"wire/protobuf"},
     "toml++/": {"config"},
-    "nlohmann/": {"daemon/api/lines", "platform", "platform/metrics", "addons/web"},
+    "nlohmann/": {"daemon/api/lines", "platform", "addons/web"},
     "microhttpd.h": {"addons/web"},
     "curl/": {"addons/services/checker"},
     "ldns/": {"addons/services/dns"},
@@ -107,6 +116,10 @@ BANNED_IN_CORE = re.compile(
     # One owner each, but for records, which never change (docs/decisions/0014).
     r"|std::shared_ptr\b(?!<const (gossip::)?Record>)"
 )
+# What api/ alone spells: reserved topics and keys, and requests for the replies that it has structs for.
+# The topic of a summary of withdrawals belongs to the wire format, and no program sees it.
+RESERVED_NAME = re.compile(r'"(hearsay/(?!v1/|withdrawn")|duty/|service/)[a-z/*]*"')
+SHARED_REPLY = re.compile(r'(\bask\(|"op"[:,] ?)"(status|members|links|get|kept|select|recipients|runs|network\.rules)"')
 TESTS = "tests/"
 COLUMNS_MAX = 100
 METHOD = re.compile(r"^(?=\S)(?:[^(=/\n]*[ &*>])?((?:[A-Z]|hearsay_)\w*(?:::[A-Z]\w*)*)::~?\w+\(", re.MULTILINE)
@@ -134,6 +147,8 @@ def problems_in(home, line):
         call = re.search(rf"(?<![\w.>])(?<!Random )(?<!Random::)({calls})\(", re.sub(r"//.*|^ *\* .*", "", line))
         if call and home and not (home + "/").startswith(folder):
             yield f"only {folder} may call {call[1]}()"
+    if home and home != "api" and any(rule.search(line.split("//")[0]) for rule in (RESERVED_NAME, SHARED_REPLY)):
+        yield f"api/ has a name or a struct for this: {line.strip()}"
     if home and home.startswith(GOSSIP) and BANNED_IN_CORE.search(line.split("//")[0]):
         yield f"not in the core: {line.strip()}"
 

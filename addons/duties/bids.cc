@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "addons/duties/duty.h"
+#include "api/names.h"
 #include "os/service_log.h"
 
 namespace hearsay::duties {
@@ -24,7 +25,7 @@ constexpr std::size_t kRivalsMax = 256;  // of one item
 
 Bids::Bids(const std::string& socket, std::string name, Items items)
     : name_(std::move(name)),
-      topic_(std::string(kDutyPrefix) + name_),
+      topic_(std::string(api::kDutyPrefix) + name_),
       items_(items),
       program_(items == Items::events ? random_token() : ""),
       lookout_(socket, {topic_}) {

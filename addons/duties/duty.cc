@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/json_scan.h"
+#include "api/json/reader.h"
+#include "api/names.h"
 #include "config/text/timestamp.h"
 #include "platform/fields.h"
 
@@ -16,7 +17,7 @@ constexpr Span kPartitionSpread = 1min;
 
 Fields duty_row(const std::string& key, const std::string& host, const std::string& label,
                 const char* state, const std::string& since) {
-    Fields fields = Fields().text("duty", key.substr(kDutyPrefix.size())).text("host", host);
+    Fields fields = Fields().text("duty", key.substr(api::kDutyPrefix.size())).text("host", host);
     return fields.text("label", label).text("state", state).text("since", since);
 }
 
@@ -119,9 +120,9 @@ std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key) {
     for (const auto& [id, said] : picture.about(key + std::string(kRanSuffix))) {
         Ran ran{text_at(said.text, "host"), text_at(said.text, "label"), text_at(said.text, "run"),
                 number_at(said.text, "due")};
-        const std::string_view exit = client::json_member(said.text, "exit");
+        const std::string_view exit = json_member(said.text, "exit");
         ran.reports_exit = !exit.empty();
-        if (const auto code = client::json_number(exit); code && *code <= kExitCodeMax)
+        if (const auto code = json_number(exit); code && *code <= kExitCodeMax)
             ran.exit_code = static_cast<int>(*code);
         if (!ran.run.empty() && picture.allows(id, key)) all.push_back(ran);
     }
@@ -133,12 +134,12 @@ std::vector<Ran> runs_in(const NetworkState& picture, const std::string& key) {
 std::string duties_json(const NetworkState& picture) {
     std::vector<std::string> rows;
     for (const auto& [key, said] : picture.values()) {
-        if (!key.starts_with(kDutyPrefix)) continue;
+        if (!key.starts_with(api::kDutyPrefix)) continue;
         for (const Standing& each : standings_in(picture, key))
             rows.push_back(duty_row(key, each.host, picture.host(each.host).label,
                                     each.term > 0 ? "holds" : "waits", said.at(each.host).since)
                                .object());
-        if (!key.substr(kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
+        if (!key.substr(api::kDutyPrefix.size()).ends_with(kRanSuffix)) continue;
         const std::string duty = key.substr(0, key.size() - kRanSuffix.size());
         if (const std::vector<Ran> runs = runs_in(picture, duty); !runs.empty())
             rows.push_back(last_run_row(picture, duty, runs.front()));

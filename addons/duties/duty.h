@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "api/names.h"
 #include "platform/clock.h"
 #include "platform/network_state.h"
 
@@ -12,10 +13,8 @@ namespace hearsay::duties {
 
 using namespace platform;
 
-inline constexpr std::string_view kDutyPrefix = "duty/";
 inline constexpr std::string_view kRanSuffix = "/ran";
 inline constexpr std::string_view kRunningSuffix = "/running";
-inline constexpr const char* kDutyKeys = "duty/*";
 // For a word to reach all hosts and theirs to come back, also when it has to be repaired once.
 inline constexpr Span kSettle = 500ms;
 
@@ -25,7 +24,7 @@ struct Duty {
     std::size_t among = 0;               // more than half of so many have to stand for it
     std::vector<std::string> command;
 
-    std::string key() const { return std::string(kDutyPrefix) + name; }
+    std::string key() const { return std::string(api::kDutyPrefix) + name; }
     std::string ran_key() const { return key() + std::string(kRanSuffix); }
     std::string running_key() const { return key() + std::string(kRunningSuffix); }
     std::string tries_key() const { return key() + "/tries"; }

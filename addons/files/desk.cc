@@ -1,6 +1,7 @@
 #include "addons/files/desk.h"
 
 #include "addons/files/store/draft.h"
+#include "api/names.h"
 #include "config/text/escape.h"
 #include "os/clock.h"
 #include "os/service_log.h"
@@ -104,9 +105,9 @@ Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets
     }
     if (!caller.owns_store() && !tickets.redeem(request.value("ticket", ""))) {
         os::log_info("refused a request of local uid " + std::to_string(caller.user) +
-                     ", who has not shown the right to publish " + kOffersTopic);
+                     ", who has not shown the right to publish " + api::kOffersTopic);
         throw Trouble(std::string("hearsayd has not confirmed that you may publish ") +
-                      kOffersTopic + ": try again, or use sudo");
+                      api::kOffersTopic + ": try again, or use sudo");
     }
     Offer offer;
     offer.name = landing_name(request.at("name"));

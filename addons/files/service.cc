@@ -4,6 +4,7 @@
 
 #include "addons/files/desk.h"
 #include "addons/files/transfer/door.h"
+#include "api/names.h"
 #include "config/text/endpoint.h"
 #include "os/listen.h"
 #include "os/service_log.h"
@@ -13,7 +14,7 @@
 namespace hearsay::files {
 namespace {
 
-bool is_sealed(const hearsay_item& item) { return platform::flag_at(item.line, "sealed"); }
+bool is_sealed(const hearsay_item& item) { return flag_at(item.line, "sealed"); }
 
 // Throws what ended its last run.
 bool is_free(std::future<void>& chore) {
@@ -40,8 +41,9 @@ void Service::run() {
               });
     os::log_info("files land in " + first_config_.files.folder + "; TCP port " +
                  std::to_string(port_));
+    client::Reconnect reconnect;
     while (true) {
-        platform::wait_for_daemon([this] { connect(); });
+        platform::wait_for_daemon([this] { connect(); }, reconnect);
         try {
             while (turn()) continue;
             return;
@@ -49,7 +51,6 @@ void Service::run() {
             complain(std::string("lost hearsayd: ") + error.what());
         }
         disconnect();
-        std::this_thread::sleep_for(std::chrono::milliseconds(platform::kReconnectMs));
     }
 }
 
@@ -75,13 +76,13 @@ void Service::connect() try {
     daemon_.connect(socket_);
     platform::pin_network(daemon_);
     daemon_.events();
-    daemon_.watch({kServiceKey});
+    daemon_.watch({api::kFilesKey});
     look();
     // All offers that stand, every time: the store knows which ones it has.
     hearsay_subscribe_options all{};
     all.since_ms = static_cast<std::uint32_t>(30 * 24h / 1ms);
-    daemon_.subscribe({kOffersTopic}, all);
-    daemon_.answer({kOffersTopic});
+    daemon_.subscribe({api::kOffersTopic}, all);
+    daemon_.answer({api::kOffersTopic});
     complaint_.clear();
 } catch (const client::Error&) {
     disconnect();
@@ -109,7 +110,8 @@ bool Service::turn() {
     answer_questions();
     try {
         store_.tell_landed([&](const std::string& number) {
-            return daemon_.publish_to({view_->own_key()}, kWholeTopic, number, {1h / 1ms, 1});
+            return daemon_.publish_to({view_->own_key()}, api::kWholeFileTopic, number,
+                                      {1h / 1ms, 1});
         });
     } catch (const std::runtime_error& error) {
         complain(std::string("cannot tell handlers: ") + error.what());
@@ -187,18 +189,18 @@ void Service::hear_offer(const hearsay_item& item, const Json& payload) {
     const std::string label = *item.label != '\0' ? item.label : std::string(item.publisher, 16);
     Offer offer;
     offer.envelope = {item.id,      item.publisher, label,
-                      item.created, item.lifetime,  platform::text_at(item.line, "user")};
+                      item.created, item.lifetime,  text_at(item.line, "user")};
     try {
         offer = Offer::read(offer.envelope, payload);
     } catch (const std::exception&) {
-        return complain(offer.sender_text() + " has published something on " + kOffersTopic +
+        return complain(offer.sender_text() + " has published something on " + api::kOffersTopic +
                         " that is no offer");
     }
     // Taken as it claims, a plain one would pass for secret; the reverse would be served to all.
     if (offer.is_sealed() != is_sealed(item) || !offer.is_visible_to(view_->own_key()))
         return complain("refused an offer from " + offer.sender_text() +
                         ": it is not sealed as it claims to be");
-    const std::vector<std::string> to = platform::texts_at(item.line, "to");
+    const std::vector<std::string> to = texts_at(item.line, "to");
     if (!offer.is_sealed() && (to.empty() || item.publisher == view_->own_key()))
         offer.envelope.to.emplace(to.begin(), to.end());
     store_.hear(offer);
@@ -213,7 +215,7 @@ void Service::look() {
     cable_.in.set_rate(view_->config().files.rate);
     cable_.out.set_rate(view_->config().files.rate);
     const std::string value = std::to_string(port_) + " " + hex_of(cable_.tls.key());
-    if (view_->own_value() != value) daemon_.set(kServiceKey, value, {0, 1});
+    if (view_->own_value() != value) daemon_.set(api::kFilesKey, value, {0, 1});
 }
 
 void Service::answer_questions() {

@@ -2,7 +2,10 @@
 
 #include <sstream>
 
-#include "client/json_scan.h"
+#include "api/json/reader.h"
+#include "api/kept.h"
+#include "api/names.h"
+#include "client/replies.h"
 #include "config/text/endpoint.h"
 #include "os/clock.h"
 #include "platform/connection.h"
@@ -12,17 +15,12 @@ namespace {
 
 constexpr double kKeptAbove = 3600;  // seconds of lifetime
 
-Json ask_daemon(client::Client& daemon, const std::string& op, const std::string& more = "") {
-    return Json::parse(daemon.request(R"({"op":")" + op + "\"" + more + "}"));
-}
-
 std::string terms_text_of(client::Client& daemon) {
     const std::string config = daemon.request(R"({"op":"config.show"})");
-    const std::string rules = daemon.request(R"({"op":"network.rules"})");
-    return std::string(client::json_member(config, "text"))
-        .append(client::json_member(rules, "hosts"))
-        .append(client::json_member(rules, "untrusted"))
-        .append(client::json_member(rules, "compared"));
+    const auto rules = client::ask_for<api::Rules>(daemon);
+    std::string text = text_at(config, "text") + rules.untrusted;
+    for (const api::ListedHost& host : rules.hosts) text += host.json;
+    return text + (rules.has_compared.value_or(true) ? "compared" : "");
 }
 
 void add_address(Peer& peer, const std::string& text) {
@@ -37,15 +35,15 @@ View::View(client::Client& daemon)
     : terms_text_(terms_text_of(daemon)),
       config_(platform::config_in_force(daemon)),
       readers_(ReaderGroup::named(config_.files.group)),
-      own_key_(ask_daemon(daemon, "key").at("node")) {
-    const std::string rules = daemon.request(R"({"op":"network.rules"})");
+      own_key_(text_at(daemon.request(R"({"op":"key"})"), "node")) {
+    const auto rules = client::ask_for<api::Rules>(daemon);
     network_.take_rules(rules);
-    has_compared_ = client::json_member(rules, "compared") != "false";  // older daemons do not say
+    has_compared_ = rules.has_compared.value_or(true);  // older daemons do not say
     network_.ask_members(daemon);
     read_peers(daemon);
-    const Json kept =
-        ask_daemon(daemon, "kept", std::string(R"(,"topics":[")") + kOffersTopic + "\"]");
-    for (const Json& message : kept.at("kept")) kept_.insert(message.value("id", ""));
+    const auto kept =
+        client::ask_for<api::Kept>(daemon, R"("topics":)" + json_list_of({api::kOffersTopic}));
+    for (const api::KeptMessage& message : kept.messages) kept_.insert(message.id);
 }
 
 bool View::is_outdated(client::Client& daemon) const {
@@ -97,12 +95,12 @@ std::string View::senders_warning() const {
     return text;
 }
 
-void View::read_clocks(const Json& links) {
+void View::read_clocks(const std::vector<api::Link>& links) {
     std::vector<std::int64_t> all;
-    for (const Json& link : links) {
-        if (!link.contains("clock_offset") || !link.at("clock_offset").is_number()) continue;
-        all.push_back(static_cast<std::int64_t>(link.at("clock_offset").get<double>() * 1000));
-        clock_offsets_ms_[link.at("id")] = all.back();
+    for (const api::Link& link : links) {
+        if (!link.clock_offset) continue;
+        all.push_back(*link.clock_offset / std::chrono::milliseconds(1));
+        clock_offsets_ms_[link.id] = all.back();
     }
     std::ranges::sort(all);
     if (!all.empty()) median_offset_ms_ = all[all.size() / 2];
@@ -117,29 +115,29 @@ std::uint64_t View::now_ms_at(const std::string& host) const {
 }
 
 void View::read_peers(client::Client& daemon) {
-    const Json links = ask_daemon(daemon, "links");
-    read_clocks(links.at("links"));
+    const std::vector<api::Link> links = client::ask_for<api::Links>(daemon).links;
+    read_clocks(links);
     std::map<std::string, Peer> alive;
     for (const auto& [key, host] : network_.hosts()) {
         if (host.is_gone() || network_.is_outsider(key)) continue;
         Peer& peer = alive[key] = {key, host.label, {}};
-        for (const Json& link : links.at("links")) {  // first what is known to lead there
-            if (link.at("id") != key) continue;
-            add_address(peer, link.at("address"));
+        for (const api::Link& link : links) {  // first what is known to lead there
+            if (link.id != key) continue;
+            add_address(peer, link.address);
             peer.is_linked = !peer.addresses.empty();
-            peer.is_behind_nat = peer.is_linked && link.value("behind_nat", false);
+            peer.is_behind_nat = peer.is_linked && link.is_behind_nat;
         }
         for (const std::string& address : host.addresses) add_address(peer, address);
     }
-    const Json values =
-        ask_daemon(daemon, "get", std::string(R"(,"keys":[")") + kServiceKey + "\"]");
-    for (const Json& value : values.at("values")) {
-        const std::string host = value.at("host");
-        if (host == own_key_) own_value_ = value.at("value");
+    const auto reply =
+        client::ask_for<api::Values>(daemon, R"("keys":)" + json_list_of({api::kFilesKey}));
+    for (const api::Value& value : reply.values) {
+        const std::string& host = value.host;
+        if (host == own_key_) own_value_ = value.text.value_or("");
         if (host == own_key_ || !alive.contains(host)) continue;
         std::uint16_t port = 0;
         std::string key;
-        std::istringstream(value.value("value", "")) >> port >> key;
+        std::istringstream(value.text.value_or("")) >> port >> key;
         for (Endpoint& address : alive[host].addresses) address.port = port;
         try {
             peers_[hash_in(key)] = alive[host];

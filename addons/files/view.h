@@ -5,14 +5,13 @@
 #include "addons/files/store/offer.h"
 #include "addons/files/store/read_access.h"
 #include "addons/files/transfer/peers.h"
+#include "api/links.h"
+#include "api/names.h"
 #include "client/hearsay.hpp"
 #include "config/settings/config.h"
 #include "platform/network_state.h"
 
 namespace hearsay::files {
-
-// The value by which a service says where it is: "PORT KEY", and maybe more behind a space.
-inline constexpr const char* kServiceKey = "hearsay/files";
 
 // What the daemon knows at one moment, as far as files go by it.
 class View {
@@ -24,7 +23,7 @@ public:
     bool is_outdated(client::Client& daemon) const;
     const config::Config& config() const { return config_; }
     const std::string& own_key() const { return own_key_; }
-    // What this host says under kServiceKey.
+    // What this host says under api::kFilesKey.
     const std::string& own_value() const { return own_value_; }
     const Peers::All& peers() const { return peers_; }
 
@@ -41,7 +40,7 @@ public:
 
 private:
     void read_peers(client::Client& daemon);
-    void read_clocks(const Json& links);
+    void read_clocks(const std::vector<api::Link>& links);
     // By that host's clock if it is a neighbour, else by that of most neighbours.
     std::uint64_t now_ms_at(const std::string& host) const;
 

@@ -1,5 +1,5 @@
 # hearsay-handlers, but for main(), so that tests can look at its parts.
-file(GLOB HANDLERS_SOURCES CONFIGURE_DEPENDS *.cc)
+file(GLOB HANDLERS_SOURCES CONFIGURE_DEPENDS *.cc run/*.cc)
 list(FILTER HANDLERS_SOURCES EXCLUDE REGEX "/main\\.cc$")
 add_library(hearsay_handlers STATIC ${HANDLERS_SOURCES})
 hearsay_unite(hearsay_handlers AS_ONE)

@@ -2,10 +2,8 @@
 
 #include <algorithm>
 
-#include "client/json_scan.h"
-#include "client/run_protocol.h"
+#include "api/run.h"
 #include "config/text/host_selector.h"
-#include "platform/fields.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -24,22 +22,20 @@ AccessView AccessView::unavailable(std::string why) {
 
 AccessView AccessView::without_rules() { return {}; }
 
-AccessView AccessView::of(std::string_view rules, std::string self, bool is_starting,
+AccessView AccessView::of(const api::Rules& rules, std::string self, bool is_starting,
                           std::uint64_t started_ms) {
     AccessView view;
     view.network_.take_rules(rules);
     view.self_ = std::move(self);
     view.has_rules_ = true;
-    view.is_admitted_ = platform::text_at(rules, "own") == "in";
-    const std::string_view compared = client::json_member(rules, "compared");
-    view.reports_comparison_ = !compared.empty();
-    view.has_compared_ = compared != "false";
+    view.is_admitted_ = rules.own == api::Standing::in;
+    view.reports_comparison_ = rules.has_compared.has_value();
+    view.has_compared_ = rules.has_compared.value_or(true);
     view.is_starting_ = is_starting;
     view.started_ms_ = started_ms;
     if (!view.has_compared_) {
-        const bool has_remote_keeper =
-            !platform::text_at(rules, "keeper").empty() && !platform::flag_at(rules, "is_keeper");
-        view.knows_others_ = has_remote_keeper || platform::list_at(rules, "hosts").size() > 1;
+        const bool has_remote_keeper = rules.keeper.key && !rules.keeper.is_here;
+        view.knows_others_ = has_remote_keeper || rules.hosts.size() > 1;
     }
     return view;
 }
@@ -60,7 +56,7 @@ bool AccessView::is_listed(const Event& event) const {
 
 Choice AccessView::choose(std::list<Rule>& rules, const Event& event, Rule* rule) const {
     if (rule != nullptr) return {rule, judge(rule->handler, event)};
-    const bool is_order = event.topic == client::kRunTopic;
+    const bool is_order = event.topic == api::kRunTopic;
     Choice refusal{nullptr,
                    {Verdict::Kind::not_selected, "this host has no [[run]] table", "no_run_table"}};
     for (Rule& each : rules) {

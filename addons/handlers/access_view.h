@@ -48,7 +48,7 @@ public:
     // `rules`: a reply to `network.rules`. `self`: this host's key. `is_starting`: the daemon may
     // still be looking for its neighbours.
     // `started_ms`: since when the daemon is known to run, in Unix time.
-    static AccessView of(std::string_view rules, std::string self, bool is_starting,
+    static AccessView of(const api::Rules& rules, std::string self, bool is_starting,
                          std::uint64_t started_ms = 0);
 
     Verdict judge(const config::Handler& handler, const Event& event) const;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "client/replies.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
 #include "platform/fields.h"
@@ -26,14 +27,16 @@ void Authorizer::advance() {
     if (connect() && Clock::now() >= next_check_) ask(self_);
 }
 
-bool Authorizer::connect() try {
-    if (daemon_) return true;
-    if (Clock::now() < next_connect_) return false;
+bool Authorizer::connect() {
+    return daemon_ || reconnect_.run([this] { return open(); }, client::deadline_in(0));
+}
+
+bool Authorizer::open() try {
     daemon_.emplace();
     daemon_->set_timeout(kReplyMs);
     daemon_->connect(socket_);
     pin();
-    self_ = platform::text_at(daemon_->request(R"({"op":"key"})"), "node");
+    self_ = text_at(daemon_->request(R"({"op":"key"})"), "node");
     connected_at_ = Clock::now();
     connected_ms_ = unix_ms();
     has_compared_ = false;
@@ -56,20 +59,18 @@ void Authorizer::disconnect(const client::Error& error) {
     daemon_.reset();
     trouble_ = error.code() == HEARSAY_REFUSED ? error.what() : "hearsayd does not answer";
     cached_until_ = {};
-    next_connect_ = Clock::now() + std::chrono::milliseconds(platform::kReconnectMs);
 }
 
 AccessView Authorizer::ask(const std::string& only_host) {
     if (!connect()) return AccessView::unavailable(trouble_);
     next_check_ = Clock::now() + kTrustCheckPause;
     const bool is_starting = Clock::now() < connected_at_ + kStartup;
-    platform::Fields request = platform::Fields().text("op", "network.rules");
     // Only the whole list tells whether a neighbour is to be expected.
     const bool is_partial = !only_host.empty() && (has_compared_ || only_host != self_);
-    if (is_partial) request.text("member", only_host);
+    const std::string members = is_partial ? R"("member":)" + json_of(only_host) : "";
     try {
-        AccessView view =
-            AccessView::of(daemon_->request(request.object()), self_, is_starting, connected_ms_);
+        AccessView view = AccessView::of(client::ask_for<api::Rules>(*daemon_, members), self_,
+                                         is_starting, connected_ms_);
         has_compared_ = view.has_compared();
         note_distrust(view.network().distrust());
         if (view.network().has_rules()) return view;

@@ -8,6 +8,7 @@
 #include "addons/handlers/access_view.h"
 #include "addons/handlers/clock.h"
 #include "client/hearsay.hpp"
+#include "client/reconnect.h"
 
 namespace hearsay::handlers {
 
@@ -44,6 +45,7 @@ public:
 
 private:
     bool connect();
+    bool open();
     void pin();
     void disconnect(const client::Error& error);
     AccessView ask(const std::string& only_host);
@@ -62,7 +64,7 @@ private:
     Clock::time_point connected_at_;
     std::uint64_t connected_ms_ = 0;  // the same in Unix time
     bool has_compared_ = false;
-    Clock::time_point next_connect_;
+    client::Reconnect reconnect_;
     Clock::time_point next_check_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "addons/duties/duty.h"
 #include "addons/files/local/line.h"
+#include "api/names.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
 #include "config/text/timestamp.h"
@@ -18,12 +19,12 @@ Event::Event(const hearsay_item& item)
       publisher(item.publisher),
       name(item.name),
       label(item.label),
-      user(platform::text_at(item.line, "user")),
+      user(text_at(item.line, "user")),
       created_ms(config::parse_timestamp(item.created).value_or(0)),
       lifetime_ms(static_cast<std::uint64_t>(item.lifetime * 1000)),
       is_own(item.kind == HEARSAY_MESSAGE && item.hops == 0),
       is_question(item.kind == HEARSAY_QUESTION),
-      is_sealed(platform::flag_at(item.line, "sealed")),
+      is_sealed(flag_at(item.line, "sealed")),
       job(platform::job_for_message(item)) {}
 
 std::uint64_t Event::remembered_ms() const {
@@ -31,7 +32,7 @@ std::uint64_t Event::remembered_ms() const {
     return created_ms - std::min(created_ms, unix_ms()) + lifetime_ms + kWeekMs;
 }
 
-std::string Event::acl_topic() const { return file.empty() ? topic : files::kOffersTopic; }
+std::string Event::acl_topic() const { return file.empty() ? topic : api::kOffersTopic; }
 
 std::string Event::sender_text() const {
     return (label.empty() ? "an unnamed host" : config::printable(label)) + " (" +
@@ -54,7 +55,7 @@ std::string loop_text(const Rule& rule) {
 
 bool is_for(const config::Handler& handler, const Event& event) {
     // Its own bids would call for more bids.
-    if (handler.once && event.topic.starts_with(duties::kDutyPrefix)) return false;
+    if (handler.once && event.topic.starts_with(api::kDutyPrefix)) return false;
     if (handler.file.empty() != event.file.empty()) return false;
     return config::glob_matches(handler.file, event.file) &&
            config::glob_matches(handler.topic, event.topic);

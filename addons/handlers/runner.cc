@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "addons/handlers/whole_file.h"
-#include "client/json_scan.h"
+#include "api/kept.h"
+#include "api/names.h"
+#include "client/replies.h"
 #include "config/text/escape.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
@@ -48,7 +50,7 @@ Rule* holder_of(Rule& rule, const Event& event) {
 }
 
 bool is_run_question(const Event& event) {
-    return event.is_question && event.topic == client::kRunTopic;
+    return event.is_question && event.topic == api::kRunTopic;
 }
 
 }  // namespace
@@ -383,12 +385,13 @@ bool Runner::drop_stale(Rule& rule) {
     while (!rule.waiting.empty()) {
         const std::shared_ptr<Event> event = rule.waiting.front();
         if (event->is_kept() && event->file.empty()) {  // a file's notice is no kept message
-            const std::string request = R"({"op":"kept","message":")" + event->id + "\"}";
-            const char* reply = nullptr;
-            if (client_.fd() < 0 ||
-                hearsay_request(client_.get(), request.c_str(), &reply) != HEARSAY_OK)
+            if (client_.fd() < 0) return false;
+            try {
+                const std::string members = R"("message":)" + json_of(event->id);
+                if (!client::ask_for<api::Kept>(client_, members).messages.empty()) break;
+            } catch (const client::Error&) {
                 return false;
-            if (client::json_member(reply, "kept") != "[]") break;
+            }
             os::log_warning(rule.handler.name + ": " + event->job.about +
                             " is kept no more, and does not run");
             rule.handler.takes_orders ? finish_order(*event) : finish(*event, &rule);
@@ -606,7 +609,7 @@ int Runner::wait_ms() const {
         most = std::min(most, std::chrono::milliseconds(pool_ms));
     if (orders_.has_waiting()) most = std::min(most, kRetryPause);
     if (authorizer_.fd() < 0)
-        most = std::min(most, std::chrono::milliseconds(platform::kReconnectMs));
+        most = std::min(most, std::chrono::milliseconds(client::Reconnect::kPauseMs));
     if (const auto due = undecided_.due_at())
         most = std::clamp(std::chrono::ceil<std::chrono::milliseconds>(*due - Clock::now()), 0ms,
                           most);

@@ -8,7 +8,8 @@
 
 #include "addons/handlers/health.h"
 #include "addons/handlers/status.h"
-#include "client/json_scan.h"
+#include "api/json/reader.h"
+#include "api/names.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
 #include "platform/missing.h"
@@ -168,7 +169,7 @@ void Service::catch_up() {
             topics_since[rule.since_ms].push_back(rule.handler.topic);
     try {
         for (const auto& [since_ms, topics] : topics_since) {
-            if (std::ranges::count(topics, client::kRunTopic) > 0 && !folder_.is_upgraded())
+            if (std::ranges::count(topics, api::kRunTopic) > 0 && !folder_.is_upgraded())
                 read_queued_orders();
             read_missed(topics, since_ms);
         }
@@ -186,10 +187,10 @@ void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t 
 // All that still stand, however long before its [[run]] table they came: a host may get its
 // configuration after it has joined. The journal knows those that were dealt with.
 void Service::read_queued_orders() {
-    if (client_.kept({client::kRunTopic}) == "[]") return;
+    if (client_.kept({api::kRunTopic}) == "[]") return;
     client::Client past;
     past.connect(places_.socket);
-    past.subscribe({client::kRunTopic}, {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), 0});
+    past.subscribe({api::kRunTopic}, {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), 0});
     read_past(past, [&](const hearsay_item& item) {
         if (Event(item).is_kept()) runner_.take_queued_order(item);
     });
@@ -213,8 +214,7 @@ void Service::read_past(client::Client& past,
         if (!item) break;
         if (item->kind == HEARSAY_MESSAGE) take(*item);
         // That the daemon was started after the file was written is no news.
-        if (item->kind == HEARSAY_GAP &&
-            client::json_member(item->line, "reason") != R"("restarted")")
+        if (item->kind == HEARSAY_GAP && json_member(item->line, "reason") != R"("restarted")")
             os::log_warning(platform::missing_text(*item));
     }
 }

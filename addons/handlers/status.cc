@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "api/names.h"
 #include "os/atomic_file.h"
 #include "platform/json.h"
 
@@ -40,7 +41,7 @@ std::map<std::string, std::size_t> undecided_of(const Rule& rule, const Undecide
     for (const Undecided::Entry& entry : undecided.entries()) {
         const Event& event = *entry.event;
         const bool may_get_it = rule.handler.answer && is_for(rule.handler, event) &&
-                                rule.handler.takes_orders == (event.topic == client::kRunTopic);
+                                rule.handler.takes_orders == (event.topic == api::kRunTopic);
         if (entry.verdict && (entry.rule == nullptr ? may_get_it : entry.rule == &rule))
             ++counts[entry.verdict->why];
     }

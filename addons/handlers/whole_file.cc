@@ -5,6 +5,7 @@
 #include <map>
 
 #include "addons/files/local/line.h"
+#include "api/names.h"
 #include "config/text/escape.h"
 #include "os/service_log.h"
 #include "platform/config_folder.h"
@@ -81,7 +82,7 @@ Event event_of_notice(const std::string& id) {
     hearsay_item item{};
     item.kind = HEARSAY_MESSAGE;
     item.id = id.c_str();
-    item.topic = files::kWholeTopic;
+    item.topic = api::kWholeFileTopic;
     item.payload = item.publisher = item.name = item.created = item.label = item.line = "";
     Event event(item);
     event.lifetime_ms = kLandedLifetimeMs;
@@ -92,7 +93,7 @@ Event event_of_notice(const std::string& id) {
 
 void read_whole_file(client::Client& daemon, Event& event) try {
     os::Job& job = event.job;
-    if (event.topic != files::kWholeTopic || event.is_question ||
+    if (event.topic != api::kWholeFileTopic || event.is_question ||
         job.input.find_first_not_of("0123456789") != std::string::npos)
         return;
     const std::string folder = files_folder_of(daemon, event.publisher);

@@ -9,7 +9,11 @@
 
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
+#include "api/kept.h"
+#include "api/names.h"
+#include "api/runs.h"
 #include "client/hearsay.hpp"
+#include "client/replies.h"
 #include "config/text/hint.h"
 #include "platform/json.h"
 #include "platform/metrics/metrics.h"
@@ -56,35 +60,38 @@ Problem problem_of(const client::Error& error) {
     return {error.what(), {config::hint::status()}};
 }
 
-Json member_of(const Json& member) {
-    const Json& addresses = member.at("addresses");
-    const std::string label = member.at("label");
-    return {{"id", member.at("short")},
-            {"label", label.empty() ? member.at("short") : Json(label)},
-            {"self", member.at("self")},
-            {"linked", member.at("linked")},
-            {"leaf", member.value("leaf", false)},
-            {"state", member.at("state")},
-            {"address", addresses.empty() ? Json("") : addresses.front()},
-            {"tags", member.at("tags")},
-            {"age", member.at("age")},
-            {"rtt", member.at("rtt")}};
+template <typename Struct>
+Json document_of(const Struct& part) {
+    return Json::parse(api::to_json(part));
+}
+
+Json member_of(const api::Member& member) {
+    Json tags = Json::object();
+    for (const auto& [key, value] : member.tags) tags[key] = value;
+    return {{"id", member.short_id},
+            {"label", member.label.empty() ? member.short_id : member.label},
+            {"self", member.is_self},
+            {"linked", member.is_linked},
+            {"leaf", member.is_leaf},
+            {"state", name_of(member.state)},
+            {"address", member.addresses.empty() ? "" : member.addresses.front()},
+            {"tags", std::move(tags)},
+            {"age", seconds_json(member.age)},
+            {"rtt", seconds_json(member.rtt)}};
 }
 
 // Pairs of places in `members`, each once, without this host: of its own links it is told at once.
 // Null: of the others only they know.
-Json links_of(const Json& members, const Links::Answers& answers) {
+Json links_of(const std::vector<api::Member>& members, const Links::Answers& answers) {
     std::map<std::string_view, std::size_t> places;  // by short key
     for (std::size_t place = 0; place < members.size(); ++place) {
-        const Json& member = members[place];
-        const std::string& state = member.at("state").get_ref<const std::string&>();
-        if (!member.at("self") && (state == "alive" || state == "suspect"))
-            places.emplace(member.at("short").get_ref<const std::string&>(), place);
+        const api::Member& member = members[place];
+        if (!member.is_self && !is_gone(member.state)) places.emplace(member.short_id, place);
     }
     std::set<std::pair<std::size_t, std::size_t>> pairs;
     bool has_any = false;
     for (const auto& [short_key, place] : places) {
-        const auto answer = answers.find(members[place].at("id"));
+        const auto answer = answers.find(members[place].id);
         if (answer == answers.end()) continue;
         has_any = true;
         std::istringstream words(answer->second);
@@ -98,7 +105,7 @@ Json links_of(const Json& members, const Links::Answers& answers) {
 // A daemon whose clock is off may refuse them; its findings are needed all the more.
 platform::NetworkState services_and_duties(client::Client& client) {
     try {
-        return platform::NetworkState::ask(client, {services::kServiceKeys, duties::kDutyKeys});
+        return platform::NetworkState::ask(client, {api::kServiceKeys, api::kDutyKeys});
     } catch (const client::Error& error) {
         if (error.code() != HEARSAY_REFUSED) throw;
         return {};
@@ -108,45 +115,51 @@ platform::NetworkState services_and_duties(client::Client& client) {
 // A daemon of an earlier release has no record of runs.
 Json runs_of(client::Client& client) {
     try {
-        Json reply = Json::parse(client.request(R"({"op":"runs","brief":true})"));
+        const auto reply = client::ask_for<api::Runs>(client, R"("brief":true)");
         Json runs = Json::array();
         // Only these, whatever this program's user may read: the page has no password.
-        for (const Json& run : reply.at("runs"))
-            runs.push_back({{"id", run.at("id")},
-                            {"user", run.at("user")},
-                            {"created", run.at("created")},
-                            {"states", run.at("states")}});
-        return {{"count", reply.at("count")}, {"runs", std::move(runs)}};
+        for (const api::Run& run : reply.runs) {
+            Json states = Json::object();
+            for (const auto& [state, count] : run.states) states[state] = count;
+            runs.push_back({{"id", run.id},
+                            {"user", run.user},
+                            {"created", run.created},
+                            {"states", std::move(states)}});
+        }
+        return {{"count", reply.count}, {"runs", std::move(runs)}};
     } catch (const client::Error& error) {
         if (error.code() != HEARSAY_REFUSED) throw;
         return {{"count", 0}, {"runs", Json::array()}};
     }
 }
 
+Json kept_of(client::Client& client, const api::Status& status) {
+    if (!status.kept || status.kept->messages == 0) return nullptr;
+    return Json::parse(client::ask_for<api::Kept>(client, R"("brief":true)").json);
+}
+
 Json state_of(client::Client& client, Links& links) {
-    const auto ask = [&client](const char* request) {
-        return Json::parse(client.request(request));
-    };
-    const Json status = ask(R"({"op":"status"})");
-    const Json known = ask(R"({"op":"members"})");
+    const auto status = client::ask_for<api::Status>(client);
+    const auto known = client::ask_for<api::Members>(client);
     Json members = Json::array();
-    for (const Json& member : known.at("members")) members.push_back(member_of(member));
-    const Json& self = status.at("self");
-    const bool has_kept = status.value("kept", Json::object()).value("messages", 0) > 0;
+    for (const api::Member& member : known.members) members.push_back(member_of(member));
+    Json findings = Json::array();
+    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
+        findings.push_back(document_of(finding));
     const platform::NetworkState said = services_and_duties(client);
     return {{"running", true},
-            {"version", self.at("version")},
-            {"uptime", self.at("uptime")},
-            {"network", status.at("network")},
-            {"rates", status.at("rates")},
+            {"version", status.daemon.version},
+            {"uptime", seconds_json(status.daemon.uptime)},
+            {"network", status.network ? document_of(*status.network) : Json()},
+            {"rates", document_of(status.rates)},
             {"offers", Json::parse(services::services_json(said))},
             {"duties", Json::parse(duties::duties_json(said)).at("duties")},
             {"runs", runs_of(client)},
-            {"findings", status.value("findings", Json::array())},
+            {"findings", std::move(findings)},
             {"members", std::move(members)},
-            {"topics", ask(R"({"op":"topics"})").at("topics")},
-            {"kept", has_kept ? ask(R"({"op":"kept","brief":true})") : Json()},
-            {"links", links_of(known.at("members"), links.look())}};
+            {"topics", Json::parse(client.request(R"({"op":"topics"})")).at("topics")},
+            {"kept", kept_of(client, status)},
+            {"links", links_of(known.members, links.look())}};
 }
 
 std::string text_of(const Json& json) {
@@ -171,8 +184,8 @@ std::string Daemon::state() {
 std::string Daemon::metrics() const {
     try {
         client::Client client = connect(socket_);
-        const std::string status = client.request(R"({"op":"status"})");
-        return platform::metrics_text(status, client.request(R"({"op":"links"})"));
+        const auto status = client::ask_for<api::Status>(client);
+        return platform::metrics_text(status, client::ask_for<api::Links>(client));
     } catch (const client::Error&) {
         return platform::metrics_of_nothing();
     }

@@ -2,6 +2,8 @@
 
 #include <string_view>
 
+#include "api/names.h"
+
 namespace hearsay::web {
 namespace {
 
@@ -32,7 +34,7 @@ void Links::ask() {
     asking_.emplace();
     asking_->set_timeout(kAnswerMs);
     asking_->connect(socket_);
-    asking_->ask("hearsay/links", {}, {}, kAnswerMs);
+    asking_->ask(api::kLinksTopic, {}, {}, kAnswerMs);
 }
 
 void Links::read() {

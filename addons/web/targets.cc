@@ -4,9 +4,11 @@
 #include <fstream>
 #include <sstream>
 
+#include "api/names.h"
+#include "api/selection.h"
+#include "client/replies.h"
 #include "os/atomic_file.h"
 #include "os/service_log.h"
-#include "platform/fields.h"
 
 namespace hearsay::web {
 namespace {
@@ -15,10 +17,9 @@ constexpr platform::Span kTargetsPause{1000};  // and as long as the daemon is w
 
 // Nothing from a daemon that is too old for the request, or denies it.
 std::optional<std::set<std::string>> expected_hosts(client::Client& client) try {
-    const std::string reply = client.request(R"({"op":"select"})");
     std::set<std::string> ids;
-    for (const std::string_view host : platform::list_at(reply, "hosts"))
-        ids.insert(platform::text_at(host, "id"));
+    for (const api::SelectedHost& host : client::ask_for<api::Selection>(client).hosts)
+        ids.insert(host.id);
     return ids;
 } catch (const client::Error& error) {
     if (error.code() != HEARSAY_REFUSED) throw;
@@ -50,7 +51,7 @@ void Targets::ask_daemon() try {
     client::Client client;
     client.set_timeout(kTargetsPause.count());
     client.connect(socket_);
-    auto picture = platform::NetworkState::ask(client, {services::kServiceKeys});
+    auto picture = platform::NetworkState::ask(client, {api::kServiceKeys});
     if (picture.self().empty()) {  // left out when there are no values
         picture.ask_members(client);
         picture.ask_rules(client);

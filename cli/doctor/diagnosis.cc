@@ -29,7 +29,8 @@ public:
             findings_ = judge_firewall(facts_, local_, is_alone);
             interfaces();
         }
-        for (Finding& finding : findings_in(facts_)) findings_.push_back(std::move(finding));
+        for (Finding& finding : findings_in(api::read_leniently<api::Health>(facts_.dump())))
+            findings_.push_back(std::move(finding));
         datagrams();
         explain_alone();
         return std::move(findings_);

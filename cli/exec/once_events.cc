@@ -30,7 +30,7 @@ void OnceEvents::add(const hearsay_item& event, os::Job job) {
                      job.about.c_str());
         return;
     }
-    const std::string about = platform::text_at(event.line, kind == "decided" ? "text" : "member");
+    const std::string about = text_at(event.line, kind == "decided" ? "text" : "member");
     waiting_.emplace_back(std::to_string(duties::lot_of(kind, about)), std::move(job));
 }
 

@@ -5,6 +5,9 @@
 #include <sstream>
 
 #include "addons/files/local/line.h"
+#include "api/kept.h"
+#include "api/names.h"
+#include "api/status.h"
 #include "cli/shared/sending.h"
 #include "config/text/hint.h"
 
@@ -27,9 +30,8 @@ std::string bar_for(std::uint64_t part, std::uint64_t all) {
 }
 
 bool is_daemon_young(Client& client) try {
-    constexpr double kMeetingSeconds = 11;  // two beacons
-    return Json::parse(client.request(R"({"op":"status"})")).at("self").at("uptime") <
-           kMeetingSeconds;
+    constexpr std::chrono::seconds kMeetingTime{11};  // two beacons
+    return ask_for<api::Status>(client).daemon.uptime < kMeetingTime;
 } catch (const Error& error) {
     if (error.code() != HEARSAY_CLOSED) throw;
     return true;
@@ -37,14 +39,14 @@ bool is_daemon_young(Client& client) try {
 
 }  // namespace
 
-Arrival Arrival::of_selected(Visit& visit, const Json& selected) {
+Arrival Arrival::of_selected(Visit& visit, const api::Selection& selected) {
     Arrival arrival(visit, std::vector<std::string>());
     arrival.is_listed_ = true;
-    for (const Json& host : selected.at("hosts")) {
-        if (host.at("state") == "alive" || host.at("state") == "suspect")
-            arrival.to_.push_back(host.at("id"));
-        else if (!host.value("too_old", false))
-            arrival.away_.push_back(host.at("label"));
+    for (const api::SelectedHost& host : selected.hosts) {
+        if (!is_gone(host.state))
+            arrival.to_.push_back(host.id);
+        else if (!host.is_too_old)
+            arrival.away_.push_back(host.label);
     }
     return arrival;
 }
@@ -57,7 +59,7 @@ Arrival::Arrival(Visit& visit, const Recipients& recipients)
         else if (host.is_offline)
             away_.push_back(host.label);
         else
-            to_.push_back(host.key);
+            to_.push_back(host.id);
     }
 }
 
@@ -86,9 +88,9 @@ bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string
     Client& client = visit_.client();
     try {
         if (is_sealed_)
-            client.ask_sealed(files::kOffersTopic, about_.dump(), to, 5000);
+            client.ask_sealed(api::kOffersTopic, about_.dump(), to, 5000);
         else
-            client.ask(files::kOffersTopic, about_.dump(), to, 5000);
+            client.ask(api::kOffersTopic, about_.dump(), to, 5000);
     } catch (const Error& error) {
         if (error.name() == "no_such_member" || error.name() == "bad_recipient") return false;
         if (!about_.contains("message") ||
@@ -148,9 +150,8 @@ void Arrival::find_out_if_ended() {
             "with a longer --lifetime";
     } else if (published_.is_kept) {
         try {
-            const std::string request =
-                Json{{"op", "kept"}, {"message", published_.message}}.dump();
-            if (Json::parse(visit_.client().request(request)).at("kept").empty())
+            const std::string members = R"("message":)" + json_of(published_.message);
+            if (ask_for<api::Kept>(visit_.client(), members).messages.empty())
                 why_ended_ = "the offer was withdrawn";
         } catch (const Error& error) {
             if (error.code() != HEARSAY_CLOSED) throw;  // the next daemon is asked

@@ -16,8 +16,7 @@ inline constexpr const char* kTooOldForSealed =
 class Arrival {
 public:
     Arrival(Visit& visit, std::vector<std::string> to) : visit_(visit), to_(std::move(to)) {}
-    // `selected`: the reply of the operation `select`.
-    static Arrival of_selected(Visit& visit, const Json& selected);
+    static Arrival of_selected(Visit& visit, const api::Selection& selected);
     // Of a sealed offer: the questions are sealed too.
     Arrival(Visit& visit, const Recipients& recipients);
 

@@ -4,6 +4,8 @@
 
 #include "addons/files/local/audience.h"
 #include "addons/files/local/line.h"
+#include "api/kept.h"
+#include "api/names.h"
 #include "config/text/timestamp.h"
 #include "os/clock.h"
 
@@ -20,17 +22,17 @@ PublishedOffer publish_for(Client& client, const Json& offer, const std::vector<
     const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime.count()), 0};
     const std::string text = offer.dump();
     return {offer.contains("recipients")
-                ? client.publish_sealed(to, files::kOffersTopic, text, options)
-            : to.empty() ? client.publish(files::kOffersTopic, text, options)
-                         : client.publish_to(to, files::kOffersTopic, text, options),
+                ? client.publish_sealed(to, api::kOffersTopic, text, options)
+            : to.empty() ? client.publish(api::kOffersTopic, text, options)
+                         : client.publish_to(to, api::kOffersTopic, text, options),
             options.lifetime_ms > HEARSAY_KEPT_ABOVE_MS,
             {}};
 }
 
-// Null: it does not stand.
-Json kept_offer(Visit& visit, const Json& id) {
-    const Json found = visit.ask("kept", {{"message", id}}).at("kept");
-    return found.empty() ? Json() : found.at(0);
+// Nullopt: it does not stand.
+std::optional<api::KeptMessage> kept_offer(Visit& visit, const Json& id) {
+    const auto found = visit.ask<api::Kept>({{"message", id}}).messages;
+    return found.empty() ? std::nullopt : std::optional(found.front());
 }
 
 }  // namespace
@@ -38,10 +40,10 @@ Json kept_offer(Visit& visit, const Json& id) {
 void raise_version(Visit& visit, Json& offer, const std::vector<std::uint64_t>& reported) {
     std::vector<std::uint64_t> known = reported;
     // For recipients that are offline. Names are not listed, but a version is its sender's time.
-    const Json kept =
-        visit.ask("kept", {{"topics", Json::array({files::kOffersTopic})}, {"brief", true}});
-    for (const Json& other : kept.at("kept"))
-        known.push_back(config::parse_timestamp(other.value("created", "")).value_or(0));
+    const auto kept =
+        visit.ask<api::Kept>({{"topics", Json::array({api::kOffersTopic})}, {"brief", true}});
+    for (const api::KeptMessage& other : kept.messages)
+        known.push_back(config::parse_timestamp(other.created).value_or(0));
     std::uint64_t version = offer.at("version");
     for (const std::uint64_t other : known)
         if (other < os::unix_ms() + kVersionAheadMaxMs) version = std::max(version, other + 1);
@@ -72,12 +74,12 @@ void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_m
     // An older service names only the last.
     if (!words.contains("standing") && !words.at("replaces").is_null())
         ids.push_back(words.at("replaces").at("message"));
-    const Json fresh = ids.empty() ? Json() : kept_offer(visit, new_message);
-    if (fresh.is_null()) return;
+    const auto fresh = ids.empty() ? std::nullopt : kept_offer(visit, new_message);
+    if (!fresh) return;
     for (const Json& id : ids) {
-        const Json old = kept_offer(visit, id);
-        if (old.is_null() || old.at("publisher") != fresh.at("publisher") ||
-            !files::covers(fresh.at("to"), old.at("to")))
+        const auto old = kept_offer(visit, id);
+        if (!old || old->publisher != fresh->publisher ||
+            !files::covers({fresh->to.begin(), fresh->to.end()}, {old->to.begin(), old->to.end()}))
             continue;
         try {
             visit.client().withdraw(id);

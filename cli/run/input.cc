@@ -8,9 +8,9 @@
 #include <cerrno>
 #include <cstring>
 
+#include "api/run.h"
 #include "cli/shared/lines.h"
 #include "cli/shared/visit.h"
-#include "client/run_protocol.h"
 #include "os/file_descriptor.h"
 
 namespace hearsay::client {
@@ -19,7 +19,7 @@ namespace {
 std::string read_for_run(int fd, const std::string& name) {
     std::string bytes;
     std::array<char, 16384> buffer{};
-    while (bytes.size() <= kRunQuestionMax) {
+    while (bytes.size() <= api::kRunQuestionMax) {
         const ssize_t size = read(fd, buffer.data(), buffer.size());
         if (size == 0) return bytes;
         if (size > 0)
@@ -49,7 +49,7 @@ std::string read_run_script(const std::string& path) {
     std::string script = read_for_run(file.get(), printable(path));
     if (is_saved_by_windows(script)) {
         std::string saved = std::exchange(script, {});
-        for (const std::string& line : Lines(kRunQuestionMax).take(saved, true))
+        for (const std::string& line : Lines(api::kRunQuestionMax).take(saved, true))
             script.append(line).push_back('\n');
     }
     if (script.empty()) throw Stop{kExitRefused, printable(path) + " is empty"};

@@ -3,47 +3,54 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "api/run.h"
+#include "api/runs.h"
+
 namespace hearsay::client {
 namespace {
 
+std::uint64_t hosts_in(const api::Run& run, api::RunState state) {
+    return api::count_of(run.states, name_of(state));
+}
+
 // "2 ok, 1 failed": the successes, then the rest by name.
-std::string state_counts_text(const Json& states) {
-    std::string text = states.contains("ok") ? states["ok"].dump() + " ok" : "";
-    for (const auto& [state, count] : states.items())
-        if (state != "ok") text += (text.empty() ? "" : ", ") + count.dump() + " " + state;
+std::string state_counts_text(const api::Run& run) {
+    const std::uint64_t well = hosts_in(run, api::RunState::ok);
+    std::string text = well > 0 ? std::to_string(well) + " ok" : "";
+    for (const auto& [state, count] : run.states)
+        if (state != name_of(api::RunState::ok))
+            text += (text.empty() ? "" : ", ") + std::to_string(count) + " " + state;
     return text.empty() ? "-" : printable(text);
 }
 
-std::string listed_command_text(const Json& run) {
-    if (run["command"].is_null()) return "(hidden)";
+std::string listed_command_text(const api::Run& run) {
+    if (!run.command) return "(hidden)";
     std::string text;
-    for (const Json& word : run["command"])
-        text += (text.empty() ? "" : " ") + shell_word(word.get<std::string>());
-    if (run["command_cut"].get<bool>()) text += " ...";
-    if (run["sealed"].get<bool>()) text += text.empty() ? "(sealed)" : " (sealed)";
+    for (const std::string& word : *run.command)
+        text += (text.empty() ? "" : " ") + shell_word(word);
+    if (run.is_command_cut) text += " ...";
+    if (run.is_sealed) text += text.empty() ? "(sealed)" : " (sealed)";
     return printable(text);
 }
 
-Color color_of_run(const Json& run) {
-    const Json& states = run["states"];
-    const std::size_t well = states.value("ok", std::size_t{0});
-    const auto all = run["host_count"].get<std::size_t>();
-    if (well == all) return all == 0 ? Color::none : Color::green;
+Color color_of_run(const api::Run& run) {
+    const std::uint64_t well = hosts_in(run, api::RunState::ok);
+    if (well == run.host_count) return well == 0 ? Color::none : Color::green;
     const bool goes_on =
-        run["active"].get<bool>() || well + states.value("later", std::size_t{0}) == all;
+        run.is_active || well + hosts_in(run, api::RunState::later) == run.host_count;
     return goes_on ? Color::yellow : Color::red;
 }
 
-Json recorded_runs(Visit& visit) {
-    return Json::parse(visit.use([](Client& client) {
+api::Runs recorded_runs(Visit& visit) {
+    return visit.use([](Client& client) {
         try {
-            return client.request(R"({"op":"runs"})");
+            return ask_for<api::Runs>(client);
         } catch (const Error& error) {
             if (error.name() != "unknown_op") throw;
             throw Stop{kExitRefused,
                        "this hearsayd is too old to record runs; upgrade it, or restart it"};
         }
-    }));
+    });
 }
 
 }  // namespace
@@ -51,19 +58,16 @@ Json recorded_runs(Visit& visit) {
 void list_runs(const Globals& globals, bool is_json) {
     constexpr std::size_t kResultColumn = 3;
     Visit visit(globals);
-    Json reply = recorded_runs(visit);
-    if (is_json) return print_json(reply);
-    Json& runs = reply["runs"];
-    std::reverse(runs.begin(), runs.end());
+    api::Runs reply = recorded_runs(visit);
+    if (is_json) return print_json(Json::parse(reply.json));
+    std::reverse(reply.runs.begin(), reply.runs.end());
     // The id is whole, because hosts know a run only by that.
     Table table({"ID", "USER", "STARTED", "HOSTS", "COMMAND"});
-    for (const Json& run : runs) {
-        const auto user = run["user"].get<std::string>();
-        table.row({printable(run["id"].get<std::string>()), user.empty() ? "-" : printable(user),
-                   clock_text(run["created"].get<std::string>(), "%Y-%m-%d %H:%M"),
-                   state_counts_text(run["states"]), listed_command_text(run)},
+    for (const api::Run& run : reply.runs)
+        table.row({printable(run.id), run.user.empty() ? "-" : printable(run.user),
+                   clock_text(run.created, "%Y-%m-%d %H:%M"), state_counts_text(run),
+                   listed_command_text(run)},
                   color_of_run(run), kResultColumn);
-    }
     if (table.empty())
         std::fputs("This host has started no runs.\n", stderr);
     else

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "base/utf8.h"
 #include "cli/shared/text.h"
-#include "client/json_scan.h"
 
 namespace hearsay::client {
 
@@ -72,14 +73,14 @@ void LiveOutput::add_line(std::string& text, const std::string& key, int stream,
         text += '\n';
         return;
     }
-    append_json_text(text += R"({"schema":1,"event":"output","run":)", run_);
-    append_json_text(text += R"(,"host":)", key);
-    append_json_text(text += R"(,"label":)", label);
+    append_json_string(text += R"({"schema":1,"event":"output","run":)", run_);
+    append_json_string(text += R"(,"host":)", key);
+    append_json_string(text += R"(,"label":)", label);
     text += stream == 2 ? R"(,"stream":"stderr")" : R"(,"stream":"stdout")";
     if (is_utf8(line))
-        append_json_text(text += R"(,"line":)", line);
+        append_json_string(text += R"(,"line":)", line);
     else
-        append_json_text(text += R"(,"line_base64":)", base64(line));
+        append_json_string(text += R"(,"line_base64":)", base64(line));
     text += "}\n";
 }
 

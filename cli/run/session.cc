@@ -10,6 +10,8 @@
 #include <cstdlib>
 #include <optional>
 
+#include "api/kept.h"
+#include "api/runs.h"
 #include "base/utf8.h"
 #include "cli/run/input.h"
 #include "cli/run/live_output.h"
@@ -104,7 +106,7 @@ private:
         }
         id_ = request_.id;
         is_known_ =
-            !visit_.ask("kept", {{"message", id_}}).at("kept").empty() || is_recorded(client);
+            !visit_.ask<api::Kept>({{"message", id_}}).messages.empty() || is_recorded(client);
         if (!is_known_ && is_sealed() && request_.to.empty())
             throw Stop{kExitUsage,
                        "this run is not known here, so --sealed needs its --to again; without "
@@ -115,7 +117,7 @@ private:
 
     // Any other error comes again when the run is looked up.
     bool is_recorded(Client& client) const {
-        const std::string request = Json{{"op", "runs"}, {"run", id_}}.dump();
+        const std::string request = Json{{"op", api::Runs::kOperation}, {"run", id_}}.dump();
         return hearsay_request(client.get(), request.c_str(), nullptr) == HEARSAY_OK;
     }
 
@@ -158,8 +160,7 @@ private:
 
     void note(const hearsay_run_host& host, const Json& details) {
         tally_.note(host, details);
-        const std::string_view status = host.status;
-        if (status != "running") live_.finish(host.host);
+        if (api::from_word<RunState>(host.status) != RunState::running) live_.finish(host.host);
         if (request_.is_json && host.is_over != 0) print_run_host(id_, host, details);
     }
 
@@ -169,7 +170,7 @@ private:
                              {"event", "ran"},
                              {"run", id_},
                              {"hosts", tally_.size()},
-                             {"ok", tally_.with({"ok"}).size()},
+                             {"ok", tally_.with({RunState::ok}).size()},
                              {"running", tally_.going_on()}});
         else if (request_.is_live)  // standard output has the command's lines alone
             std::fputs(tally_.text({}).c_str(), stderr);
@@ -194,7 +195,8 @@ private:
 
     void tell_next_steps() const {
         advise(tally_.notes());
-        const bool is_open = !tally_.going_on().empty() || !tally_.with({"later", "lost"}).empty();
+        const bool is_open =
+            !tally_.going_on().empty() || !tally_.with({RunState::later, RunState::lost}).empty();
         if (!is_open && request_.plan.options.later_ms == 0 && run_signal == 0 && !failure_) return;
         const std::string id = id_to_type();
         advise("hearsay: how it went: hearsay run --results " + id +
@@ -210,13 +212,16 @@ private:
             throw Stop{kExitRefused, request_.to.empty()
                                          ? "no host was promised this run"
                                          : "no host is meant by " + all_of(request_.to)};
-        if (!is_new() && !is_known_ && tally_.with({"ok", "failed", "running", "lost"}).empty())
+        if (!is_new() && !is_known_ &&
+            tally_.with({RunState::ok, RunState::failed, RunState::running, RunState::lost})
+                .empty())
             throw Stop{kExitRefused, "no host that has answered knows the run " + id_ +
                                          "; `hearsay run --list` shows those of this host"};
         // Without a record, a host that is off may have been told to start.
-        const bool is_unsure = !tally_.with({"lost", "silent", "later"}).empty() ||
-                               (!is_known_ && !tally_.with({"off"}).empty());
-        if (request_.stops ? is_unsure : tally_.with({"ok"}).size() < tally_.size())
+        const bool is_unsure =
+            !tally_.with({RunState::lost, RunState::silent, RunState::later}).empty() ||
+            (!is_known_ && !tally_.with({RunState::off}).empty());
+        if (request_.stops ? is_unsure : tally_.with({RunState::ok}).size() < tally_.size())
             throw Stop{kExitRefused, ""};
     }
 

@@ -23,16 +23,12 @@ std::vector<std::string> output_lines(const std::string& output) {
     return lines;
 }
 
-bool has_ended(const RunReport& report) {
-    return report.status == "ok" || report.status == "failed";
-}
-
 // What the line of a host on standard output leaves unsaid.
 std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped) {
     std::vector<std::string> notes;
     const std::string plain = "ended with " + std::to_string(report.exit_code);
-    if (has_ended(report) ? report.exit_code >= 0 && report.why.size() > plain.size()
-                          : !report.why.empty() && report.cause != "not_running")
+    if (is_result(report.status) ? report.exit_code >= 0 && report.why.size() > plain.size()
+                                 : !report.why.empty() && report.cause != "not_running")
         notes.push_back(printable(report.why));
     if (report.capped_timeout_s != 0)
         notes.push_back("--timeout is capped at " + std::to_string(report.capped_timeout_s) +
@@ -54,7 +50,11 @@ const char* fix_for_refusal(const std::string& cause) {
 }  // namespace
 
 void RunTally::note(const hearsay_run_host& host, const Json& details) {
-    RunReport report{host.status, host.why, host.exit_code, "", {host.output, host.output_size}};
+    RunReport report{api::from_word<RunState>(host.status),
+                     host.why,
+                     host.exit_code,
+                     "",
+                     {host.output, host.output_size}};
     report.cause = details.at("cause");
     if (const Json& limit = details.at("capped_timeout"); !limit.is_null())
         report.capped_timeout_s = limit;
@@ -70,18 +70,19 @@ std::vector<std::string> RunTally::labels_where(Predicate is_wanted) const {
     return labels;
 }
 
-std::vector<std::string> RunTally::with(std::initializer_list<std::string_view> statuses) const {
+std::vector<std::string> RunTally::with(std::initializer_list<RunState> statuses) const {
     return labels_where(
         [&](const RunReport& report) { return std::ranges::count(statuses, report.status) > 0; });
 }
 
 std::string RunTally::progress() const {
-    std::string text = std::to_string(with({"ok"}).size()) + " of " + std::to_string(size()) +
-                       " done, " + std::to_string(with({"failed"}).size()) + " failed, " +
-                       std::to_string(with({"running"}).size()) + " running";
-    for (const char* const status : {"rebooting", "checking"})
+    std::string text = std::to_string(with({RunState::ok}).size()) + " of " +
+                       std::to_string(size()) + " done, " +
+                       std::to_string(with({RunState::failed}).size()) + " failed, " +
+                       std::to_string(with({RunState::running}).size()) + " running";
+    for (const RunState status : {RunState::rebooting, RunState::checking})
         if (const std::size_t count = with({status}).size(); count > 0)
-            text += ", " + std::to_string(count) + " " + status;
+            text += ", " + std::to_string(count) + " " + name_of(status);
     return text;
 }
 
@@ -93,13 +94,13 @@ std::string RunTally::text(const Painter& paint) const {
             all_of(labels) +
             (labels.size() > 1 ? " (" + std::to_string(labels.size()) + " hosts)" : "");
         const std::string head =
-            paint(report.status == "ok" ? Color::green : Color::red, names) + ": " +
+            paint(report.status == RunState::ok ? Color::green : Color::red, names) + ": " +
             (report.exit_code < 0 ? printable(report.why)
                                   : "exit " + std::to_string(report.exit_code));
         const std::vector<std::string> lines = output_lines(report.output);
-        if (report.status != "ok")
+        if (report.status != RunState::ok)
             failures += head + (lines.empty() ? "" : ", \"" + lines.back() + "\"") + "\n";
-        if (report.status != "ok" && lines.size() < 2) continue;
+        if (report.status != RunState::ok && lines.size() < 2) continue;
         outputs += head + "\n";
         for (const std::string& line : lines) outputs += "  " + line + "\n";
     }
@@ -108,20 +109,21 @@ std::string RunTally::text(const Painter& paint) const {
     };
     const auto refused = [&](bool is_stopped) {
         return labels_where([&](const RunReport& report) {
-            return report.status == "refused" && (report.cause == "not_running") == is_stopped;
+            return report.status == RunState::refused &&
+                   (report.cause == "not_running") == is_stopped;
         });
     };
-    name("goes on", with({"running"}));
-    name("ran it, not back yet", with({"rebooting"}));
-    name("ran it, not healthy yet", with({"checking"}));
-    name("went away, may have run it", with({"lost"}));
-    name("not run", with({"skipped", "waiting"}));
+    name("goes on", with({RunState::running}));
+    name("ran it, not back yet", with({RunState::rebooting}));
+    name("ran it, not healthy yet", with({RunState::checking}));
+    name("went away, may have run it", with({RunState::lost}));
+    name("not run", with({RunState::skipped, RunState::waiting}));
     name("does not allow it", refused(false));
     name("hearsay-handlers is not running", refused(true));
-    name("too old for it, upgrade hearsay", with({"too_old"}));
-    name("silent", with({"silent", "asked"}));
-    name("off", with({"off"}));
-    name("off, will run it", with({"later"}));
+    name("too old for it, upgrade hearsay", with({RunState::too_old}));
+    name("silent", with({RunState::silent, RunState::asked}));
+    name("off", with({RunState::off}));
+    name("off, will run it", with({RunState::later}));
     return outputs + failures;
 }
 
@@ -132,7 +134,7 @@ std::string RunTally::notes() const {
         for (const std::string& note : notes_on(host.report, host.dropped))
             labels_by_note[note].push_back(host.label);
         const char* const fix = fix_for_refusal(host.report.cause);
-        if (host.report.status == "refused" && fix != nullptr) fixes.insert(fix);
+        if (host.report.status == RunState::refused && fix != nullptr) fixes.insert(fix);
     }
     std::string text;
     for (auto& [note, labels] : labels_by_note) {
@@ -147,7 +149,7 @@ std::vector<RunTally::Group> RunTally::groups() const {
     std::vector<Group> all;
     for (const auto& [id, host] : hosts_) {
         const RunReport& report = host.report;
-        if (!has_ended(report)) continue;
+        if (!is_result(report.status)) continue;
         auto same = std::ranges::find_if(all, [&](const Group& group) {
             const RunReport& other = group.second;
             return report.status == other.status && report.exit_code == other.exit_code &&

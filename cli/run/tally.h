@@ -5,10 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "api/run.h"
 #include "cli/shared/visit.h"
-#include "client/run_protocol.h"
 
 namespace hearsay::client {
+
+using api::RunReport;
+using api::RunState;
 
 // What hosts have said of a run so far, and how that is shown.
 class RunTally {
@@ -18,9 +21,11 @@ public:
 
     std::size_t size() const { return hosts_.size(); }
     // Labels, in name order.
-    std::vector<std::string> with(std::initializer_list<std::string_view> statuses) const;
+    std::vector<std::string> with(std::initializer_list<RunState> statuses) const;
     // Those that are not done yet: running, or awaited afterwards.
-    std::vector<std::string> going_on() const { return with({"running", "rebooting", "checking"}); }
+    std::vector<std::string> going_on() const {
+        return with({RunState::running, RunState::rebooting, RunState::checking});
+    }
 
     std::string progress() const;
     // What went wrong stands last, where it is seen.

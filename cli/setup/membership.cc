@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <set>
 
+#include "api/rules.h"
 #include "cli/shared/token_input.h"
 #include "config/text/hint.h"
 #include "config/text/problem.h"
@@ -18,9 +19,9 @@ std::string network_command(const std::string& words) {
 
 std::string own_token(Visit& visit) { return visit.ask("network.token").value("token", ""); }
 
-bool has_role_holder(const Json& rules, const std::string& role) {
-    return std::ranges::any_of(rules["hosts"], [&](const Json& host) {
-        return std::count(host["roles"].begin(), host["roles"].end(), role) > 0;
+bool has_role_holder(const api::Rules& rules, const std::string& role) {
+    return std::ranges::any_of(rules.hosts, [&](const api::ListedHost& host) {
+        return std::ranges::count(host.roles, role) > 0;
     });
 }
 
@@ -55,7 +56,7 @@ void Membership::inspect(Visit& visit) {
     if (const Json network = visit.ask("network.show")["network"]; !network.is_null()) {
         current_ = config::digest_of_token(own_token(visit));
         if (!current_) throw Stop{kExitRefused, "hearsayd is newer than this command"};
-        is_waiting_ = visit.ask("network.rules").value("own", "") == "waiting";
+        is_waiting_ = visit.ask<api::Rules>().own == api::Standing::waiting;
         const bool is_same =
             current_->name == name_ && (creates_ || (given_ && current_->id == given_->id));
         if (!is_same)
@@ -116,11 +117,11 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
     const Json network = visit.ask("network.show")["network"];
     if (network.is_null())
         return report.add_note("This host is in no network yet: add --create NAME or --join.");
-    const Json rules = visit.ask("network.rules");
-    if (rules.value("own", "") == "waiting")
+    const auto rules = visit.ask<api::Rules>();
+    if (rules.own == api::Standing::waiting)
         report.add_note("This host waits for admission: " + network_command("accept HOST") +
                         " on a keeper.");
-    if (rules.value("own", "") == "out")
+    if (rules.own == api::Standing::out)
         throw Stop{kExitRefused, "this host is banned from the network: " +
                                      network_command("unban HOST") + " on a keeper"};
     std::set<std::string> roles;
@@ -128,12 +129,11 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
         for (const std::string& word : *list)
             if (word.starts_with('@')) roles.insert(word.substr(1));
     if (roles.empty()) return;
-    if (rules.contains("untrusted"))
-        throw Stop{kExitRefused, printable(rules.value("untrusted", ""))};
-    if (network.value("open", false) && rules.value("keeper", Json()).is_null())
+    if (!rules.untrusted.empty()) throw Stop{kExitRefused, printable(rules.untrusted)};
+    if (network.value("open", false) && !rules.keeper.key)
         return report.add_note("This network has no keeper, so no host has a role.");
     // A host that has just joined does not know the roles yet.
-    if (!rules.value("is_keeper", false) && !rules.value("compared", false)) return;
+    if (!rules.keeper.is_here && !rules.has_compared.value_or(false)) return;
     for (const std::string& role : roles)
         if (!has_role_holder(rules, role))
             report.add_note("No host has the role " + role + " yet: " +

@@ -66,19 +66,21 @@ void start_unit(const std::string& unit, Report& report) {
 }
 
 // Empty: they all run. A daemon that is older than this command does not know them.
-std::string first_not_running(const Json& status, const std::vector<std::string>& components) {
+std::string first_not_running(const api::Status& status,
+                              const std::vector<std::string>& components) {
+    if (!status.components) return "";
     for (const std::string& name : components) {
-        bool is_running = !status.contains("components");
-        for (const Json& known : status.value("components", Json::array()))
-            is_running |= known["name"] == name && known["state"] == "running";
+        bool is_running = false;
+        for (const api::Component& known : *status.components)
+            is_running |= known.name == name && known.state == "running";
         if (!is_running) return "hearsay-" + name;
     }
     return "";
 }
 
-[[noreturn]] void refuse_stopped(const Json& status, const std::string& program) {
+[[noreturn]] void refuse_stopped(const api::Status& status, const std::string& program) {
     std::string text = program + " is not running";
-    for (const Finding& finding : findings_in(status))
+    for (const Finding& finding : findings_in(status.health))
         if (finding.code == "component_down" && finding.text.starts_with(program))
             text = printable(finding.text);
     if (has_units()) throw Stop{kExitRefused, text + "; see " + config::hint::log_of(program)};
@@ -110,7 +112,7 @@ void await_components(const Globals& globals, const std::vector<std::string>& co
     if (is_any_new && has_units()) std::this_thread::sleep_for(kSettleTime);
     const auto end = std::chrono::steady_clock::now() + kComponentTimeout;
     for (Visit visit(globals);; std::this_thread::sleep_for(kComponentPause)) {
-        const Json status = visit.ask("status");
+        const auto status = visit.ask<api::Status>();
         const std::string program = first_not_running(status, components);
         if (program.empty()) return;
         if (!has_units() || std::chrono::steady_clock::now() >= end)

@@ -1,5 +1,6 @@
 #include "cli/shared/files_desk.h"
 
+#include "api/names.h"
 #include "platform/connection.h"
 #include "platform/fields.h"
 
@@ -21,7 +22,7 @@ Json FilesDesk::next_reply() {
 
 std::string desk_ticket(Client& daemon, const std::string& own_key) {
     std::string ticket = platform::random_token();
-    daemon.ask(files::kOffersTopic, Json{{"ticket", ticket}}.dump(), {own_key}, 10'000);
+    daemon.ask(api::kOffersTopic, Json{{"ticket", ticket}}.dump(), {own_key}, 10'000);
     // If the service has not got it, it says so when it is shown the ticket.
     for (auto item = daemon.next(); item && item->kind != HEARSAY_ASKED;) item = daemon.next();
     return ticket;

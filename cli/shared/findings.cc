@@ -6,17 +6,14 @@
 
 namespace hearsay::client {
 
-std::vector<Finding> findings_in(const Json& reply) {
+std::vector<Finding> findings_in(const api::Health& health) {
     std::vector<Finding> findings;
-    if (const auto told = reply.find("findings"); told != reply.end()) {
-        for (const Json& one : *told)
-            findings.push_back({one["code"].get<std::string>(), one["text"].get<std::string>(),
-                                one["commands"].get<std::vector<std::string>>(),
-                                one["severity"] == "notice"});
-    } else if (const auto health = reply.find("health"); health != reply.end()) {
-        // Daemons before 0.2.0 may have sentences alone.
-        for (const Json& sentence : *health)
-            findings.push_back({"health", sentence.get<std::string>(), {}});
+    if (health.findings) {
+        for (const api::Finding& one : *health.findings)
+            findings.push_back({one.code, one.text, one.commands, one.severity == "notice"});
+    } else {
+        for (const std::string& sentence : health.sentences)
+            findings.push_back({"health", sentence, {}});
     }
     return findings;
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "api/status.h"
 #include "cli/shared/text.h"
 #include "platform/json.h"
 
@@ -17,8 +18,7 @@ struct Finding {
     bool is_note = false;  // keeps no host from another, may be as it should be, or is not known
 };
 
-// Of a reply to "status" or "doctor".
-std::vector<Finding> findings_in(const Json& reply);
+std::vector<Finding> findings_in(const api::Health& health);
 
 void print_finding(const Finding& finding, const std::string& mark, int indent);
 

@@ -5,17 +5,12 @@
 namespace hearsay::client {
 namespace {
 
-void add_recipients(const Json& reply, Recipients& recipients) {
-    for (const Json& host : reply.at("recipients"))
-        recipients.push_back({host.at("id"), host.at("label"), host.value("too_old", false),
-                              host.value("away", false)});
-}
-
 // False: one of the keys is not that of a member.
 bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipients& recipients) {
     try {
-        const Json request{{"op", "recipients"}, {"to", keys}};
-        add_recipients(Json::parse(visit.client().request(request.dump())), recipients);
+        const auto reply =
+            ask_for<api::Recipients>(visit.client(), R"("to":)" + json_list_of(keys));
+        recipients.insert(recipients.end(), reply.hosts.begin(), reply.hosts.end());
         return true;
     } catch (const Error& error) {
         if (error.name() != "no_such_member" && error.name() != "bad_recipient") throw;
@@ -26,9 +21,7 @@ bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipien
 }  // namespace
 
 Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to) {
-    Recipients recipients;
-    add_recipients(visit.ask("recipients", selection_json(to)), recipients);
-    return recipients;
+    return visit.ask<api::Recipients>(selection_json(to)).hosts;
 }
 
 Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& keys) {
@@ -43,7 +36,7 @@ Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& ke
 std::vector<std::string> keys_of(const Recipients& recipients) {
     std::vector<std::string> keys;
     keys.reserve(recipients.size());
-    for (const Recipient& recipient : recipients) keys.push_back(recipient.key);
+    for (const Recipient& recipient : recipients) keys.push_back(recipient.id);
     return keys;
 }
 

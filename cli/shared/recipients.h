@@ -3,17 +3,12 @@
 #include <string>
 #include <vector>
 
+#include "api/selection.h"
 #include "cli/shared/visit.h"
 
 namespace hearsay::client {
 
-// A host that a sealed message is for.
-struct Recipient {
-    std::string key;
-    std::string label;
-    bool is_too_old = false;  // its daemon cannot open it
-    bool is_offline = false;
-};
+using api::Recipient;
 using Recipients = std::vector<Recipient>;
 
 // The hosts that the words of --to select now. Never empty.

@@ -48,10 +48,9 @@ void add_selecting_option(CLI::App& verb, const std::string& name, const std::st
         ->check([name](const std::string& word) { return selection_mistake(name, word); });
 }
 
-std::string selected_state(const Json& host) {
-    const std::string state = host.at("state");
-    if (host.value("too_old", false)) return "too old";
-    return state == "failed" || state == "left" ? "offline" : "online";
+std::string selected_state(const api::SelectedHost& host) {
+    if (host.is_too_old) return "too old";
+    return is_gone(host.state) ? "offline" : "online";
 }
 
 }  // namespace
@@ -93,29 +92,29 @@ Json selection_json(const std::vector<std::string>& words) {
     return Json::parse("{" + *members + "}");
 }
 
-Json select_hosts(Visit& visit, const std::vector<std::string>& words, bool is_kept) {
+api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words, bool is_kept) {
     Json request = selection_json(words);
     if (is_kept) request["lifetime"] = 2 * HEARSAY_KEPT_ABOVE_MS / 1000;
-    return visit.ask("select", request);
+    return visit.ask<api::Selection>(request);
 }
 
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept) {
-    const Json reply = select_hosts(visit, words, is_kept);
-    const Json& hosts = reply.at("hosts");
-    if (is_json) print_json(reply);
+    const api::Selection reply = select_hosts(visit, words, is_kept);
+    const std::vector<api::SelectedHost>& hosts = reply.hosts;
+    if (is_json) print_json(Json::parse(reply.json));
     if (hosts.empty()) {
-        const Json& unmatched = reply.at("unmatched");
+        const api::Texts& unmatched = reply.unmatched;
         const bool is_told = words.size() != 1 || unmatched.empty();
-        throw Stop{kExitRefused, is_told ? "no host is selected"
-                                         : "no host is selected: none matches " +
-                                               printable(unmatched.front().get<std::string>())};
+        throw Stop{kExitRefused,
+                   is_told ? "no host is selected"
+                           : "no host is selected: none matches " + printable(unmatched.front())};
     }
     if (is_json) return;
     Table table({"NAME", "STATE"});
     std::map<std::string, std::size_t> counts;
-    for (const Json& host : hosts) {
-        table.row({label_of(host), selected_state(host)});
+    for (const api::SelectedHost& host : hosts) {
+        table.row({printable(host.label), selected_state(host)});
         ++counts[selected_state(host)];
     }
     std::fputs(table.text({}).c_str(), stdout);

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "api/selection.h"
 #include "cli/shared/visit.h"
 
 namespace CLI {
@@ -23,6 +24,7 @@ Json selection_json(const std::vector<std::string>& words);
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept = false);
 // The reply of the operation `select`.
-Json select_hosts(Visit& visit, const std::vector<std::string>& words, bool is_kept = false);
+api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
+                            bool is_kept = false);
 
 }  // namespace hearsay::client

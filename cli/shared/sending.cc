@@ -9,9 +9,9 @@
 #include <cstring>
 #include <sstream>
 
+#include "api/json/reader.h"
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
-#include "client/json_scan.h"
 
 namespace hearsay::client {
 namespace {

@@ -10,7 +10,6 @@
 #include <set>
 
 #include "client/handle.h"
-#include "client/json_scan.h"
 
 #include "base/installation.h"
 #include "base/utf8.h"
@@ -167,12 +166,15 @@ Stop Visit::stop_for(const Error& error) const {
     return client::stop_for(error, client_.socket_path());
 }
 
-Json Visit::ask(const char* op, Json members) {
+std::string Visit::ask_line(const char* op, const Json& members) {
     Json request{{"op", op}};
     request.update(members);
     const std::string line = line_of(request);
-    const std::string reply = use([&](Client& client) { return client.request(line); });
-    Json read = Json::parse(reply, nullptr, false);
+    return use([&](Client& client) { return client.request(line); });
+}
+
+Json Visit::ask(const char* op, const Json& members) {
+    Json read = Json::parse(ask_line(op, members), nullptr, false);
     if (!read.is_object()) throw Stop{kExitRefused, "hearsayd gave an answer that is no JSON"};
     return read;
 }
@@ -186,12 +188,12 @@ std::string label_of(const Json& member) {
     return "";
 }
 
-std::string optional_rtt(const Json& seconds) {
-    return seconds.is_null() ? "-" : rtt_text(seconds.get<double>());
+std::string optional_rtt(std::optional<Duration> rtt) {
+    return rtt ? rtt_text(seconds_in(*rtt)) : "-";
 }
 
-std::string optional_offset(const Json& seconds) {
-    return seconds.is_null() ? "-" : offset_text(seconds.get<double>());
+std::string optional_offset(std::optional<Duration> offset) {
+    return offset ? offset_text(seconds_in(*offset)) : "-";
 }
 
 Json with_schema(const Json& reply) {

@@ -4,6 +4,7 @@
 
 #include "cli/shared/text.h"
 #include "client/hearsay.hpp"
+#include "client/replies.h"
 #include "platform/json.h"
 
 namespace hearsay::client {
@@ -50,7 +51,13 @@ public:
     explicit Visit(const Globals& globals, int timeout_ms = kTimeoutMs);
 
     // The reply to {"op": op, ...members}.
-    Json ask(const char* op, Json members = Json::object());
+    Json ask(const char* op, const Json& members = Json::object());
+    // Likewise, for the replies that api/ has structs for.
+    template <typename Reply>
+    Reply ask(const Json& members = Json::object()) {
+        const std::string line = ask_line(Reply::kOperation, members);
+        return use([&](Client&) { return read_reply<Reply>(line); });
+    }
     // For what is not asking: runs `work` with the client and turns its errors into Stops.
     template <typename Work>
     auto use(Work work) {
@@ -65,6 +72,8 @@ public:
     Stop stop_for(const Error& error) const;
 
 private:
+    std::string ask_line(const char* op, const Json& members);
+
     Client client_;
 };
 
@@ -75,15 +84,34 @@ Stop stop_for(const Error& error, const std::string& socket_path);
 // How a member is named: "label", which tells two of one name apart; "name" of a daemon that sends
 // no labels; the beginning of its key, if it is known by nothing else. Printable.
 std::string label_of(const Json& member);
-// Seconds as a round trip, null as "-".
-std::string optional_rtt(const Json& seconds);
-// Seconds as a signed offset ("+2ms", "-1.5s"), null as "-".
-std::string optional_offset(const Json& seconds);
+template <typename Host>
+requires requires(Host host) { host.short_id; }
+std::string label_of(const Host& host) {
+    return printable(!host.label.empty()  ? host.label
+                     : !host.name.empty() ? host.name
+                                          : host.short_id);
+}
+// None is "-".
+std::string optional_rtt(std::optional<Duration> rtt);
+// Signed ("+2ms", "-1.5s"); none is "-".
+std::string optional_offset(std::optional<Duration> offset);
+inline std::string age_text(Duration age) { return age_text(seconds_in(age)); }
+inline std::string size_text(std::uint64_t bytes) { return bytes_text(static_cast<double>(bytes)); }
+inline std::string total_text(std::uint64_t count) {
+    return count_text(static_cast<double>(count));
+}
 
 // What a reading verb prints with --json: the reply with "schema" in front, without "id" and "ok".
 void print_json(const Json& reply);
 // For streams: one line, as it is.
 void print_json_line(const Json& object);
 Json with_schema(const Json& reply);
+// A list of the entries as the daemon sent them, so that keys of a newer one pass through.
+template <typename Entry>
+Json sources_of(const std::vector<Entry>& entries) {
+    Json list = Json::array();
+    for (const Entry& entry : entries) list.push_back(Json::parse(entry.json));
+    return list;
+}
 
 }  // namespace hearsay::client

@@ -29,21 +29,26 @@ void wait_for_daemon(Client& client, int wait_ms) {
 }
 
 void keep_showing(const std::function<void()>& show, bool reconnects) {
-    std::string said;
-    while (true) {
+    Stop last{kExitOk, ""};
+    const auto attempt = [&] {
         try {
-            return show();
+            show();
+            return true;
         } catch (const Stop& stop) {
             // A daemon that starts lets its group in a moment after it has made the socket.
-            const bool is_starting = !said.empty() && stop.text.starts_with(kNoPermission);
+            const bool is_starting = !last.text.empty() && stop.text.starts_with(kNoPermission);
             if (!reconnects || (stop.exit_code != kExitNotRunning && !is_starting)) throw;
-            if (std::exchange(said, stop.text) != stop.text)
-                std::fprintf(stderr, "hearsay: %s\n", said.c_str());
-            pollfd reader = output_reader();
-            poll(&reader, 1, platform::kReconnectMs);
-            if (has_gone(reader)) throw;
+            if (std::exchange(last, stop).text != stop.text)
+                std::fprintf(stderr, "hearsay: %s\n", stop.text.c_str());
+            return false;
         }
-    }
+    };
+    const auto pause = [](int ms) {
+        pollfd reader = output_reader();
+        poll(&reader, 1, ms);
+        return !has_gone(reader);
+    };
+    if (!Reconnect().run(attempt, {}, pause)) throw Stop(last);
 }
 
 }  // namespace hearsay::client

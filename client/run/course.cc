@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
+#include "api/names.h"
 #include "client/handle.h"
-#include "client/run/json.h"
 
 namespace hearsay::client {
 namespace {
@@ -24,7 +26,7 @@ constexpr Span kLostAfter = std::chrono::seconds(30);  // a guess: longer is no 
 constexpr std::uint64_t kLiveBytesMax = 2 << 20;       // on their way, of all hosts together
 constexpr std::uint64_t kReadMin = 4 << 10;
 
-RunReport report_with_cause(const char* status, std::string cause, std::string why) {
+RunReport report_with_cause(RunState status, std::string cause, std::string why) {
     RunReport report{status, std::move(why)};
     report.cause = std::move(cause);
     return report;
@@ -32,12 +34,14 @@ RunReport report_with_cause(const char* status, std::string cause, std::string w
 
 // `how` is the status of an answer that the host's daemon gave, and `text` its payload.
 RunReport refusal_by_daemon(const std::string& how, const std::string& text) {
-    if (how != "nobody") return {"refused", how == "error" && is_utf8(text) ? text : ""};
+    if (how != "nobody") return {RunState::refused, how == "error" && is_utf8(text) ? text : ""};
     if (text == "stopped")
-        return report_with_cause("refused", "not_running", "hearsay-handlers is not running");
+        return report_with_cause(RunState::refused, "not_running",
+                                 "hearsay-handlers is not running");
     if (text == "no_run_table")
-        return report_with_cause("refused", text, "no file in handlers.d has a [[run]] table");
-    return {"refused"};
+        return report_with_cause(RunState::refused, text,
+                                 "no file in handlers.d has a [[run]] table");
+    return {RunState::refused};
 }
 
 // Why these handlers cannot do what is planned; empty: they can.
@@ -51,7 +55,7 @@ std::string missing_feature(const runs::Plan& plan, const RunReport& answer) {
 
 std::string details_of(const runs::Host& host) {
     const RunReport& report = host.report;
-    return R"({"cause":)" + runs::json_of(report.cause) + R"(,"size":)" +
+    return R"({"cause":)" + json_of(report.cause) + R"(,"size":)" +
            (report.size ? std::to_string(*report.size) : "null") + R"(,"dropped":)" +
            std::to_string(host.dropped) + R"(,"capped_timeout":)" +
            (report.capped_timeout_s != 0 ? std::to_string(report.capped_timeout_s) : "null") + "}";
@@ -77,7 +81,7 @@ void RunCourse::begin() {
     // A reboot of this host ends the run.
     if (plan_.is_rolling() &&
         (plan_.waits_for_reboot || runs::disruption_of(plan_.order) != runs::Disruption::none))
-        goes_last_ = runs::text_at(client_.request(R"({"op":"key"})"), "node");
+        goes_last_ = text_at(client_.request(R"({"op":"key"})"), "node");
     if (plan_.later_ms != 0 && !plan_.is_staged()) queue_for_all();
     discover();
     if (plan_.later_ms != 0 && plan_.is_staged()) {
@@ -91,7 +95,7 @@ void RunCourse::begin() {
 }
 
 void RunCourse::look_up(const std::string& id) {
-    if (!is_run_id(id)) throw Error(HEARSAY_BAD_ARGUMENT, "that is not the id of a run", "");
+    if (!api::is_run_id(id)) throw Error(HEARSAY_BAD_ARGUMENT, "that is not the id of a run", "");
     only_looks_ = true;
     adopt(runs::Promise::of_earlier_run(client_, roster_, plan_, id));
     plan_.order.id = promise_.id;
@@ -121,7 +125,8 @@ void RunCourse::queue_for_all() {
     for (auto& [id, host] : hosts_) {
         promise_.inform(host);
         host.is_queued = true;
-        if (std::ranges::count(order.too_old, host.label) > 0) set(host, Step::done, {"too_old"});
+        if (std::ranges::count(order.too_old, host.label) > 0)
+            set(host, Step::done, {RunState::too_old});
     }
 }
 
@@ -139,7 +144,7 @@ void RunCourse::queue_for_offline_hosts() {
     std::vector<Host*> offline;
     std::vector<std::string> words;
     for (auto& [id, host] : hosts_) {
-        if (host.report.status != "off" && host.report.status != "silent") continue;
+        if (host.report.status != RunState::off && host.report.status != RunState::silent) continue;
         offline.push_back(&host);
         words.push_back(host.word.empty() ? id : host.word);
     }
@@ -148,7 +153,7 @@ void RunCourse::queue_for_offline_hosts() {
     for (Host* const host : offline) {
         host->is_queued = std::ranges::count(order.too_old, host->label) == 0;
         set(*host, host->is_queued ? Step::park : Step::done,
-            {host->is_queued ? "later" : "too_old"});
+            {host->is_queued ? RunState::later : RunState::too_old});
     }
 }
 
@@ -197,7 +202,7 @@ void RunCourse::cancel(Host& host) {
         case Step::wait:
         case Step::recheck:
             host.question.clear();
-            return set(host, Step::done, report_with_cause("skipped", "cancelled", ""));
+            return set(host, Step::done, report_with_cause(RunState::skipped, "cancelled", ""));
         case Step::probe:
             host.question.clear();
             if (host.recovery) set(host, Step::done, host.recovery->abandoned());
@@ -208,10 +213,10 @@ void RunCourse::cancel(Host& host) {
             return set(host, Step::stop, host.report);
         case Step::park:
         case Step::done:
-            if (host.report.status == "running") return set(host, Step::stop, host.report);
+            if (host.report.status == RunState::running) return set(host, Step::stop, host.report);
             // It may have returned, or another client may still tell it to start.
-            if (host.report.status == "later" || (only_looks_ && host.said_new))
-                set(host, Step::look, {"asked"});
+            if (host.report.status == RunState::later || (only_looks_ && host.said_new))
+                set(host, Step::look, {RunState::asked});
             return;
     }
 }
@@ -245,8 +250,8 @@ bool RunCourse::next(hearsay_run_host& out, int wait_ms) {
     const Host& host = hosts_.at(changed_.extract(changed_.begin()).value());
     const RunReport& report = host.report;
     details_ = details_of(host);
-    out = {host.id.c_str(),  host.label.c_str(), report.status.c_str(), host.is_over() ? 1 : 0,
-           report.exit_code, report.why.c_str(), report.output.c_str(), report.output.size()};
+    out = {host.id.c_str(),  host.label.c_str(), name_of(report.status), host.is_over() ? 1 : 0,
+           report.exit_code, report.why.c_str(), report.output.c_str(),  report.output.size()};
     return true;
 }
 
@@ -274,7 +279,8 @@ void RunCourse::take_turn() {
     }
     if (knows_all() && !promise_.is_narrowed)
         for (const auto& [id, host] : promise_.known)
-            if (!hosts_.contains(id)) give_up(promise_.add(id, host.label, plan_.secrecy), {"off"});
+            if (!hosts_.contains(id))
+                give_up(promise_.add(id, host.label, plan_.secrecy), {RunState::off});
     if (!is_surveying_) let_start();
     // The record must not say "waiting" of a host that may have been told to start.
     write_record(has_step(Step::start));
@@ -288,16 +294,17 @@ void RunCourse::let_start() {
     for (auto& [id, host] : hosts_) {
         if (host.step != Step::wait) continue;
         if (is_halted)
-            set(host, Step::done, report_with_cause("skipped", "halted", ""));
+            set(host, Step::done, report_with_cause(RunState::skipped, "halted", ""));
         else if (!plan_.is_rolling())
-            set(host, Step::start, {"running"});
+            set(host, Step::start, {RunState::running});
     }
     if (rollout_)
         for (const std::string& id : rollout_->admit(hosts_, Clock::now())) {
             Host& host = hosts_.at(id);
             const bool is_fresh = Clock::now() - host.heard_at < kLookStandsFor;
             host.refuse_at = Clock::now() + kServiceBack;
-            set(host, is_fresh ? Step::start : Step::recheck, {is_fresh ? "running" : "waiting"});
+            set(host, is_fresh ? Step::start : Step::recheck,
+                {is_fresh ? RunState::running : RunState::waiting});
         }
     if (has_step(Step::park)) release_parked(is_halted);
 }
@@ -326,7 +333,7 @@ void RunCourse::release_parked(bool is_halted) {
         host.is_cancelled = is_withdrawn;
         host.refuse_at = Clock::now() + kServiceBack;
         roster_.member_now(id).is_online ? set(host, Step::look, host.report)
-                                         : give_up(host, {"off"});
+                                         : give_up(host, {RunState::off});
     }
 }
 
@@ -353,22 +360,24 @@ void RunCourse::write_record(bool waits_for_disk) try {
 // must not cost the question to the others.
 void RunCourse::discover() {
     for (const std::vector<std::string>& to : promise_.to_discover) try {
-            discovering_.insert(
-                client_.ask(kRunTopic, RunOrder{"look", id()}.text(), to, kSilentAfterMs));
-            for (const std::string& label : runs::texts_at(client_.get()->reply, "too_old"))
+            discovering_.insert(client_.ask(api::kRunTopic, RunOrder{RunStep::look, id()}.text(),
+                                            to, kSilentAfterMs));
+            for (const std::string& label : texts_at(client_.get()->reply, "too_old"))
                 for (const auto& [key, member] : roster_.members())
                     if (member.label == label && !hosts_.contains(key))
-                        set(promise_.add(key, label, Secrecy::plain), Step::done, {"too_old"});
+                        set(promise_.add(key, label, Secrecy::plain), Step::done,
+                            {RunState::too_old});
         } catch (const Error& error) {
             if (!promise_.order || error.name() != "no_such_member") throw;
         }
 }
 
 void RunCourse::ask_due_hosts() {
-    std::map<std::pair<std::string, Secrecy>, std::vector<std::string>> due;
+    // A probe has an order of its own.
+    std::map<std::tuple<RunStep, bool, Secrecy>, std::vector<std::string>> due;
     for (auto& [id, host] : hosts_) {
-        const std::string step = step_name(host);
-        if (step.empty() || !host.question.empty() || host.ask_at > Clock::now()) continue;
+        const std::optional<RunStep> step = step_to_ask(host);
+        if (!step || !host.question.empty() || host.ask_at > Clock::now()) continue;
         const auto member = roster_.members().find(id);
         // A question would only say the same, and later. A host that was told to start is asked
         // all the same, since that is how its return shows soonest.
@@ -377,55 +386,53 @@ void RunCourse::ask_due_hosts() {
             miss(host, "gone", "");
             continue;
         }
-        std::vector<std::string>& ids = due[{step, host.secrecy}];
+        std::vector<std::string>& ids = due[{*step, host.step == Step::probe, host.secrecy}];
         ids.push_back(id);
-        if (ids.size() == kHostsInQuestion) ask(step, std::exchange(ids, {}));
+        if (ids.size() == kHostsInQuestion) ask(*step, std::exchange(ids, {}));
     }
     for (const auto& [kind, ids] : due)
-        if (!ids.empty()) ask(kind.first, ids);
+        if (!ids.empty()) ask(std::get<RunStep>(kind), ids);
 }
 
-// A step of the protocol, or "probe". Empty: there is nothing to ask.
-std::string RunCourse::step_name(const Host& host) const {
+std::optional<RunStep> RunCourse::step_to_ask(const Host& host) const {
     switch (host.step) {
         case Step::look:
         case Step::recheck:
-            return "look";
+        case Step::probe:
+            return RunStep::look;
         case Step::start:
             return plan_.order.step;
         case Step::follow:
-            return plan_.order.is_live && host.can_read ? "read" : "wait";
+            return plan_.order.is_live && host.can_read ? RunStep::read : RunStep::wait;
         case Step::stop:
-            return "stop";
-        case Step::probe:
-            return "probe";
+            return RunStep::stop;
         case Step::wait:
         case Step::park:
         case Step::done:
             break;
     }
-    return "";
+    return std::nullopt;
 }
 
-RunOrder RunCourse::order_for(const std::string& step, const std::vector<std::string>& ids) const {
+RunOrder RunCourse::order_for(RunStep step, const std::vector<std::string>& ids) const {
     // Only the answer about an unknown run says whether the host is shutting down.
-    if (step == "probe") return {"look", runs::new_run_id()};
+    if (hosts_.at(ids.front()).step == Step::probe) return {RunStep::look, runs::new_run_id()};
     RunOrder order = step == plan_.order.step ? plan_.order : RunOrder{step, id()};
-    if (step == "read")
+    if (step == RunStep::read)
         for (const std::string& key : ids)
-            order.offsets[key.substr(0, kRunKeyPrefixMin)] = hosts_.at(key).received;
-    if (step == "read" || order.is_live) {
+            order.offsets[key.substr(0, api::kRunKeyPrefixMin)] = hosts_.at(key).received;
+    if (step == RunStep::read || order.is_live) {
         const auto busy =
             std::ranges::count_if(hosts_, [](const auto& entry) { return entry.second.is_busy(); });
         order.read_max = std::clamp<std::uint64_t>(
             kLiveBytesMax / std::max<std::uint64_t>(1, static_cast<std::uint64_t>(busy)), kReadMin,
-            kRunReadMax);
+            api::kRunReadMax);
     }
     return order;
 }
 
 // Precondition: all have the same secrecy.
-void RunCourse::ask(const std::string& step, const std::vector<std::string>& ids) {
+void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
     if (client_.get()->questions.size() >= kQuestionsMax) return;
     const bool is_sealed = hosts_.at(ids.front()).secrecy == Secrecy::sealed;
     const std::string text = order_for(step, ids).text();
@@ -434,8 +441,8 @@ void RunCourse::ask(const std::string& step, const std::vector<std::string>& ids
     try {
         if (client_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
         const std::string question = is_sealed
-                                         ? client_.ask_sealed(kRunTopic, text, ids, timeout_ms)
-                                         : client_.ask(kRunTopic, text, ids, timeout_ms);
+                                         ? client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms)
+                                         : client_.ask(api::kRunTopic, text, ids, timeout_ms);
         for (const std::string& id : ids) hosts_.at(id).question = question;
         note_too_old(ids);
     } catch (const Error& error) {
@@ -449,12 +456,12 @@ void RunCourse::ask(const std::string& step, const std::vector<std::string>& ids
 
 // Of those that the last question was for. One that was told to start is not known to have failed.
 void RunCourse::note_too_old(const std::vector<std::string>& ids) {
-    const auto labels = runs::texts_at(client_.get()->reply, "too_old");
+    const auto labels = texts_at(client_.get()->reply, "too_old");
     for (const std::string& id : ids) {
         Host& host = hosts_.at(id);
         if (host.step != Step::look || std::ranges::count(labels, host.label) == 0) continue;
         host.question.clear();
-        give_up(host, {"too_old"});
+        give_up(host, {RunState::too_old});
     }
 }
 
@@ -499,7 +506,7 @@ void RunCourse::hear(Host& host, RunReport report) {
     host.heard_at = Clock::now();
     if (host.step == Step::probe) return recover(host, &report);
     // A host tells of a sealed run only when it is asked sealed.
-    if (only_looks_ && report.status == "refused" && host.secrecy == Secrecy::plain &&
+    if (only_looks_ && report.status == RunState::refused && host.secrecy == Secrecy::plain &&
         roster_.member_now(host.id).opens_sealed) {
         host.secrecy = Secrecy::sealed;
         return;
@@ -508,7 +515,8 @@ void RunCourse::hear(Host& host, RunReport report) {
         host.can_read = report.has_feature("read");
         host.before = {report.boot, plan_.is_staged() ? roster_.member_now(host.id).epoch : 0};
     }
-    report.status == "new" ? hear_new(host, report) : hear_of_command(host, std::move(report));
+    report.status == RunState::unstarted ? hear_new(host, report)
+                                         : hear_of_command(host, std::move(report));
 }
 
 void RunCourse::hear_new(Host& host, const RunReport& report) {
@@ -517,37 +525,38 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
     if (host.is_cancelled && host.step != Step::stop) return set(host, Step::stop, host.report);
     if (only_looks_ || host.is_cancelled) {
         const bool is_deferred = report.cause == "shutting_down" && host.is_queued;
-        return give_up(host, {is_deferred ? "off" : "skipped"});
+        return give_up(host, {is_deferred ? RunState::off : RunState::skipped});
     }
     if (const std::string why = missing_feature(plan_, report); !why.empty())
-        return set(host, Step::done, {"too_old", why});
+        return set(host, Step::done, {RunState::too_old, why});
     if (report.cause == "shutting_down" && (is_looked_at || host.is_queued))
-        return give_up(host, report_with_cause("off", report.cause, "is shutting down"));
+        return give_up(host, report_with_cause(RunState::off, report.cause, "is shutting down"));
     if (host.is_queued) {  // the order is on its way there
-        if (is_looked_at) return set(host, Step::follow, {"running"});
+        if (is_looked_at) return set(host, Step::follow, {RunState::running});
         host.ask_at = Clock::now() + kRetry;
-        if (is_missing_for(host, kLostAfter)) set(host, Step::done, {"later"});
+        if (is_missing_for(host, kLostAfter)) set(host, Step::done, {RunState::later});
     } else if (host.step == Step::look) {
-        set(host, Step::wait, {"waiting"});
+        set(host, Step::wait, {RunState::waiting});
     } else if (is_looked_at) {
-        set(host, Step::start, {"running"});
+        set(host, Step::start, {RunState::running});
     } else {  // it has said before that it runs: starting again might run it twice
-        set(host, Step::done, {"lost", "no longer knows the run, as if it had been restored"});
+        set(host, Step::done,
+            {RunState::lost, "no longer knows the run, as if it had been restored"});
     }
 }
 
 void RunCourse::hear_of_command(Host& host, RunReport report) {
     const bool is_live = plan_.order.is_live && host.can_read;
     const bool was_read = host.step == Step::start || host.step == Step::follow;
-    if (report.status == "refused") {
-        if (host.may_have_started) report.status = "lost";
+    if (report.status == RunState::refused) {
+        if (host.may_have_started) report.status = RunState::lost;
         return only_looks_ ? give_up(host, std::move(report))
                            : set(host, Step::done, std::move(report));
     }
     if (is_live && !was_read && runs::is_result(report))  // its output has yet to be read
-        return set(host, Step::follow, {"running"});
+        return set(host, Step::follow, {RunState::running});
     pass_output(host, report);
-    if (report.status == "running") {
+    if (report.status == RunState::running) {
         host.may_have_started = report.cause != "queued";
         // A plain "start" is as short as a "wait", and older handlers know no more.
         const bool repeats_start =
@@ -577,11 +586,11 @@ void RunCourse::pass_output(Host& host, RunReport& report) {
         if (!bytes.empty()) plan_.on_output(host.id, host.label, stream, bytes);
     };
     if (report.chunk) {
-        const RunChunk& chunk = *report.chunk;
+        const api::RunChunk& chunk = *report.chunk;
         pass(1, host.received.out, chunk.at.out, chunk.out);
         pass(2, host.received.err, chunk.at.err, chunk.err);
         // It has more, and is paused until that is read.
-        if (chunk.out.size() + chunk.err.size() >= kRunReadMax / 2) next_turn_ = {};
+        if (chunk.out.size() + chunk.err.size() >= api::kRunReadMax / 2) next_turn_ = {};
     } else if (const std::uint64_t have = host.received.out + host.received.err; have == 0) {
         if (runs::is_result(report)) pass(1, host.received.out, 0, report.output);
     } else if (report.size && runs::is_result(report)) {
@@ -604,15 +613,16 @@ void RunCourse::miss(Host& host, const std::string& how, const std::string& text
             plan_.is_staged() && !host.is_cancelled &&
             (plan_.waits_for_reboot || runs::disruption_of(plan_.order) != runs::Disruption::none);
         if (is_missing_for(host, may_reboot ? plan_.wait_timeout : kLostAfter))
-            set(host, Step::done, {"lost", how != "nobody" && is_utf8(text) ? text : ""});
+            set(host, Step::done, {RunState::lost, how != "nobody" && is_utf8(text) ? text : ""});
     } else if (how == "silent") {
-        give_up(host, {"silent"});
+        give_up(host, {RunState::silent});
     } else if (how == "gone") {
         if (!member.may_be_restarting || is_missing_for(host, kLostAfter))
-            give_up(host, {!member.keeps_messages && host.is_queued ? "too_old" : "off"});
+            give_up(host,
+                    {!member.keeps_messages && host.is_queued ? RunState::too_old : RunState::off});
         host.refuse_at = Clock::now() + kRetry + kServiceBack;
     } else if (!member.keeps_messages) {
-        give_up(host, {"too_old"});
+        give_up(host, {RunState::too_old});
     } else if (Clock::now() >= host.refuse_at) {
         give_up(host, refusal_by_daemon(how, text));
     }

@@ -55,9 +55,9 @@ private:
 
     void discover();
     void ask_due_hosts();
-    std::string step_name(const Host& host) const;
-    RunOrder order_for(const std::string& step, const std::vector<std::string>& ids) const;
-    void ask(const std::string& step, const std::vector<std::string>& ids);
+    std::optional<RunStep> step_to_ask(const Host& host) const;
+    RunOrder order_for(RunStep step, const std::vector<std::string>& ids) const;
+    void ask(RunStep step, const std::vector<std::string>& ids);
     void note_too_old(const std::vector<std::string>& ids);
 
     void take(const hearsay_item& item);

@@ -3,7 +3,7 @@
 namespace hearsay::client::runs {
 namespace {
 
-RunReport with_cause(const char* status, const char* cause, std::string why) {
+RunReport with_cause(RunState status, const char* cause, std::string why) {
     RunReport report{status, std::move(why)};
     report.cause = cause;
     return report;
@@ -11,21 +11,21 @@ RunReport with_cause(const char* status, const char* cause, std::string why) {
 
 // A record has these states only while the run's client is still waiting for the host.
 bool is_recovering(const RunReport& report) {
-    return report.status == "rebooting" || report.status == "checking";
+    return report.status == RunState::rebooting || report.status == RunState::checking;
 }
 
 bool was_told_to_start(const RunReport& report) {
-    return report.status == "running" || report.status == "lost";
+    return report.status == RunState::running || report.status == RunState::lost;
 }
 
 RunReport state_queued(const Host& host) {
-    if (!host.is_cancelled) return {"later"};
+    if (!host.is_cancelled) return {RunState::later};
     if (!host.obeys_cancel)
-        return with_cause("later", "not_cancelled",
+        return with_cause(RunState::later, "not_cancelled",
                           "may be too old to skip an order that stands for other hosts; stop the "
                           "run without --to");
-    if (host.lacks_order) return with_cause("skipped", "cancelled", "");
-    return with_cause("lost", "cancelled",
+    if (host.lacks_order) return with_cause(RunState::skipped, "cancelled", "");
+    return with_cause(RunState::lost, "cancelled",
                       "had the order when it went offline, and may have started it by then");
 }
 
@@ -34,24 +34,27 @@ RunReport state_queued(const Host& host) {
 RunReport Host::state_unheard(RunReport seen) const {
     if (reported) return state_heard(*reported);
     if (recorded && (is_result(*recorded) || is_recovering(*recorded))) return *recorded;
-    if (seen.status == "skipped" && is_reinstalled)
-        return with_cause("skipped", "replaced",
+    if (seen.status == RunState::skipped && is_reinstalled)
+        return with_cause(RunState::skipped, "replaced",
                           "was reinstalled, and the order has not passed to its new key; a keeper "
                           "passes it on with `hearsay network accept`");
-    if (seen.status == "skipped")  // the record may know why
-        return recorded && recorded->status == "refused" && !is_queued ? *recorded : seen;
-    const bool is_away = seen.status == "off" || seen.status == "silent";
-    if (is_away && recorded && (recorded->status == "skipped" || recorded->status == "refused"))
+    if (seen.status == RunState::skipped)  // the record may know why
+        return recorded && recorded->status == RunState::refused && !is_queued ? *recorded : seen;
+    const bool is_away = seen.status == RunState::off || seen.status == RunState::silent;
+    if (is_away && recorded &&
+        (recorded->status == RunState::skipped || recorded->status == RunState::refused))
         return *recorded;
     if (is_queued && (is_away || (is_cancelled && !obeys_cancel))) return state_queued(*this);
-    if (is_cancelled && recorded && (recorded->status == "asked" || recorded->status == "waiting"))
-        return {"silent", "could not be told to stop, and the run's client may still start it"};
+    if (is_cancelled && recorded &&
+        (recorded->status == RunState::asked || recorded->status == RunState::waiting))
+        return {RunState::silent,
+                "could not be told to stop, and the run's client may still start it"};
     if (recorded && was_told_to_start(*recorded)) {
         if (is_away) seen = *recorded;
-        seen.status = "lost";
+        seen.status = RunState::lost;
         return seen;
     }
-    return is_away && recorded && recorded->status == "off" ? *recorded : seen;
+    return is_away && recorded && recorded->status == RunState::off ? *recorded : seen;
 }
 
 // Only the record knows whether the host came back afterwards, and it outlasts the host's report.

@@ -26,7 +26,7 @@ struct Host {
     std::string id;
     std::string label;
     std::string word = {};  // for the `to` of a queued order; empty: its key
-    RunReport report{"asked"};
+    RunReport report{RunState::asked};
     Step step = Step::look;
     Secrecy secrecy = Secrecy::plain;
 
@@ -59,8 +59,8 @@ struct Host {
     // Whether it may be out of service because of this run.
     bool is_busy() const { return step >= Step::recheck && step <= Step::probe; }
 
-    // Its state when it has said nothing about the run. `seen` is what happened instead: "off",
-    // "silent", "refused", "too_old", or "skipped" if it does not know the run.
+    // Its state when it has said nothing about the run. `seen` is what happened instead:
+    // RunState::off, "silent", "refused", "too_old", or "skipped" if it does not know the run.
     RunReport state_unheard(RunReport seen) const;
     // Its state when it has said this about an earlier run.
     RunReport state_heard(RunReport said) const;
@@ -68,8 +68,6 @@ struct Host {
 
 using Hosts = std::map<std::string, Host>;  // by key
 
-inline bool is_result(const RunReport& report) {
-    return report.status == "ok" || report.status == "failed";
-}
+inline bool is_result(const RunReport& report) { return api::is_result(report.status); }
 
 }  // namespace hearsay::client::runs

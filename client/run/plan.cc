@@ -62,13 +62,14 @@ void Plan::check() const {
     constexpr std::size_t kIdSize = HEARSAY_MESSAGE_ID_SIZE;  // it has none yet
     require(is_utf8(order.directory) && is_utf8(service), "a directory or a service is not UTF-8");
     for (const auto& [name, value] : order.environment)
-        require(is_run_variable(name) && is_utf8(value),
+        require(api::is_run_variable(name) && is_utf8(value),
                 "a variable is NAME=VALUE in UTF-8, with a name as in a shell and not HEARSAY_*");
-    require(RunOrder{"start", "", order.timeout_s, order.words}.text().size() <= kRunKeptOrderMax,
+    require(RunOrder{RunStep::start, "", order.timeout_s, order.words}.text().size() <=
+                api::kRunKeptOrderMax,
             "a command has at most 64 KiB");
     const std::size_t size = order.text().size() + kIdSize;
-    require(size <= kRunQuestionMax, "a command with its script and input has at most 1 MiB");
-    require(later_ms == 0 || !order.needs_exec() || size <= kRunKeptOrderMax,
+    require(size <= api::kRunQuestionMax, "a command with its script and input has at most 1 MiB");
+    require(later_ms == 0 || !order.needs_exec() || size <= api::kRunKeptOrderMax,
             "a command for later has at most 64 KiB, with its script and input");
     require(later_ms == 0 || later_ms >= kHourMs, "a run for later waits 1 hour to 30 days");
     require(at_once.percent <= 100 && max_failures.percent <= 100, "a percentage is at most 100");

@@ -6,8 +6,16 @@
 #include <string>
 #include <vector>
 
+#include "api/run.h"
 #include "client/requests.h"
-#include "client/run_protocol.h"
+
+namespace hearsay::client {
+using api::RunOffsets;
+using api::RunOrder;
+using api::RunReport;
+using api::RunState;
+using api::RunStep;
+}  // namespace hearsay::client
 
 // The initiating side of a run: docs/REMOTE-EXECUTION.md.
 namespace hearsay::client::runs {
@@ -39,7 +47,7 @@ struct Plan {
 
     std::vector<std::string> to;
     Secrecy secrecy = Secrecy::plain;
-    RunOrder order{"start", ""};
+    RunOrder order{RunStep::start, ""};
     std::uint32_t later_ms = 0;
     Quota at_once;
     Quota max_failures;

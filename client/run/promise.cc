@@ -12,7 +12,7 @@ void add_selection(Promise& promise, const Selection& selection, Secrecy secrecy
         Host& host = promise.add(selected.id, selected.label, secrecy);
         host.word = selected.word;
         if (!selected.is_too_old) continue;
-        host.report = host.state_unheard({"too_old"});
+        host.report = host.state_unheard({RunState::too_old});
         host.step = Step::done;
     }
 }
@@ -178,7 +178,7 @@ void Promise::inform(Host& host) const {
     }
     host.lacks_order = order && order->waiting.contains(host.id);
     host.is_queued = order && (host.lacks_order || order->names(host.id) ||
-                               (host.recorded && host.recorded->status == "later") ||
+                               (host.recorded && host.recorded->status == RunState::later) ||
                                (order->is_open() && (found != known.end() || !is_narrowed)));
 }
 

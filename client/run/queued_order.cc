@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "api/json/reader.h"
+#include "api/json/writer.h"
+#include "api/kept.h"
+#include "api/names.h"
 #include "client/handle.h"
-#include "client/run/json.h"
+#include "client/replies.h"
 
 namespace hearsay::client::runs {
 namespace {
@@ -11,9 +15,7 @@ namespace {
 constexpr std::uint32_t kKeptMinMs = 3'601'000;  // what lives shorter is not kept
 constexpr std::uint32_t kKeptMaxMs = 30 * 86'400'000U;
 
-std::map<std::string, std::string> labels_by_key(std::string_view object, const std::string& key) {
-    const auto labels = texts_at(object, key);
-    const auto ids = texts_at(object, key + "_ids");
+std::map<std::string, std::string> labels_by_key(const api::Texts& labels, const api::Texts& ids) {
     std::map<std::string, std::string> found;
     for (std::size_t i = 0; i < std::min(ids.size(), labels.size()); ++i) found[ids[i]] = labels[i];
     return found;
@@ -21,7 +23,7 @@ std::map<std::string, std::string> labels_by_key(std::string_view object, const 
 
 // The daemon has turned names into keys, and marked roles with "@".
 bool is_key_word(const std::string& word) {
-    return word.size() >= kRunKeyPrefixMin &&
+    return word.size() >= api::kRunKeyPrefixMin &&
            word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") == word.npos;
 }
 
@@ -34,44 +36,46 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     order.id.clear();
     order.is_recorded = is_recorded;
     for (const auto& [id, host] : promised) order.hosts[id] = host.label;
-    if (order.text().size() > kRunKeptOrderMax) order.hosts.clear();  // the record still has them
+    if (order.text().size() > api::kRunKeptOrderMax)
+        order.hosts.clear();  // the record still has them
     const hearsay_publish_options options{std::max(plan.later_ms, kKeptMinMs), 0};
     const bool is_sealed = plan.secrecy == Secrecy::sealed;
     const std::string text = order.text();
-    const std::string id = is_sealed    ? daemon.publish_sealed(to, kRunTopic, text, options)
-                           : to.empty() ? daemon.publish(kRunTopic, text, options)
-                                        : daemon.publish_to(to, kRunTopic, text, options);
+    const std::string id = is_sealed    ? daemon.publish_sealed(to, api::kRunTopic, text, options)
+                           : to.empty() ? daemon.publish(api::kRunTopic, text, options)
+                                        : daemon.publish_to(to, api::kRunTopic, text, options);
     const std::string& reply = daemon.get()->reply;
     return {id,
             to,
             is_sealed,
             true,
             order.hosts,
-            labels_by_key(reply, "away"),
+            labels_by_key(texts_at(reply, "away"), texts_at(reply, "away_ids")),
             texts_at(reply, "too_old")};
 }
 
 std::optional<QueuedOrder> QueuedOrder::find(Client& daemon, const std::string& id) {
-    const std::string reply =
-        daemon.request(R"({"op":"kept","payloads":true,"message":)" + json_of(id) + "}");
-    const auto found = list_at(reply, "kept");
-    if (found.empty() || text_at(found[0], "topic") != kRunTopic) return std::nullopt;
-    const auto order = RunOrder::read(bytes_of_base64(text_at(found[0], "payload_base64")));
+    const auto kept = ask_for<api::Kept>(daemon, R"("payloads":true,"message":)" + json_of(id));
+    if (kept.messages.empty() || kept.messages[0].topic != api::kRunTopic) return std::nullopt;
+    const api::KeptMessage& found = kept.messages[0];
+    const auto order = RunOrder::read(api::decoded(found.payload_base64));
     const std::string self = text_at(daemon.request(R"({"op":"key"})"), "node");
-    return QueuedOrder{text_at(found[0], "id"),          texts_at(found[0], "to"),
-                       flag_at(found[0], "sealed"),      text_at(found[0], "publisher") == self,
-                       order.value_or(RunOrder{}).hosts, labels_by_key(found[0], "waiting"),
-                       texts_at(found[0], "too_old")};
+    return QueuedOrder{found.id,
+                       found.to,
+                       found.is_sealed,
+                       found.publisher == self,
+                       order.value_or(RunOrder{}).hosts,
+                       labels_by_key(found.waiting, found.waiting_ids),
+                       found.too_old};
 }
 
 Hosts QueuedOrder::reports(Client& daemon, const std::string& id) {
-    const std::string reply = daemon.request(R"({"op":"kept","payloads":true,"topics":)" +
-                                             json_list_of({kRanTopic + id}) + "}");
+    const auto kept = ask_for<api::Kept>(
+        daemon, R"("payloads":true,"topics":)" + json_list_of({api::kReportPrefix + id}));
     Hosts hosts;
-    for (const std::string_view one : list_at(reply, "kept")) {
-        const std::string key = text_at(one, "publisher");
-        Host& host = hosts.try_emplace(key, Host{key, text_at(one, "label")}).first->second;
-        auto report = RunReport::read(bytes_of_base64(text_at(one, "payload_base64")));
+    for (const api::KeptMessage& one : kept.messages) {
+        Host& host = hosts.try_emplace(one.publisher, Host{one.publisher, one.label}).first->second;
+        auto report = RunReport::read(api::decoded(one.payload_base64));
         if (report && (!host.reported || host.reported->is_receipt))
             host.reported = std::move(report);
     }
@@ -103,8 +107,8 @@ bool QueuedOrder::is_only_for(const Hosts& hosts) const {
 void QueuedOrder::withdraw(Client& daemon) const { daemon.withdraw(id); }
 
 void QueuedOrder::cancel_for(Client& daemon, const std::vector<std::string>& keys) const {
-    daemon.publish_to(keys, kRanTopic + id + kCancelSuffix, RunOrder{"stop", id}.text(),
-                      {kKeptMaxMs, 0});
+    daemon.publish_to(keys, api::kReportPrefix + id + api::kCancelSuffix,
+                      RunOrder{RunStep::stop, id}.text(), {kKeptMaxMs, 0});
 }
 
 }  // namespace hearsay::client::runs

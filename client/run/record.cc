@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "api/json/writer.h"
+#include "api/runs.h"
 #include "client/handle.h"
-#include "client/run/json.h"
+#include "client/replies.h"
 
 namespace hearsay::client::runs {
 namespace {
@@ -39,7 +41,7 @@ std::string state_members(const Host& host, bool is_staged) {
     const RunReport& report = host.report;
     // The daemon must not take such a host for one that the queued order will reach.
     const bool is_rolled = is_staged && !host.is_queued && !host.is_over();
-    std::string members = R"("state":)" + json_of(report.status);
+    std::string members = R"("state":)" + json_of(name_of(report.status));
     if (report.exit_code >= 0) members += R"(,"exit":)" + std::to_string(report.exit_code);
     if (!report.why.empty()) members += R"(,"why":)" + json_of(storable(report.why, kWhySizeMax));
     // Another host wrote the cause, and the daemon refuses a request with any other word.
@@ -55,30 +57,25 @@ bool is_too_old_for_records(const Error& error) {
     return error.name() == "unknown_op" || error.name() == "bad_request";
 }
 
-Host recorded_host(std::string_view entry) {
-    Host host{text_at(entry, "id"), text_at(entry, "label")};
-    const auto code = json_number(json_member(entry, "exit"));
-    host.recorded = {text_at(entry, "state"), text_at(entry, "why"),
-                     code && *code <= 255 ? static_cast<int>(*code) : -1};
-    host.recorded->cause = text_at(entry, "cause");
-    host.reported = RunReport::read(bytes_of_base64(text_at(entry, "report_base64")));
+Host recorded_host(const api::RunHost& entry) {
+    Host host{entry.id, entry.label};
+    const std::uint64_t code = entry.exit_code.value_or(UINT64_MAX);
+    host.recorded = {api::from_word<RunState>(entry.state), entry.why.value_or(""),
+                     code <= 255 ? static_cast<int>(code) : -1};
+    host.recorded->cause = entry.cause;
+    host.reported = RunReport::read(api::decoded(entry.report_base64));
     return host;
 }
 
 }  // namespace
 
 std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) try {
-    const std::string reply =
-        daemon.request(R"({"op":"runs","payloads":true,"run":)" + json_of(id) + "}");
-    const auto runs = list_at(reply, "runs");
-    if (runs.empty()) return std::nullopt;
-    Recorded run{text_at(runs[0], "id"),
-                 texts_at(runs[0], "to"),
-                 flag_at(runs[0], "sealed"),
-                 flag_at(runs[0], "active"),
-                 {}};
-    for (const std::string_view entry : list_at(runs[0], "hosts"))
-        run.hosts.emplace(text_at(entry, "id"), recorded_host(entry));
+    const auto reply = ask_for<api::Runs>(daemon, R"("payloads":true,"run":)" + json_of(id));
+    if (reply.runs.empty()) return std::nullopt;
+    const api::Run& found = reply.runs[0];
+    Recorded run{found.id, found.to, found.is_sealed, found.is_active, {}};
+    for (const api::RunHost& entry : found.hosts.value_or(std::vector<api::RunHost>()))
+        run.hosts.emplace(entry.id, recorded_host(entry));
     return run;
 } catch (const Error& error) {
     if (error.name() != "no_such_run" && !is_too_old_for_records(error)) throw;
@@ -86,7 +83,7 @@ std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) tr
 }
 
 bool RecordWriter::is_supported(Client& daemon) try {
-    daemon.request(R"({"op":"runs","brief":true})");
+    ask_for<api::Runs>(daemon, R"("brief":true)");
     return true;
 } catch (const Error& error) {
     if (!is_too_old_for_records(error)) throw;

@@ -16,7 +16,7 @@ bool must_reboot(const Plan& plan) {
 // A reboot often kills the command that has asked for it. A crash proves nothing about a longer
 // command, which may have been half done.
 bool is_ended_by_own_reboot(const Plan& plan, const RunReport& result) {
-    if (result.status != "failed" || !must_reboot(plan)) return false;
+    if (result.status != RunState::failed || !must_reboot(plan)) return false;
     const bool is_cut_off = result.cause == "interrupted" ||
                             (result.cause.empty() && result.why.starts_with("was cut off"));
     return result.cause == "shutdown" ||
@@ -31,7 +31,7 @@ Span settle_time(const Plan& plan, bool announces_shutdown) {
 }  // namespace
 
 bool Recovery::is_needed(const Plan& plan, const RunReport& result, bool others_wait) {
-    if (result.status != "ok") return is_ended_by_own_reboot(plan, result);
+    if (result.status != RunState::ok) return is_ended_by_own_reboot(plan, result);
     return must_reboot(plan) || !plan.service.empty() || (plan.is_rolling() && others_wait);
 }
 
@@ -94,18 +94,19 @@ bool Recovery::is_back() const {
 RunReport Recovery::report(Clock::time_point now) const {
     if (is_back() && (service_.empty() || is_healthy_)) {
         RunReport done = result_;
-        if (done.status == "ok") return done;
-        done.status = "ok";
+        if (done.status == RunState::ok) return done;
+        done.status = RunState::ok;
         done.why = "rebooted, which ended the command";
         done.exit_code = -1;
         return done;
     }
     if (now < deadline_) {
-        if (!is_back() && (must_reboot_ || (went_down_ && !up_since_))) return {"rebooting"};
-        return {service_.empty() ? "running" : "checking"};
+        if (!is_back() && (must_reboot_ || (went_down_ && !up_since_)))
+            return {RunState::rebooting};
+        return {service_.empty() ? RunState::running : RunState::checking};
     }
     RunReport failed = result_;
-    failed.status = "failed";
+    failed.status = RunState::failed;
     failed.exit_code = -1;  // the command's own would be read as the reason
     failed.cause = is_back()                        ? "unhealthy"
                    : up_since_ || is_shutting_down_ ? "no_reboot"
@@ -118,7 +119,7 @@ RunReport Recovery::report(Clock::time_point now) const {
 
 RunReport Recovery::abandoned() const {
     RunReport failed = result_;
-    failed.status = "failed";
+    failed.status = RunState::failed;
     failed.exit_code = -1;
     failed.cause = "stopped";
     failed.why = "ran it, but " + obstacle() + " when the run was stopped";

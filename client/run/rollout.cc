@@ -48,7 +48,8 @@ std::vector<std::string> Rollout::admit(const Hosts& hosts, Clock::time_point no
 bool Rollout::is_halted(const Hosts& hosts) const {
     const auto failures = std::ranges::count_if(order_, [&](const std::string& id) {
         const Host& host = hosts.at(id);
-        return host.is_over() && host.report.status != "ok" && host.report.status != "skipped";
+        return host.is_over() && host.report.status != RunState::ok &&
+               host.report.status != RunState::skipped;
     });
     return static_cast<std::size_t>(failures) > failures_max_;
 }

@@ -1,11 +1,13 @@
 #include "client/run/roster.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "api/members.h"
+#include "api/selection.h"
+#include "api/service_record.h"
 #include "client/call.h"
+#include "client/replies.h"
 #include "client/requests.h"
-#include "client/run/json.h"
 
 namespace hearsay::client::runs {
 namespace {
@@ -23,12 +25,10 @@ std::vector<const char*> pointers_to(const std::vector<std::string>& words) {
     throw Error(code, handle.error_text.c_str(), handle.error_code);
 }
 
-bool is_online(const std::string& state) { return state != "failed" && state != "left"; }
-
-std::string_view value_of(std::string_view reply, const std::string& id, const std::string& key) {
-    for (const std::string_view value : list_at(reply, "values"))
-        if (text_at(value, "host") == id && text_at(value, "key") == key) return value;
-    return {};
+const api::Value* value_of(const api::Values& all, const std::string& id, const std::string& key) {
+    for (const api::Value& value : all.values)
+        if (value.host == id && value.key == key) return &value;
+    return nullptr;
 }
 
 }  // namespace
@@ -38,16 +38,16 @@ std::optional<Selection> Roster::select(const std::vector<std::string>& words, b
     const auto members = selection_members(pointers_to(words).data(), words.size());
     if (!members) throw Error(HEARSAY_BAD_ARGUMENT, kSelectionLimits, "");
     const hearsay_code code =
-        handle->ask(R"("op":"select")" + (members->empty() ? "" : "," + *members) +
+        handle->ask(operation_member<api::Selection>() + (members->empty() ? "" : "," + *members) +
                     (is_kept ? R"(,"lifetime":7200)" : ""));
     if (code == HEARSAY_REFUSED && handle->error_code == "unknown_op") return std::nullopt;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
-    Selection selection{{}, texts_at(handle->reply, "warnings"), {}};
-    for (const std::string_view one : list_at(handle->reply, "hosts"))
-        selection.hosts.push_back({text_at(one, "id"), text_at(one, "label"), text_at(one, "word"),
-                                   false, flag_at(one, "takes_lists")});
-    for (const std::string_view one : list_at(handle->reply, "replaced"))
-        selection.replaced[text_at(one, "id")] = text_at(one, "by");
+    const auto reply = read_reply<api::Selection>(handle->reply);
+    Selection selection{{}, reply.warnings, {}};
+    for (const api::SelectedHost& host : reply.hosts)
+        selection.hosts.push_back({host.id, host.label, host.word, false, host.takes_lists});
+    for (const api::ReplacedHost& host : reply.replaced)
+        selection.replaced[host.id] = host.successor.value_or("");
     return selection;
 }
 
@@ -57,31 +57,27 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
     hearsay_client* const handle = daemon_.get();
     const auto member = recipients_member(handle, pointers_to(words).data(), words.size());
     const hearsay_code code =
-        member ? ask_sealing(handle, R"("op":"recipients",)" + *member) : HEARSAY_BAD_ARGUMENT;
+        member ? ask_sealing(handle, operation_member<api::Recipients>() + "," + *member)
+               : HEARSAY_BAD_ARGUMENT;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
-    Selection selection{{}, texts_at(handle->reply, "warnings"), {}};
-    for (const std::string_view one : list_at(handle->reply, "recipients"))
-        selection.hosts.push_back(
-            {text_at(one, "id"), text_at(one, "label"), "", flag_at(one, "too_old")});
+    const auto reply = read_reply<api::Recipients>(handle->reply);
+    Selection selection{{}, reply.warnings, {}};
+    for (const api::Recipient& host : reply.hosts)
+        selection.hosts.push_back({host.id, host.label, "", host.is_too_old});
     return selection;
 }
 
 void Roster::read_members() {
     members_read_at_ = Clock::now();
-    const std::string reply = daemon_.request(R"({"op":"members"})");
+    const auto reply = ask_for<api::Members>(daemon_);
     members_.clear();
-    for (const std::string_view one : list_at(reply, "members")) {
-        const std::string state = text_at(one, "state");
-        const std::string_view age = json_member(one, "age");
-        long age_s = 0;
-        std::from_chars(age.data(), age.data() + age.size(), age_s);
-        members_[text_at(one, "id")] = {
-            text_at(one, "label"),
-            is_online(state),
-            is_online(state) || (state == "left" && age_s < kDaemonBack.count()),
-            json_member(one, "keeps_messages") != "false",
-            flag_at(one, "opens_sealed"),
-            number_at(one, "epoch")};
+    for (const api::Member& member : reply.members) {
+        const bool is_online = !is_gone(member.state);
+        const bool has_just_left =
+            member.state == api::MemberState::left && member.age < kDaemonBack;
+        members_[member.id] = {
+            member.label,          is_online,           is_online || has_just_left,
+            member.keeps_messages, member.opens_sealed, member.epoch};
     }
 }
 
@@ -106,30 +102,27 @@ void Roster::watch_daemon() {
 }
 
 ServiceHealth Roster::health_of(const std::string& id, const std::string& service) {
-    const std::string key = "service/" + service;
+    const std::string key = std::string(api::kServicePrefix) + service;
     try {
         if (daemon_.fd() < 0) return {"hearsayd of this host is away", ""};
         if (Clock::now() - values_read_at_ > kFreshFor) {
             values_ =
-                daemon_.request(R"({"op":"get","keys":)" + json_list_of({key, "services"}) + "}");
+                ask_for<api::Values>(daemon_, R"("keys":)" + json_list_of({key, api::kCheckerKey}));
             values_read_at_ = Clock::now();
         }
     } catch (const Error& error) {
         return {error.what(), ""};
     }
-    const std::string_view value = value_of(values_, id, key);
-    if (value.empty()) return {"the host does not offer it", ""};
-    const std::string offer = text_at(value, "value");
-    const std::uint64_t notice_ms = number_at(offer, "notice");
-    ServiceHealth health{text_at(offer, "why"),
-                         text_at(offer, "run") + " " + std::string(json_member(offer, "since")),
-                         notice_ms == 0 ? kNoticeOfOlder : Span(notice_ms)};
-    if (flag_at(value, "while_connected")) return health;
-    // A record outlives its checker, and the checker's may be left over from before a reboot.
-    const std::string checker = text_at(value_of(values_, id, "services"), "value");
-    const std::uint64_t epoch = number_at(checker, "epoch");
-    if (checker.empty() || text_at(checker, "run") != text_at(offer, "run") ||
-        (epoch != 0 && epoch != member_now(id).epoch))
+    const api::Value* const value = value_of(values_, id, key);
+    if (value == nullptr) return {"the host does not offer it", ""};
+    const auto offer = api::read_leniently<api::ServiceRecord>(value->text.value_or(""));
+    ServiceHealth health{offer.why, offer.run + " " + std::to_string(offer.since_ms),
+                         offer.notice_ms == 0 ? kNoticeOfOlder : offer.notice()};
+    if (value->is_held) return health;
+    const api::Value* const held = value_of(values_, id, api::kCheckerKey);
+    const auto checker =
+        api::read_leniently<api::CheckerRecord>(held == nullptr ? "" : held->text.value_or(""));
+    if (!is_checker_running(offer, checker, member_now(id).epoch))
         health.problem = "hearsay-services does not run there";
     return health;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "api/values.h"
 #include "client/hearsay.hpp"
 #include "client/run/recovery.h"
 
@@ -60,7 +61,7 @@ private:
     Clock::time_point members_read_at_;
     Clock::time_point connected_at_;
     std::optional<Clock::time_point> daemon_missed_at_;
-    std::string values_;
+    api::Values values_;
     Clock::time_point values_read_at_;
 };
 

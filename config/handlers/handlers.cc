@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "api/names.h"
 #include "config/file_writers.h"
 #include "config/parse.h"
 #include "config/read_files.h"
@@ -128,7 +129,7 @@ private:
     void read_permission(const Value& table) {
         const std::size_t before = result_.problems.size();
         Handler handler = begin_table(table, "run");
-        handler.topic = "hearsay/run";  // client/run_protocol.h
+        handler.topic = api::kRunTopic;
         handler.answer = handler.takes_orders = true;
         handler.timeout = std::chrono::hours(1);  // an upgrade is not to be cut short
         for (const Value& value : table.items)
@@ -163,7 +164,7 @@ private:
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
                 report(table.line, table.column, "on", "file goes without topic, answer and once");
-            handler.topic = "hearsay/files/whole";  // addons/files/local/line.h
+            handler.topic = api::kWholeFileTopic;
         }
         result_.handlers.push_back(handler);
         if (result_.problems.size() > before) return;

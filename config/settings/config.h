@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/names.h"
 #include "base/endpoint.h"
 #include "base/time.h"
 
@@ -78,8 +79,8 @@ struct Discovery {
 inline constexpr std::size_t kLeafTopicsMax = 32;
 inline constexpr std::size_t kLeafTopicBytesMax = 900;  // all together; 1 to 255 each
 // Every leaf receives these: hearsay's own services use them.
-inline constexpr std::string_view kInternalTopics = "hearsay/*";
-inline constexpr std::string_view kDutyTopics = "duty/*";
+inline constexpr std::string_view kInternalTopics = api::kOwnTopics;
+inline constexpr std::string_view kDutyTopics = api::kDutyKeys;
 
 // [flood]: what the protocol core reads, together with [limits].
 struct Flood {

@@ -11,12 +11,12 @@
 #include <optional>
 #include <utility>
 
+#include "daemon/api/access/user_names.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/conversation.h"
 #include "daemon/api/places.h"
-#include "daemon/api/readers/readers_file.h"
-#include "daemon/api/access/user_names.h"
 #include "daemon/api/runs/runs_file.h"
+#include "daemon/api/subscriptions/readers_file.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 
@@ -45,7 +45,7 @@ struct Connection {
           conversation(hub, std::move(peer)),
           mark_dirty(std::move(on_dirty)),
           poll(loop, fd.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
-        conversation.on_output = [this] { touch(); };
+        conversation.output().on_ready = [this] { touch(); };
         watch(true, false);
     }
 
@@ -57,12 +57,12 @@ struct Connection {
     void read_some();
     // Until the socket or the backlog is at its end.
     void write_some();
-    bool wants_turn() const {
-        return takes_input ? conversation.wants_turn() : conversation.can_follow();
+    bool wants_turn() {
+        return takes_input ? conversation.wants_turn() : conversation.follower().can_follow();
     }
     // Watches what there is to wait for.
     void settle() {
-        watch(takes_input && conversation.wants_input(), !conversation.backlog().empty());
+        watch(takes_input && conversation.wants_input(), !conversation.output().backlog().empty());
     }
     void watch(bool readable, bool writable);
 
@@ -103,9 +103,9 @@ void Connection::read_some() {
 }
 
 void Connection::write_some() {
-    conversation.follow();
-    conversation.flush_batch();
-    ApiBacklog& backlog = conversation.backlog();
+    conversation.follower().follow();
+    conversation.output().flush_batch();
+    ApiBacklog& backlog = conversation.output().backlog();
     while (!is_broken && !backlog.empty()) {
         const std::string_view bytes = backlog.pending();
         const ssize_t size =
@@ -232,7 +232,7 @@ void Control::Parts::keep_file() {
 
 void Control::Parts::load_readers() {
     const auto content = readers_file.read();
-    if (content ? hub.readers().decode(*content, Loop::wall())
+    if (content ? hub.feed().readers().decode(*content, Loop::wall())
                 : content.error() == StateFileError::not_there)
         return;
     warn(readers_file.path() + " " +
@@ -242,8 +242,8 @@ void Control::Parts::load_readers() {
 
 // If somebody waits for it, and not too often.
 void Control::Parts::save_readers() {
-    const bool is_urgent = hub.is_saving_urgent();
-    if (!(is_urgent || hub.has_confirmations()) || readers_file.is_writing()) return;
+    const bool is_urgent = hub.feed().confirmations().is_saving_urgent();
+    if (!(is_urgent || !hub.feed().confirmations().empty()) || readers_file.is_writing()) return;
     const Instant due =
         readers_saved_at + (is_urgent ? kUrgentSaveInterval : NamedReaders::kSaveInterval);
     if (Loop::now() < due) {
@@ -251,11 +251,13 @@ void Control::Parts::save_readers() {
         return;
     }
     readers_saved_at = Loop::now();
-    hub.begin_saving();
-    readers_file.write(hub.readers().encode(Loop::wall()), [this](const std::string& problem) {
-        if (!problem.empty()) warn_once("cannot write " + readers_file.path() + ": " + problem);
-        hub.answer_confirmations(problem.empty());
-    });
+    hub.feed().confirmations().begin_saving();
+    readers_file.write(hub.feed().readers().encode(Loop::wall()),
+                       [this](const std::string& problem) {
+                           if (!problem.empty())
+                               warn_once("cannot write " + readers_file.path() + ": " + problem);
+                           hub.feed().confirmations().answer(problem.empty());
+                       });
 }
 
 void Control::Parts::warn_once(const std::string& problem) {
@@ -338,7 +340,7 @@ void Control::Parts::end_turn() {
         connection->write_some();
         const Conversation& conversation = connection->conversation;
         if (connection->is_broken ||
-            (conversation.is_finished() && connection->conversation.backlog().empty())) {
+            (conversation.is_finished() && connection->conversation.output().backlog().empty())) {
             places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });
             continue;
@@ -424,7 +426,7 @@ void Control::take_no_more() {
     parts_->socket.reset();
     for (const auto& connection : parts_->connections) {
         connection->takes_input = false;
-        connection->conversation.end_named();
+        connection->conversation.follower().end_named();
         connection->touch();
     }
 }
@@ -432,9 +434,10 @@ void Control::take_no_more() {
 void Control::stop() {
     if (!parts_) return;
     parts_->hub.access().audit().end_interval();
-    if (parts_->hub.readers().size() > 0) {
+    if (parts_->hub.feed().readers().size() > 0) {
         ReadersFile& file = parts_->readers_file;
-        const std::string problem = file.write_now(parts_->hub.readers().encode(Loop::wall()));
+        const std::string problem =
+            file.write_now(parts_->hub.feed().readers().encode(Loop::wall()));
         if (!problem.empty()) parts_->warn("cannot write " + file.path() + ": " + problem);
     }
     for (const auto& connection : parts_->connections) connection->write_some();

@@ -31,35 +31,60 @@ struct ReloadResult {
     std::vector<std::string> warnings = {};  // of on_reload
 };
 
-// What a node does for the local API. Node in the daemon, a script in the API's tests.
-class NodeCommands {
+// What a node does for the local API, in four parts. Each of the last three includes the first.
+class NodeInspection {
 public:
-    NodeCommands() = default;
-    virtual ~NodeCommands() = default;
-    NodeCommands(const NodeCommands&) = delete;
-    NodeCommands& operator=(const NodeCommands&) = delete;
-
-    // Called while the node acts on the engine's outputs: they may queue, and may call publish()
-    // only from a later loop turn.
-    std::function<void(const gossip::Delivery&)> on_delivery;
-    std::function<void(const gossip::Event&)> on_event;
-    // Room may have come after refusals::kBusy.
-    std::function<void()> on_room;
-    // The files have been read without a problem, whether or not config() has changed. Returns
-    // warnings about what is now in force.
-    std::function<std::vector<std::string>()> on_reload;
-
-    // The accepted event with the ticket follows.
-    virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
-                                           const gossip::PublishOptions& options,
-                                           gossip::PublishTicket& ticket) = 0;
+    NodeInspection() = default;
+    virtual ~NodeInspection() = default;
+    NodeInspection(const NodeInspection&) = delete;
+    NodeInspection& operator=(const NodeInspection&) = delete;
 
     virtual NodeStatus status() const = 0;
     // Without a network: only self, no links.
     virtual gossip::Snapshot snapshot() const = 0;
     virtual NodeFacts facts() const = 0;
     virtual const config::Config& config() const = 0;
+    // Who keeps the network, who belongs to it and who may say what; empty without a network.
+    virtual gossip::KeepingSnapshot keeping() const = 0;
+    // By name: the living members, and as failed or left those that are expected back.
+    virtual gossip::Snapshot expected_hosts() const = 0;
+    // All that are on the roll, members or not.
+    virtual std::vector<RememberedHost> remembered_hosts() const = 0;
+    // A pinged event with the ticket follows. nullopt: no link with it, or too many at once.
+    virtual std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) = 0;
+};
 
+class NodeMessages : public virtual NodeInspection {
+public:
+    // The accepted event with the ticket follows.
+    virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
+                                           const gossip::PublishOptions& options,
+                                           gossip::PublishTicket& ticket) = 0;
+
+    // Messages that live for more than an hour: see Engine.
+    virtual std::vector<gossip::ListedKept> kept() const = 0;
+    virtual gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const = 0;
+    virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
+    // The text of a sealed one; nullopt: it is not for this host.
+    virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
+
+    // What was delivered, read again: see Engine.
+    virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;
+    virtual gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
+                                      std::size_t& looks) const = 0;
+    virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
+};
+
+class NodeValues : public virtual NodeInspection {
+public:
+    // What this host says about a key, until it is unset, and what all say: see Engine.
+    virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
+    virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
+    virtual std::vector<const gossip::Value*> values() const = 0;
+};
+
+class NodeAdministration : public virtual NodeInspection {
+public:
     // nullopt: done.
     virtual std::optional<Refusal> connect(const config::HostPort& at) = 0;
     virtual std::optional<Refusal> disconnect(const crypto::NodeId& member) = 0;
@@ -75,8 +100,6 @@ public:
     // The token, which carries the secrets: for administrators only.
     virtual Result<std::string, Refusal> network_token() const = 0;
 
-    // Who keeps the network, who belongs to it and who may say what; empty without a network.
-    virtual gossip::KeepingSnapshot keeping() const = 0;
     // In force on every host, whose logs name `user`. Only where the network is kept.
     virtual std::optional<Refusal> decide(const gossip::Order& order, std::string_view user) = 0;
     struct Invitation {
@@ -103,22 +126,6 @@ public:
     // Stored before it is in force. Precondition: it is pinned.
     virtual std::optional<Refusal> set_trust(NetworkTrust trust) = 0;
 
-    // What this host says about a key, until it is unset, and what all say: see Engine.
-    virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
-    virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
-    virtual std::vector<const gossip::Value*> values() const = 0;
-
-    // Messages that live for more than an hour: see Engine.
-    virtual std::vector<gossip::ListedKept> kept() const = 0;
-    virtual gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const = 0;
-    virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
-    // By name: the living members, and as failed or left those that are expected back.
-    virtual gossip::Snapshot expected_hosts() const = 0;
-    // All that are on the roll, members or not.
-    virtual std::vector<RememberedHost> remembered_hosts() const = 0;
-    // The text of a sealed one; nullopt: it is not for this host.
-    virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
-
     // Of this host. `tags` last until the daemon ends, or reloads a configuration whose own tags
     // have changed; then `persistent`, which are stored, override those of the configuration.
     // Precondition: they keep the rules of [node] tags.
@@ -126,19 +133,25 @@ public:
     virtual const std::vector<config::Tag>& persistent_tags() const = 0;
     virtual std::optional<Refusal> set_tags(std::vector<config::Tag> tags,
                                             std::vector<config::Tag> persistent) = 0;
-    // A pinged event with the ticket follows. nullopt: no link with it, or too many at once.
-    virtual std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) = 0;
-
-    // What was delivered, read again: see Engine.
-    virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;
-    virtual gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
-                                      std::size_t& looks) const = 0;
-    virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
 
     virtual ReloadResult reload() = 0;
     // Passes on what it has accepted, says goodbye, saves state, then stops the loop. Takes at most
     // two seconds, and usually a third of one.
     virtual void stop() = 0;
+};
+
+// All of it: Node in the daemon, a script in the API's tests.
+class NodeCommands : public NodeMessages, public NodeValues, public NodeAdministration {
+public:
+    // Called while the node acts on the engine's outputs: they may queue, and may call publish()
+    // only from a later loop turn.
+    std::function<void(const gossip::Delivery&)> on_delivery;
+    std::function<void(const gossip::Event&)> on_event;
+    // Room may have come after refusals::kBusy.
+    std::function<void()> on_room;
+    // The files have been read without a problem, whether or not config() has changed. Returns
+    // warnings about what is now in force.
+    std::function<std::vector<std::string>()> on_reload;
 };
 
 }  // namespace hearsay::host

@@ -2,15 +2,14 @@
 
 #include <cstdio>
 #include <map>
-#include <nlohmann/json.hpp>
-#include <stdexcept>
 #include <utility>
 #include <vector>
+
+#include "platform/json.h"
 
 namespace hearsay::platform {
 namespace {
 
-using Reply = nlohmann::ordered_json;
 using Labels = std::vector<std::pair<const char*, std::string>>;
 
 constexpr std::string_view kRefused = "refused_";
@@ -27,7 +26,7 @@ std::string escaped(std::string_view text) {
     return out;
 }
 
-std::string number_text(const Reply& value) {
+std::string number_text(const Json& value) {
     if (value.is_boolean()) return value.get<bool>() ? "1" : "0";
     return value.is_number() ? value.dump() : "NaN";
 }
@@ -42,7 +41,7 @@ public:
     // `name` without "_total".
     void counter(const std::string& name, std::string_view help) { begin(name + "_total", help); }
 
-    void sample(const Reply& value, const Labels& labels = {}) {
+    void sample(const Json& value, const Labels& labels = {}) {
         text_ += family_;
         char before = '{';
         for (const auto& [name, label] : labels) {
@@ -64,163 +63,163 @@ private:
     std::string text_;
 };
 
-std::string text_of(const Reply& object, const char* key) {
-    const auto found = object.find(key);
-    return found != object.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-// A number of `object` under another name; left out when a daemon of another release has none.
+// Left out if `value` is null.
 struct Figure {
-    const char* key;
+    Json value;
     const char* name;
     const char* help;
     bool only_rises = false;
 };
 
-void write_figures(Page& page, const Reply& object, const std::vector<Figure>& figures) {
+void write_figures(Page& page, const std::vector<Figure>& figures) {
     for (const Figure& figure : figures) {
-        const auto value = object.find(figure.key);
-        if (value == object.end() || value->is_null()) continue;
+        if (figure.value.is_null()) continue;
         figure.only_rises ? page.counter(figure.name, figure.help)
                           : page.gauge(figure.name, figure.help);
-        page.sample(*value);
+        page.sample(figure.value);
     }
 }
 
-void write_self(Page& page, const Reply& status) {
-    const Reply& self = status.at("self");
+void write_self(Page& page, const api::Status& status) {
     page.gauge("up", "1 when the daemon of this host answers.");
     page.sample(1);
     page.gauge("build_info", "Always 1; the labels tell the daemon's release.");
-    page.sample(1, {{"version", text_of(self, "version")}});
+    page.sample(1, {{"version", status.daemon.version}});
     page.gauge("in_network", "1 when this host is in a network, which the label names.");
-    const Reply& network = status.at("network");
-    page.sample(!network.is_null(),
-                {{"network", network.is_null() ? "" : text_of(network, "name")}});
-    write_figures(page, self, {{"uptime", "uptime_seconds", "Time since the daemon's start."}});
-    write_figures(page, status, {{"links", "links", "Neighbours this host is linked with."}});
+    page.sample(status.network.has_value(),
+                {{"network", status.network ? status.network->name : ""}});
+    write_figures(page, {{seconds_json(status.daemon.uptime), "uptime_seconds",
+                          "Time since the daemon's start."}});
+    write_figures(page, {{status.links, "links", "Neighbours this host is linked with."}});
     page.gauge("members", "Members this host knows, itself included, by state.");
-    for (const auto& [state, count] : status.at("members").items())
-        page.sample(count, {{"state", state}});
+    for (const auto& [state, count] : status.members.by_state())
+        page.sample(count, {{"state", name_of(state)}});
 }
 
-void write_findings(Page& page, const Reply& status) {
+void write_findings(Page& page, const api::Status& status) {
     std::map<std::pair<std::string, std::string>, int> counts;
-    for (const Reply& finding : status.value("findings", Reply::array()))
-        ++counts[{text_of(finding, "severity"), text_of(finding, "code")}];
+    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
+        ++counts[{finding.severity, finding.code}];
     page.gauge("findings", "What `hearsay status` finds wrong on this host, by severity and code.");
     for (const auto& [kind, count] : counts)
         page.sample(count, {{"severity", kind.first}, {"code", kind.second}});
 }
 
-void write_components(Page& page, const Reply& components) {
+void write_components(Page& page, const std::vector<api::Component>& components) {
     page.gauge("component_up", "1 when a configured program of hearsay works on this host.");
-    for (const Reply& component : components)
-        if (const std::string state = text_of(component, "state"); state != "unknown")
-            page.sample(state == "running", {{"component", text_of(component, "name")}});
+    for (const api::Component& component : components)
+        if (component.state != "unknown")
+            page.sample(component.state == "running", {{"component", component.name}});
     std::map<std::pair<std::string, std::string>, int> counts;
-    for (const Reply& component : components)
-        for (const Reply& problem : component.at("problems"))
-            ++counts[{text_of(component, "name"), text_of(problem, "code")}];
+    for (const api::Component& component : components)
+        for (const api::ComponentProblem& problem : component.problems)
+            ++counts[{component.name, problem.code}];
     page.gauge("component_problems", "Problems that a program of hearsay reports, by code.");
     for (const auto& [kind, count] : counts)
         page.sample(count, {{"component", kind.first}, {"code", kind.second}});
 }
 
-void write_tables(Page& page, const Reply& status) {
+void write_tables(Page& page, const api::Status& status) {
     write_figures(
-        page, status.at("tables"),
-        {{"batches_stored", "stored_batches", "Signed batches kept for neighbours."},
-         {"bytes_stored", "stored_bytes", "Memory that they take."},
-         {"streams", "streams", "Publishers whose messages are followed."},
-         {"verifications_pending", "pending_verifications", "Signatures that wait to be checked."},
-         {"loop_lag_max", "loop_lag_seconds", "Longest delay of the event loop, lately."},
-         {"clock_offset", "clock_offset_seconds", "The neighbours' clocks minus this host's."},
-         {"receive_dropped", "receive_dropped", "Datagrams that the kernel had no room for.",
-          true}});
+        page,
+        {{status.tables.batches_stored, "stored_batches", "Signed batches kept for neighbours."},
+         {status.tables.bytes_stored, "stored_bytes", "Memory that they take."},
+         {status.tables.streams, "streams", "Publishers whose messages are followed."},
+         {status.tables.verifications_pending, "pending_verifications",
+          "Signatures that wait to be checked."},
+         {seconds_json(status.tables.loop_lag_max), "loop_lag_seconds",
+          "Longest delay of the event loop, lately."},
+         {seconds_json(status.tables.clock_offset), "clock_offset_seconds",
+          "The neighbours' clocks minus this host's."},
+         {status.tables.receive_dropped, "receive_dropped",
+          "Datagrams that the kernel had no room for.", true}});
+    if (status.kept)
+        write_figures(
+            page,
+            {{status.kept->messages, "kept_messages",
+              "Messages kept on disk for hosts that are off."},
+             {status.kept->bytes, "kept_bytes", "Room that they take."},
+             {status.kept->bytes_max, "kept_limit_bytes", "Room that there is for them."},
+             {status.kept->own_messages, "kept_own_messages",
+              "Kept messages that this host has published."},
+             {status.kept->own_messages_max, "kept_own_limit_messages", "How many it may."},
+             {status.kept->own_bytes, "kept_own_bytes",
+              "Room that this host's kept messages take."},
+             {status.kept->own_bytes_max, "kept_own_limit_bytes", "This host's share of the room."},
+             {status.kept->payload_max, "kept_payload_limit_bytes",
+              "The largest payload that is kept."}});
     write_figures(
-        page, status.value("kept", Reply::object()),
-        {{"messages", "kept_messages", "Messages kept on disk for hosts that are off."},
-         {"bytes", "kept_bytes", "Room that they take."},
-         {"bytes_max", "kept_limit_bytes", "Room that there is for them."},
-         {"own_messages", "kept_own_messages", "Kept messages that this host has published."},
-         {"own_messages_max", "kept_own_limit_messages", "How many it may."},
-         {"own_bytes", "kept_own_bytes", "Room that this host's kept messages take."},
-         {"own_bytes_max", "kept_own_limit_bytes", "This host's share of the room."},
-         {"payload_max", "kept_payload_limit_bytes", "The largest payload that is kept."}});
-    write_figures(page, status.value("sockets", Reply::object()),
-                  {{"send_dropped", "send_dropped", "Datagrams the kernel did not take.", true},
-                   {"send_failed", "send_failed", "Datagrams that could not be sent.", true}});
+        page,
+        {{status.sockets.send_dropped, "send_dropped", "Datagrams the kernel did not take.", true},
+         {status.sockets.send_failed, "send_failed", "Datagrams that could not be sent.", true}});
     write_figures(
-        page, status.value("api", Reply::object()),
-        {{"clients", "api_clients", "Local programs that are connected."},
-         {"subscribers", "api_subscribers", "Of these, those that listen."},
-         {"lagged", "api_lagged", "Messages and events that slow local readers lost.", true},
-         {"missed", "api_missed", "Messages that were gone when a local reader came back.", true}});
+        page, {{status.local_use.clients, "api_clients", "Local programs that are connected."},
+               {status.local_use.subscribers, "api_subscribers", "Of these, those that listen."},
+               {status.local_use.lagged, "api_lagged",
+                "Messages and events that slow local readers lost.", true},
+               {status.local_use.missed, "api_missed",
+                "Messages that were gone when a local reader came back.", true}});
 }
 
-void write_delivery(Page& page, const Reply& delivery) {
-    write_figures(page, delivery,
-                  {{"leaf", "leaf", "1 when this host is a leaf."},
-                   {"congested_for", "congested_seconds",
-                    "For how long more has been published than this host can receive."}});
+void write_delivery(Page& page, const api::Delivery& delivery) {
+    write_figures(page, {{delivery.is_leaf, "leaf", "1 when this host is a leaf."},
+                         {seconds_json(delivery.congested_for), "congested_seconds",
+                          "For how long more has been published than this host can receive."}});
     page.gauge("hubs", "Hubs that this leaf is linked with.");
-    page.sample(delivery.at("hubs").size());
+    page.sample(delivery.hubs.size());
     // A series must be there once, however many neighbours report the host.
-    std::map<std::pair<std::string, std::string>, Reply> rates;
-    for (const Reply& slow : delivery.at("slow_hosts"))
-        rates[{text_of(slow, "label"), slow.value("outrun", false) ? "outrun" : "limiting"}] =
-            slow.at("rate");
+    std::map<std::pair<std::string, std::string>, std::uint64_t> rates;
+    for (const api::SlowHost& slow : delivery.slow_hosts)
+        rates[{slow.label, slow.is_outrun ? "outrun" : "limiting"}] = slow.rate;
     page.gauge("slow_host_bytes_per_second",
                "Rate of a host that is too slow for what this one publishes.");
     for (const auto& [host, rate] : rates)
         page.sample(rate, {{"member", host.first}, {"state", host.second}});
 }
 
-void write_counters(Page& page, const Reply& counters) {
+void write_counters(Page& page, const api::Entries<std::uint64_t>& counters) {
     page.counter("refused", "What was refused, by cause: counters refused_* of `hearsay status`.");
-    for (const auto& [name, count] : counters.items())
+    for (const auto& [name, count] : counters)
         if (name.starts_with(kRefused))
             page.sample(count, {{"cause", name.substr(kRefused.size())}});
-    for (const auto& [name, count] : counters.items()) {
+    for (const auto& [name, count] : counters) {
         if (name.starts_with(kRefused)) continue;
         page.counter(name, "Counter " + name + " of `hearsay status`, since the daemon's start.");
         page.sample(count);
     }
 }
 
-void write_links(Page& page, const Reply& links) {
-    const std::vector<Figure> figures{
-        {"rtt", "link_rtt_seconds", "Round trip to a neighbour."},
-        {"chunks_queued", "link_queued_chunks", "What waits to be sent to a neighbour."},
-        {"packets_lost", "link_lost_packets", "Packets to a neighbour believed lost.", true},
-        {"bytes_received", "link_received_bytes", "Traffic from a neighbour.", true},
-        {"bytes_sent", "link_sent_bytes", "Traffic to a neighbour.", true}};
-    for (const Figure& figure : figures) {
-        figure.only_rises ? page.counter(figure.name, figure.help)
-                          : page.gauge(figure.name, figure.help);
-        for (const Reply& link : links) {
-            const auto value = link.find(figure.key);
-            if (value == link.end() || value->is_null()) continue;
-            const std::string label = text_of(link, "label");
-            page.sample(*value, {{"neighbour", label.empty() ? text_of(link, "short") : label}});
-        }
-    }
+void write_links(Page& page, const std::vector<api::Link>& links) {
+    const auto sample = [&](const api::Link& link, const Json& value) {
+        page.sample(value, {{"neighbour", link.label.empty() ? link.short_id : link.label}});
+    };
+    const auto sample_all = [&](std::uint64_t api::Link::*figure) {
+        for (const api::Link& link : links) sample(link, link.*figure);
+    };
+    page.gauge("link_rtt_seconds", "Round trip to a neighbour.");
+    for (const api::Link& link : links)
+        if (link.rtt) sample(link, seconds_json(link.rtt));
+    page.gauge("link_queued_chunks", "What waits to be sent to a neighbour.");
+    sample_all(&api::Link::chunks_queued);
+    page.counter("link_lost_packets", "Packets to a neighbour believed lost.");
+    sample_all(&api::Link::packets_lost);
+    page.counter("link_received_bytes", "Traffic from a neighbour.");
+    sample_all(&api::Link::bytes_received);
+    page.counter("link_sent_bytes", "Traffic to a neighbour.");
+    sample_all(&api::Link::bytes_sent);
 }
 
 }  // namespace
 
-std::string metrics_text(std::string_view status_line, std::string_view links_line) {
-    const Reply status = Reply::parse(status_line);
-    const Reply links = Reply::parse(links_line);
+std::string metrics_text(const api::Status& status, const api::Links& links) {
     Page page;
     write_self(page, status);
     write_findings(page, status);
-    write_components(page, status.value("components", Reply::array()));
+    write_components(page, status.components.value_or(std::vector<api::Component>()));
     write_tables(page, status);
-    if (status.contains("delivery")) write_delivery(page, status.at("delivery"));
-    write_links(page, links.at("links"));
-    write_counters(page, status.at("counters"));
+    if (status.delivery) write_delivery(page, *status.delivery);
+    write_links(page, links.links);
+    write_counters(page, status.counters);
     return std::move(page).finish();
 }
 

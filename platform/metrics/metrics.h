@@ -1,7 +1,9 @@
 #pragma once
 
 #include <string>
-#include <string_view>
+
+#include "api/links.h"
+#include "api/status.h"
 
 // What `hearsay metrics` prints and hearsay-web gives at /metrics.
 //
@@ -10,9 +12,7 @@
 // how the type of a counter is declared, so counters have a name (..._total) and no TYPE line.
 namespace hearsay::platform {
 
-// Of the replies to "status" and "links" as they came. Throws std::runtime_error when they are
-// no such replies.
-std::string metrics_text(std::string_view status, std::string_view links);
+std::string metrics_text(const api::Status& status, const api::Links& links);
 // For a daemon that does not answer: hearsay_up is 0, and nothing else is known.
 std::string metrics_of_nothing();
 

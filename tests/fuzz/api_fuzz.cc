@@ -15,9 +15,9 @@ namespace {
 
 void compare_parsers(std::string_view line) {
     host::ApiRequest fast;
-    if (!host::parse_publish_fast(line, Conversation::operations(), fast)) return;
+    if (!host::parse_publish_fast(line, host::api_operations(), fast)) return;
     host::ApiRequest slow;
-    INSIST(!host::parse_api_request_slow(line, Conversation::operations(), slow));
+    INSIST(!host::parse_api_request_slow(line, host::api_operations(), slow));
     INSIST(fast == slow);
 }
 
@@ -53,7 +53,7 @@ void drain(ApiReader& reader, Digest& digest) {
 }
 
 Digest read_in_pieces(std::string_view input, std::size_t piece) {
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(host::api_operations());
     Digest digest;
     while (!input.empty()) {
         const std::string_view part = input.substr(0, piece);

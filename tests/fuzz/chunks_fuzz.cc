@@ -2,7 +2,7 @@
 
 #include "base/insist.h"
 #include "tests/fuzz/program.h"
-#include "tests/unit/gossip/stage.h"
+#include "tests/unit/daemon/gossip/stage.h"
 
 // Chunks and bundles that publisher 5 has signed, in any order, from neighbours of which some alter
 // them. Of a batch exactly what was published is delivered, once, or nothing; and whatever came

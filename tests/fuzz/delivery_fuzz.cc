@@ -3,7 +3,7 @@
 #include "daemon/gossip/overlay/sites.h"
 #include "daemon/gossip/statements/failure_reports.h"
 #include "tests/fuzz/program.h"
-#include "tests/unit/gossip/stage.h"
+#include "tests/unit/daemon/gossip/stage.h"
 
 // A hub and a leaf that send any heads, inquiries, listings, filters, notices, failure reports and
 // routes, whole or damaged. Whatever they say, a genuine message is delivered exactly once, nobody

@@ -3,8 +3,8 @@
 #include "base/insist.h"
 #include "daemon/gossip/messages/backpressure.h"
 #include "tests/fuzz/program.h"
-#include "tests/unit/gossip/lan.h"
-#include "tests/unit/gossip/party.h"
+#include "tests/unit/daemon/gossip/lan.h"
+#include "tests/unit/daemon/gossip/party.h"
 
 // Two honest engines and a neighbour, 3, that has the network secret, a key of its own and no
 // manners: it says whatever the bytes tell it to, signed by itself or not at all. After every

@@ -1,6 +1,6 @@
 #include "base/insist.h"
 #include "tests/fuzz/program.h"
-#include "tests/unit/gossip/party.h"
+#include "tests/unit/daemon/gossip/party.h"
 
 // Two nodes that dial each other, and somebody between them who may lose, repeat, change and make
 // up packets, and knows the network secret but none of the nodes' keys.

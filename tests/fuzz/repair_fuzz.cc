@@ -2,7 +2,7 @@
 
 #include "base/insist.h"
 #include "tests/fuzz/program.h"
-#include "tests/unit/gossip/stage.h"
+#include "tests/unit/daemon/gossip/stage.h"
 
 // Have and Want between node 1, an honest neighbour, 2, that holds all of publisher 5, and a
 // hostile one, 3, that announces, wants and sends whatever the bytes tell it to. Whatever 3 did,

@@ -4,8 +4,9 @@
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
 #include "addons/services/view/targets.h"
+#include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "base/insist.h"
-#include "client/json_scan.h"
 #include "config/text/escape.h"
 #include "platform/fields.h"
 
@@ -26,9 +27,10 @@ constexpr std::string_view kRules =
 void set_value(NetworkState& picture, const std::string& host, bool is_held, const std::string& key,
                const std::string& value) {
     std::string quoted;
-    client::append_json_text(quoted, value);
+    append_json_string(quoted, value);
     Fields event = Fields().text("host", host).text("key", key).json("value", quoted);
-    picture.take_value(event.flag("while_connected", is_held).object());
+    picture.take_value(
+        api::read_leniently<api::Value>(event.flag("while_connected", is_held).object()));
 }
 
 void check_offers(const NetworkState& picture) {
@@ -68,8 +70,8 @@ void check_duty(const NetworkState& picture, const std::string& key) {
 
 void check_records(std::string_view text) {
     NetworkState picture;
-    picture.take_members(kMembers);
-    picture.take_rules(kRules);
+    picture.take_members(api::read_leniently<api::Members>(kMembers));
+    picture.take_rules(api::read_leniently<api::Rules>(kRules));
     INSIST(picture.hosts().size() == 3);
     std::istringstream lines{std::string(text)};
     for (std::string host, how, key, value; getline(lines >> host >> how >> key >> std::ws, value);)

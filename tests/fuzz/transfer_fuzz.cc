@@ -1,5 +1,5 @@
 #include "tests/fuzz/program.h"
-#include "tests/unit/files/transfer_rig.h"
+#include "tests/unit/addons/files/transfer_rig.h"
 
 // The transfer protocol over TLS on loopback. The input plays one side, Feeder or Fetch the other.
 namespace hearsay::files {

@@ -2,13 +2,9 @@
 
 #include "addons/files/local/io.h"
 
-// How the programs of this host reach hearsay-files: by topics of the daemon, and by a socket.
+// How the programs of this host reach hearsay-files: by a socket, beside the topics of the daemon.
 namespace hearsay::files {
 
-// Messages: what is shared or removed. Questions: how far a host is.
-inline constexpr const char* kOffersTopic = "hearsay/files";
-// From the service to its own host, for handlers: the N of kWorkFolder/shares/N/record.
-inline constexpr const char* kWholeTopic = "hearsay/files/whole";
 // In files.folder: all that is not a whole file, and the socket.
 inline constexpr const char* kWorkFolder = ".hearsay";
 // Of a sealed share. Each takes 143 of the 65,536 bytes of a kept message: its key in the offer,

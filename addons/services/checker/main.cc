@@ -5,6 +5,7 @@
 #include "addons/services/checker/names_file.h"
 #include "addons/services/checker/offering.h"
 #include "addons/services/view/offers.h"
+#include "api/names.h"
 #include "base/installation.h"
 #include "os/service_log.h"
 #include "os/service_main.h"
@@ -53,7 +54,7 @@ std::vector<HealthReport::Problem> problems_of(const NamesFile& names, const Off
 void serve(const Places& places, HealthReport& health) {
     const Installation& own = Installation::current();
     os::Signals signals({SIGTERM}, {SIGINT});
-    DaemonWatcher lookout(places.socket.value_or(""), {kServiceKeys});
+    DaemonWatcher lookout(places.socket.value_or(""), {api::kServiceKeys});
     NamesFile names(places.names.value_or(own.names_file()), lookout);
     Offering offering(places.services.value_or(own.services_folder()), state_folder(places),
                       lookout);

@@ -4,8 +4,11 @@
 
 #include "addons/services/checker/record.h"
 #include "addons/services/view/offers.h"
+#include "api/names.h"
+#include "api/service_record.h"
 #include "base/installation.h"
 #include "config/file_writers.h"
+#include "config/text/escape.h"
 #include "config/text/hint.h"
 #include "os/process/program.h"
 #include "os/service_log.h"
@@ -63,7 +66,7 @@ void Offering::update_checks() {
     for (const auto& [name, version] : folder_.versions()) {
         if (version.text.empty()) continue;
         const config::Service service = config::read_service_text(version.text, name).service;
-        const std::string key = std::string(kServicePrefix) + service.name;
+        const std::string key = std::string(api::kServicePrefix) + service.name;
         if (checks_.contains(key)) continue;
         checks_.insert(before.extract(key));
         checks_[key].configure(service);
@@ -79,7 +82,7 @@ std::string Offering::value_for(const std::string& key, const Check& check) cons
 void Offering::tell() {
     const NetworkState& picture = lookout_.state();
     for (const auto& [key, said] : picture.values())
-        if (key.starts_with(kServicePrefix) && !checks_.contains(key) &&
+        if (key.starts_with(api::kServicePrefix) && !checks_.contains(key) &&
             !text_at(picture.said_by(picture.self(), key), "run").empty())
             lookout_.unset(key);
 
@@ -95,12 +98,14 @@ void Offering::tell() {
     }
     os::log_new_warning(problem_, problem);
     if (checks_.empty() && problem.empty()) {
-        if (text_at(picture.said_by(picture.self(), kCheckerKey), "run") == run_)
-            lookout_.unset(kCheckerKey);
+        const std::string held = picture.said_by(picture.self(), api::kCheckerKey);
+        if (api::read_leniently<api::CheckerRecord>(held).run == run_)
+            lookout_.unset(api::kCheckerKey);
         return;
     }
-    Fields checker = Fields().text("run", run_).number("epoch", picture.host(picture.self()).epoch);
-    lookout_.hold(kCheckerKey, checker.text("problem", problem.substr(0, kProblemMax)).object());
+    const api::CheckerRecord checker{run_, picture.host(picture.self()).epoch,
+                                     config::harmless(problem.substr(0, kProblemMax))};
+    lookout_.hold(api::kCheckerKey, api::to_json(checker));
 }
 
 // Every local user can read these, so they quote no file.

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
+#include "api/service_record.h"
 #include "config/text/endpoint.h"
+#include "config/text/escape.h"
 #include "os/socket_address.h"
-#include "platform/fields.h"
 
 namespace hearsay::services {
 namespace {
@@ -33,31 +34,34 @@ std::string address_for_old_hosts(const Addresses& listed, const Addresses& of_h
     return served.size() == 1 && served != of_host ? config::address_text(served[0]) : "";
 }
 
-void add_listeners(Fields& fields, const Check& check, const Listeners& listeners) {
-    if (listeners.has_udp)
-        fields.json("protocols", listeners.has_tcp ? R"(["tcp","udp"])" : R"(["udp"])");
+void add_listeners(api::ServiceRecord& record, const Check& check, const Listeners& listeners) {
+    if (listeners.has_udp && listeners.has_tcp) record.protocols.emplace_back("tcp");
+    if (listeners.has_udp) record.protocols.emplace_back("udp");
     const Addresses listed = addresses_to_list(listeners.bound, check.host_addresses());
     if (listed.empty() || !check.service().address.empty()) return;
-    fields.texts("listens", address_texts(listed));
-    const std::string address = address_for_old_hosts(listed, check.host_addresses());
-    if (!address.empty()) fields.text("address", address);
+    record.listens = address_texts(listed);
+    record.address = address_for_old_hosts(listed, check.host_addresses());
 }
 
 }  // namespace
 
 std::string record_of(const Check& check, const std::string& run, const std::string& before) {
     const config::Service& service = check.service();
-    Fields fields = Fields().number("port", service.port);
-    if (!service.address.empty()) fields.text("address", service.address);
+    api::ServiceRecord record;
+    record.port = service.port;
+    record.address = service.address;
     if (const auto& listeners = check.listeners()) {
-        add_listeners(fields, check, *listeners);
-    } else if (service.address.empty() && !list_at(before, "listens").empty()) {
+        add_listeners(record, check, *listeners);
+    } else if (service.address.empty()) {
         // Until a check passes, so that the target of Prometheus stays the same over a restart.
-        fields.texts("listens", texts_at(before, "listens"));
+        record.listens = api::read_leniently<api::ServiceRecord>(before).listens;
     }
-    if (!check.why_not().empty()) fields.text("why", check.why_not());
-    fields.number("notice", std::chrono::ceil<Span>(service.interval + service.timeout).count());
-    return fields.number("since", check.since_ms()).text("run", run).object();
+    record.why = config::harmless(check.why_not());
+    const Span notice = std::chrono::ceil<Span>(service.interval + service.timeout);
+    record.notice_ms = static_cast<std::uint64_t>(notice.count());
+    record.since_ms = static_cast<std::uint64_t>(check.since_ms());
+    record.run = run;
+    return api::to_json(record);
 }
 
 }  // namespace hearsay::services

@@ -10,9 +10,6 @@ namespace hearsay::services {
 
 using namespace platform;
 
-inline constexpr std::string_view kServicePrefix = "service/";
-inline constexpr const char* kCheckerKey = "services";
-inline constexpr const char* kServiceKeys = "service*";  // both
 // The `why` of a record until the first check of a new process has ended.
 inline constexpr const char* kNotChecked = "not checked yet";
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "api/names.h"
 #include "config/services/services.h"
 #include "config/text/endpoint.h"
 #include "platform/fields.h"
@@ -41,7 +42,7 @@ void TargetList::update(const NetworkState& picture,
     }
     for (const auto& [instance, target] : before) {
         const auto& [service, id] = instance;
-        const std::string key = std::string(kServicePrefix) + service;
+        const std::string key = std::string(api::kServicePrefix) + service;
         const Host& host = picture.host(id);
         const bool is_withdrawn = picture.hosts().contains(id) && !host.is_gone() &&
                                   !picture.may_lack_values_of(host, now) &&

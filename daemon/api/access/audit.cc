@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/json/writer.h"
+#include "api/names.h"
+#include "api/run.h"
 #include "config/text/typed.h"
-#include "daemon/api/access/internal_names.h"
 #include "daemon/api/lines/peek.h"
-#include "daemon/api/lines/text.h"
 
 namespace hearsay::host {
 namespace {
@@ -30,15 +31,15 @@ std::string audit_value(std::string_view value) {
     return quoted;
 }
 
-// A line of JSON, then the words of the command, each ended by a zero byte. Whatever that line
-// says, no host runs anything without words.
-std::optional<AuditEntry> entry_of_run(std::string_view order) {
-    const std::string_view head = order.substr(0, order.find('\n'));
-    const std::string_view words = order.substr(std::min(head.size() + 1, order.size()));
-    if (words.empty() && peek_json(head, "step") != "stop") return std::nullopt;
-    AuditEntry entry(words.empty() ? "run.stop" : "run");
-    if (const std::string id = peek_json(head, "run"); !id.empty()) entry.add("run", id);
-    if (!words.empty()) entry.add("program", words.substr(0, words.find('\0')));
+// With the reader of the hosts that get it, so that it cannot say one thing here and another there.
+// Whatever its first line says, no host runs anything without words.
+std::optional<AuditEntry> entry_of_run(std::string_view text) {
+    const api::RunOrder order = api::RunOrder::outline(text);
+    const bool stops = order.step == api::RunStep::stop;
+    if (!stops && order.words.empty()) return std::nullopt;
+    AuditEntry entry(stops ? "run.stop" : "run");
+    if (!order.id.empty()) entry.add("run", order.id);
+    if (!stops) entry.add("program", order.words.front());
     return entry;
 }
 
@@ -74,8 +75,8 @@ AuditEntry AuditEntry::of(const ApiRequest& request) {
 std::optional<AuditEntry> AuditEntry::of_order(std::string_view topic, ByteView payload,
                                                bool is_question, bool is_sealed) {
     std::optional<AuditEntry> entry;
-    if (topic == internal::kRunTopic) entry = entry_of_run(text_of(payload));
-    if (topic == internal::kFiles && !is_question)
+    if (topic == api::kRunTopic) entry = entry_of_run(text_of(payload));
+    if (topic == api::kOffersTopic && !is_question)
         entry = entry_of_offer(text_of(payload), is_sealed);
     if (entry && is_sealed) entry->add("sealed", "true");
     return entry;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/api/access/internal_names.h"
+#include "api/names.h"
 #include "daemon/api/lines/glob.h"
 
 namespace hearsay::host {
@@ -27,22 +27,22 @@ Denial unless(bool is_allowed, std::string_view reason) {
 }
 
 bool is_about_runs(std::string_view topic) {
-    return topic == internal::kRunTopic || topic.starts_with(internal::kReportPrefix);
+    return topic == api::kRunTopic || topic.starts_with(api::kReportPrefix);
 }
 
 // It cannot publish an offer: handlers on other hosts may run as root for this host's files.
 bool is_needed_by_files(ApiRight right, std::string_view topic) {
     using enum ApiRight;
-    if (right == publish) return topic == internal::kWholeFileTopic;
-    if (right == read || right == read_sealed || right == answer || right == get || right == set)
-        return topic == internal::kFiles;
+    if (right == publish) return topic == api::kWholeFileTopic;
+    if (right == read || right == read_sealed || right == answer) return topic == api::kOffersTopic;
+    if (right == get || right == set) return topic == api::kFilesKey;
     return right == pin || (right == report && topic == "files");
 }
 
 // "service*" is the pattern by which the page asks for the first two.
 bool is_shown_by_web(std::string_view key) {
-    return key == internal::kCheckerKey || key.starts_with(internal::kServicePrefix) ||
-           key == "service*" || key.starts_with(internal::kDutyPrefix);
+    return key == api::kCheckerKey || key.starts_with(api::kServicePrefix) || key == "service*" ||
+           key.starts_with(api::kDutyPrefix);
 }
 
 }  // namespace
@@ -126,7 +126,7 @@ Denial LocalRights::deny_reading(const Peer& peer, ApiRight right, std::string_v
 
 // No default gives it away, but for reports: who may run could ask the host for them anyway.
 Denial LocalRights::deny_sealed(const Peer& peer, std::string_view topic) const {
-    if (topic == internal::kRunTopic) return unless(is_named(peer, runners_), kByRunners);
+    if (topic == api::kRunTopic) return unless(is_named(peer, runners_), kByRunners);
     if (is_about_runs(topic)) return denial(peer, ApiRight::answer, topic);
     return unless(by_topics(peer, &Topic::read, topic) == Verdict::named, kByTopic);
 }
@@ -139,7 +139,7 @@ Denial LocalRights::deny_writing(const Peer& peer, ApiRight right, std::string_v
     if (verdict == Verdict::denied) return kByTopic;
     if (verdict == Verdict::named && !is_run) return std::nullopt;
     // Who announces the key of this host's service could fetch its sealed files.
-    if (right == ApiRight::set && topic == internal::kFiles)
+    if (right == ApiRight::set && topic == api::kFilesKey)
         return "that key belongs to hearsay-files";
     return unless(is_admitted(peer, publishers_), kByPublishers);
 }
@@ -180,7 +180,7 @@ LocalRights::Verdict LocalRights::by_topics(const Peer& peer, List Topic::*list,
 }
 
 bool LocalRights::is_service(const Peer& peer, std::string_view topic) const {
-    return is_privileged(peer) || (topic == internal::kFiles && peer.uid == files_user_.id());
+    return is_privileged(peer) || (topic == api::kFilesKey && peer.uid == files_user_.id());
 }
 
 std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight right,

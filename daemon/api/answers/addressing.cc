@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "api/selection.h"
 #include "config/validate.h"
-#include "daemon/api/answers/tags.h"
 #include "daemon/node/sealing.h"
 
 namespace hearsay::host {
@@ -70,23 +70,24 @@ std::string label_or_key(const KnownHosts::Host& host) {
     return host.label.empty() ? crypto::short_text(host.member.id) : host.label;
 }
 
-void write_selected(JsonWriter& json, const KnownHosts::Host& host, bool is_too_old) {
+api::SelectedHost selected_host(const KnownHosts::Host& host, bool is_too_old) {
     const gossip::MemberSnapshot& member = host.member;
-    json.begin_object().key("id").text(crypto::to_text(member.id));
-    json.key("label").text(label_or_key(host)).key("name").text(member.name);
-    json.key("state").text(name_of(member.state)).key("too_old").flag(is_too_old);
-    write_tags(json.key("tags"), member.tags);
     const bool can_be_named = config::is_valid_node_name(member.name);
-    json.key("word").text((can_be_named ? member.name + "#" : "") + crypto::short_text(member.id));
-    json.key("takes_lists").flag(member.reads_more_hosts).end_object();
+    return {.id = crypto::to_text(member.id),
+            .label = label_or_key(host),
+            .name = member.name,
+            .state = state_of(member),
+            .is_too_old = is_too_old,
+            .tags = entries_of(member.tags),
+            .word = (can_be_named ? member.name + "#" : "") + crypto::short_text(member.id),
+            .takes_lists = member.reads_more_hosts};
 }
 
-void write_replaced(JsonWriter& json, const KnownHosts::Host& host, const KnownHosts& known) {
-    json.begin_object().key("id").text(crypto::to_text(host.member.id));
-    json.key("label").text(label_or_key(host)).key("by");
-    const auto successors = known.namesakes_of(host);
-    successors.empty() ? json.null() : json.text(crypto::to_text(successors.front()->member.id));
-    json.end_object();
+api::ReplacedHost replaced_host(const KnownHosts::Host& host, const KnownHosts& known) {
+    api::ReplacedHost replaced{crypto::to_text(host.member.id), label_or_key(host), std::nullopt};
+    if (const auto successors = known.namesakes_of(host); !successors.empty())
+        replaced.successor = crypto::to_text(successors.front()->member.id);
+    return replaced;
 }
 
 }  // namespace
@@ -113,7 +114,7 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
     return std::nullopt;
 }
 
-std::optional<ApiError> address_live(const NodeCommands& target, const SelectionWords& words,
+std::optional<ApiError> address_live(const NodeInspection& target, const SelectionWords& words,
                                      gossip::Letter& letter, std::vector<MeantHost>& meant,
                                      std::vector<std::string>& warnings) {
     const KnownHosts known(target);
@@ -134,17 +135,12 @@ void answer_select(const ApiCall& to) {
     std::vector<MeantHost> meant;
     const auto error = address_letter(known, use, selection, letter, meant);
     if (error && (selection.error || !selection.hosts.empty())) return to.refuse(*error);
-    to.ok([&](JsonWriter& json) {
-        json.key("hosts").begin_array();
-        for (std::size_t i = 0; i < selection.hosts.size(); ++i)
-            write_selected(json, *selection.hosts[i], !meant[i].reads_letters);
-        json.end_array();
-        write_texts(json, "unmatched", selection.unmatched);
-        json.key("replaced").begin_array();
-        for (const KnownHosts::Host* host : selection.replaced) write_replaced(json, *host, known);
-        json.end_array();
-        write_warnings(json, selection.warnings);
-    });
+    api::Selection reply{{}, selection.unmatched, {}, selection.warnings};
+    for (std::size_t i = 0; i < selection.hosts.size(); ++i)
+        reply.hosts.push_back(selected_host(*selection.hosts[i], !meant[i].reads_letters));
+    for (const KnownHosts::Host* host : selection.replaced)
+        reply.replaced.push_back(replaced_host(*host, known));
+    to.send(reply);
 }
 
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
@@ -180,16 +176,11 @@ void answer_recipients(const ApiCall& to) {
     if (const auto error = find_recipients(KnownHosts(to.context.target),
                                            SelectionWords::of(to.request), recipients, warnings))
         return to.refuse(*error);
-    to.ok([&](JsonWriter& json) {
-        write_warnings(json, warnings);
-        json.key("recipients").begin_array();
-        for (const MeantHost& host : recipients) {
-            json.begin_object().key("id").text(crypto::to_text(host.id));
-            json.key("label").text(host.label).key("too_old").flag(!host.reads_letters);
-            json.key("away").flag(host.is_away()).end_object();
-        }
-        json.end_array();
-    });
+    api::Recipients reply{warnings, {}};
+    for (const MeantHost& host : recipients)
+        reply.hosts.push_back(
+            {crypto::to_text(host.id), host.label, !host.reads_letters, host.is_away()});
+    to.send(reply);
 }
 
 void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline) {

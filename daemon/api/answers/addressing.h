@@ -30,7 +30,7 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
                                        const Selection& selection, gossip::Letter& letter,
                                        std::vector<MeantHost>& meant);
 // Selects and addresses, for a question or a message that is not kept, as `letter.kind` says.
-std::optional<ApiError> address_live(const NodeCommands& target, const SelectionWords& words,
+std::optional<ApiError> address_live(const NodeInspection& target, const SelectionWords& words,
                                      gossip::Letter& letter, std::vector<MeantHost>& meant,
                                      std::vector<std::string>& warnings);
 void answer_select(const ApiCall& to);

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/api/lines/text.h"
+#include "api/json/writer.h"
 #include "daemon/node/facts.h"
 
 namespace hearsay::host {

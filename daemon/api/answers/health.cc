@@ -38,21 +38,14 @@ std::vector<Components::State> component_states(const ApiContext& context) {
         context.now);
 }
 
-void write_components(JsonWriter& json, const std::vector<Components::State>& components) {
-    json.key("components").begin_array();
+std::vector<api::Component> listed_components(const std::vector<Components::State>& components) {
+    std::vector<api::Component> listed;
     for (const Components::State& component : components) {
-        json.begin_object().key("name").text(component.name).key("state").text(component.state);
-        json.key("problems").begin_array();
+        listed.push_back({std::string(component.name), std::string(component.state), {}});
         for (const Components::Problem& problem : component.problems)
-            json.begin_object()
-                .key("code")
-                .text(problem.code)
-                .key("text")
-                .text(problem.text)
-                .end_object();
-        json.end_array().end_object();
+            listed.back().problems.push_back({problem.code, problem.text});
     }
-    json.end_array();
+    return listed;
 }
 
 }  // namespace hearsay::host

@@ -9,7 +9,6 @@ void answer_health_report(const ApiCall& to);
 std::vector<Finding> all_findings(const ApiContext& context, const NodeFacts& facts,
                                   const std::vector<Components::State>& components);
 std::vector<Components::State> component_states(const ApiContext& context);
-// "components", into an object that is open.
-void write_components(JsonWriter& json, const std::vector<Components::State>& components);
+std::vector<api::Component> listed_components(const std::vector<Components::State>& components);
 
 }  // namespace hearsay::host

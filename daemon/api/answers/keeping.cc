@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/rules.h"
 #include "config/text/hint.h"
 #include "daemon/api/answers/known_hosts.h"
 #include "daemon/api/answers/members.h"
@@ -16,16 +17,16 @@ using gossip::KeepingSnapshot;
 // Beginning of a key that names it among claims: as much as people read to each other.
 constexpr std::size_t kKeyStartMin = 16;
 
-std::string_view name_of(gossip::Standing standing) {
+api::Standing standing_of(gossip::Standing standing) {
     switch (standing) {
         case gossip::Standing::in:
-            return "in";
+            return api::Standing::in;
         case gossip::Standing::waiting:
-            return "waiting";
+            return api::Standing::waiting;
         case gossip::Standing::out:
-            return "out";
+            return api::Standing::out;
     }
-    return "";
+    return api::Standing::unknown;
 }
 
 std::string_view name_of(gossip::DecidedBy by) {
@@ -56,69 +57,41 @@ std::string_view name_of(gossip::HasSecret secret) {
     return "";
 }
 
-// Null where there is none.
-void write_time(JsonWriter& json, std::string_view key, std::uint64_t ms) {
-    json.key(key);
-    if (ms == 0)
-        json.null();
-    else
-        json.time(WallTime{ms});
-}
-
-void write_host(JsonWriter& json, const KeepingSnapshot::Host& host) {
-    json.begin_object().key("id").text(crypto::to_text(host.id));
-    json.key("short").text(crypto::short_text(host.id)).key("name").text(host.name);
-    json.key("standing").text(name_of(host.standing)).key("by").text(name_of(host.by));
-    write_time(json, "since", host.since_ms);
-    write_texts(json, "roles", host.roles);
-    json.key("secret").text(name_of(host.secret)).key("listed_name").text(host.listed_name);
-    json.key("keeps")
-        .flag(host.is_keeper)
-        .key("here")
-        .flag(host.is_here)
-        .key("too_old")
-        .flag(host.is_too_old)
-        .end_object();
-}
-
-void write_keeper(JsonWriter& json, const KeepingSnapshot& keeping) {
-    json.key("keeper");
-    if (keeping.keeper)
-        json.text(crypto::to_text(*keeping.keeper));
-    else
-        json.null();
-    json.key("proven").flag(keeping.is_proven).key("is_keeper").flag(keeping.is_keeper);
-    json.key("claims").begin_array();
+api::Keeper keeper_of(const KeepingSnapshot& keeping) {
+    api::Keeper keeper{std::nullopt, keeping.is_proven, keeping.is_keeper, {}};
+    if (keeping.keeper) keeper.key = crypto::to_text(*keeping.keeper);
     for (const auto& claim : keeping.claims) {
-        json.begin_object().key("keeper").text(crypto::to_text(claim.keeper));
-        json.key("by").begin_array();
-        for (const crypto::NodeId& id : claim.by) json.text(crypto::to_text(id));
-        json.end_array().end_object();
+        keeper.claims.push_back({crypto::to_text(claim.keeper), {}});
+        for (const crypto::NodeId& id : claim.by)
+            keeper.claims.back().by.push_back(crypto::to_text(id));
     }
-    json.end_array();
+    return keeper;
 }
 
-void write_rules(JsonWriter& json, const KeepingSnapshot& keeping) {
-    write_keeper(json, keeping);
-    json.key("closed").flag(keeping.is_closed).key("own").text(name_of(keeping.own));
-    json.key("compared").flag(keeping.has_compared);
-    json.key("hosts").begin_array();
-    for (const auto& host : keeping.hosts) write_host(json, host);
-    json.end_array().key("topics").begin_array();
-    for (const auto& rule : keeping.rules) {
-        json.begin_object().key("topic").text(rule.pattern);
-        write_texts(json, "roles", rule.roles);
-        json.end_object();
-    }
-    json.end_array().key("invitations").begin_array();
-    for (const auto& invitation : keeping.invitations) {
-        json.begin_object();
-        write_texts(json, "roles", invitation.roles);
-        write_time(json, "since", invitation.since_ms);
-        write_time(json, "until", invitation.until_ms);
-        json.key("passing").flag(invitation.is_passing).end_object();
-    }
-    json.end_array();
+api::Rules rules_of(const KeepingSnapshot& keeping) {
+    api::Rules rules;
+    rules.keeper = keeper_of(keeping);
+    rules.is_closed = keeping.is_closed;
+    rules.own = standing_of(keeping.own);
+    rules.has_compared = keeping.has_compared;
+    for (const KeepingSnapshot::Host& host : keeping.hosts)
+        rules.hosts.push_back({.id = crypto::to_text(host.id),
+                               .short_id = crypto::short_text(host.id),
+                               .name = host.name,
+                               .standing = standing_of(host.standing),
+                               .decided_by = std::string(name_of(host.by)),
+                               .since = utc_text_if_set(host.since_ms),
+                               .roles = host.roles,
+                               .secret = std::string(name_of(host.secret)),
+                               .listed_name = host.listed_name,
+                               .is_keeper = host.is_keeper,
+                               .is_online = host.is_here,
+                               .is_too_old = host.is_too_old});
+    for (const auto& rule : keeping.rules) rules.topics.push_back({rule.pattern, rule.roles});
+    for (const auto& invitation : keeping.invitations)
+        rules.invitations.push_back({invitation.roles, utc_text_if_set(invitation.since_ms),
+                                     utc_text_if_set(invitation.until_ms), invitation.is_passing});
+    return rules;
 }
 
 // A call that names hosts as the keeper knows them.
@@ -195,11 +168,10 @@ void Answer::rules() {
         if (!id) return refuse({"bad_request", "\"member\" is the whole key of a host here"});
         std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
     }
-    ok([&](JsonWriter& json) {
-        write_rules(json, keeping);
-        if (!target_.trust().changed_by.empty())
-            json.key("untrusted").text(sentence_of(untrusted_finding(target_.trust())));
-    });
+    api::Rules reply = rules_of(keeping);
+    if (!target_.trust().changed_by.empty())
+        reply.untrusted = sentence_of(untrusted_finding(target_.trust()));
+    send(reply);
 }
 
 // With the names of the hosts that it speaks of.
@@ -282,7 +254,7 @@ void Answer::keeper() {
                        "\"recover\""});
     }
     if (error) return refuse(*error);
-    ok([&](JsonWriter& json) { write_keeper(json, target_.keeping()); });
+    send(keeper_of(target_.keeping()));
 }
 
 }  // namespace

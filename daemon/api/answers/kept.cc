@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "api/kept.h"
 #include "config/text/typed.h"
 #include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/members.h"
@@ -31,7 +32,7 @@ public:
         const Host* online_namesake = nullptr;  // of an offline host
     };
 
-    explicit Expected(const NodeCommands& target)
+    explicit Expected(const NodeMessages& target)
         : target_(target), snapshot_(target.expected_hosts()), labels_(labels_of(snapshot_)) {
         std::map<crypto::NodeId, std::string> accepted_names;
         std::map<crypto::NodeId, std::vector<std::string>> roles;
@@ -96,7 +97,7 @@ private:
         return gossip::is_for({host.member->id, host.member->tags, host.roles}, letter);
     }
 
-    const NodeCommands& target_;
+    const NodeMessages& target_;
     gossip::Snapshot snapshot_;
     std::map<crypto::NodeId, std::string> labels_;
     std::vector<Host> hosts_;
@@ -112,26 +113,18 @@ void keep_called(std::vector<gossip::ListedKept>& all, const std::string& typed)
     });
 }
 
-void write_waiting(JsonWriter& json, const gossip::KeptMessage& message, Expected& expected,
-                   std::size_t listed_max) {
-    std::vector<std::string> labels;
-    std::vector<std::string> keys;
-    std::vector<std::string> too_old;
-    std::size_t count = 0;
+void add_waiting(api::KeptMessage& entry, const gossip::KeptMessage& message, Expected& expected,
+                 std::size_t listed_max) {
     for (const Expected::Host* host : expected.meant_by(message.letter)) {
         if (expected.has_got(*host, message)) continue;
         if (!(message.letter.is_sealed ? host->member->opens_sealed
                                        : host->member->keeps_messages)) {
-            if (too_old.size() < listed_max) too_old.push_back(host->label);
-        } else if (++count <= listed_max) {
-            labels.push_back(host->label);
-            keys.push_back(host->key);
+            if (entry.too_old.size() < listed_max) entry.too_old.push_back(host->label);
+        } else if (++entry.waiting_count <= listed_max) {
+            entry.waiting.push_back(host->label);
+            entry.waiting_ids.push_back(host->key);
         }
     }
-    write_texts(json, "waiting", labels);
-    write_texts(json, "waiting_ids", keys);
-    json.key("waiting_count").number(count);
-    write_texts(json, "too_old", too_old);
 }
 
 bool has_key_prefixes(const gossip::Letter& letter) {
@@ -151,19 +144,24 @@ std::vector<std::string> words_of(const gossip::Letter& letter,
     return words;
 }
 
-void write_kept(JsonWriter& json, const gossip::ListedKept& kept, const Expected& expected,
-                const std::optional<KnownHosts>& known) {
+api::KeptMessage kept_entry(const gossip::ListedKept& kept, const Expected& expected,
+                            const std::optional<KnownHosts>& known) {
     const gossip::KeptMessage& message = *kept.message;
-    json.key("id").text(message_id_text({message.uid, 0})).key("topic").text(message.topic);
-    json.key("publisher").text(crypto::to_text(message.publisher)).key("name").text(message.name);
-    json.key("label").text(expected.label_of(message.publisher, message.name));
-    const gossip::Letter& letter = message.letter;
-    write_texts(json, "to", words_of(letter, known));
-    if (letter.is_sealed) json.key("sealed").flag(true);
-    if (!letter.user.empty()) json.key("user").text(letter.user);
-    json.key("created").time({message.created_ms}).key("until").time({message.ends_ms()});
-    json.key("bytes").number(message.payload.size());
-    json.key("for_here").flag(kept.is_for_here).key("held_back").flag(kept.is_held_back);
+    api::KeptMessage entry;
+    entry.id = message_id_text({message.uid, 0});
+    entry.topic = message.topic;
+    entry.publisher = crypto::to_text(message.publisher);
+    entry.name = message.name;
+    entry.label = expected.label_of(message.publisher, message.name);
+    entry.to = words_of(message.letter, known);
+    entry.is_sealed = message.letter.is_sealed;
+    entry.user = message.letter.user;
+    entry.created = utc_text(message.created_ms);
+    entry.until = utc_text(message.ends_ms());
+    entry.bytes = message.payload.size();
+    entry.is_for_here = kept.is_for_here;
+    entry.is_held_back = kept.is_held_back;
+    return entry;
 }
 
 // Programs here read what they could have subscribed to, or have published.
@@ -178,13 +176,13 @@ std::optional<Bytes> payload_for(const ApiCall& to, const gossip::ListedKept& ke
     return Bytes(message.payload.begin(), message.payload.end());
 }
 
-void write_kept_payload(const ApiCall& to, JsonWriter& json, const gossip::ListedKept& kept,
-                        const crypto::NodeId& self, std::size_t& room) {
+std::optional<std::string> encoded_payload(const ApiCall& to, const gossip::ListedKept& kept,
+                                           const crypto::NodeId& self, std::size_t& room) {
     const auto payload =
         kept.message->payload.size() <= room ? payload_for(to, kept, self) : std::nullopt;
-    json.key("payload_base64");
-    payload ? json.text(crypto::base64(*payload)) : json.null();
-    if (payload) room -= payload->size();
+    if (!payload) return std::nullopt;
+    room -= payload->size();
+    return crypto::base64(*payload);
 }
 
 }  // namespace
@@ -207,7 +205,7 @@ void KeptReach::add(const MeantHost& host) {
     }
 }
 
-std::optional<ApiError> address_kept(const NodeCommands& target, const SelectionWords& words,
+std::optional<ApiError> address_kept(const NodeMessages& target, const SelectionWords& words,
                                      gossip::Letter& letter, KeptReach& reach,
                                      std::vector<std::string>& warnings) {
     const KnownHosts known(target);
@@ -246,17 +244,13 @@ void answer_kept(const ApiCall& to) {
         known.emplace(to.context.target);
     const crypto::NodeId& self = expected.snapshot().self;
     std::size_t room = kKeptPayloadsMax;
-    to.ok([&](JsonWriter& json) {
-        json.key("count").number(all.size()).key("kept").begin_array();
-        for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
-            write_kept(json.begin_object(), kept, expected, known);
-            write_waiting(json, *kept.message, expected,
-                          listed == 1 ? SIZE_MAX : kWaitingListedMax);
-            if (request.payloads) write_kept_payload(to, json, kept, self, room);
-            json.end_object();
-        }
-        json.end_array();
-    });
+    api::Kept reply{all.size(), {}};
+    for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
+        api::KeptMessage& entry = reply.messages.emplace_back(kept_entry(kept, expected, known));
+        add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);
+        if (request.payloads) entry.payload_base64.emplace(encoded_payload(to, kept, self, room));
+    }
+    to.send(reply);
 }
 
 void answer_withdraw(const ApiCall& to) {

@@ -18,7 +18,7 @@ struct KeptReach {
     void write(JsonWriter& json) const;
 };
 // As address_live(), for a kept message.
-std::optional<ApiError> address_kept(const NodeCommands& target, const SelectionWords& words,
+std::optional<ApiError> address_kept(const NodeMessages& target, const SelectionWords& words,
                                      gossip::Letter& letter, KeptReach& reach,
                                      std::vector<std::string>& warnings);
 

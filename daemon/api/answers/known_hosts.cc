@@ -83,7 +83,7 @@ bool KnownHosts::Host::has_key_prefix(std::string_view word) const {
     return crypto::to_text(member.id).starts_with(config::small_letters(word));
 }
 
-KnownHosts::KnownHosts(const NodeCommands& target) : keeping_(target.keeping()) {
+KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()) {
     gossip::Snapshot named = target.snapshot();
     for (const gossip::MemberSnapshot& member : named.members) add(member, Host::Source::member);
     for (const RememberedHost& remembered : target.remembered_hosts()) {

@@ -55,7 +55,7 @@ public:
         std::optional<ApiError> error = std::nullopt;
     };
 
-    explicit KnownHosts(const NodeCommands& target);
+    explicit KnownHosts(const NodeInspection& target);
     KnownHosts(const KnownHosts&) = delete;
     KnownHosts& operator=(const KnownHosts&) = delete;
 

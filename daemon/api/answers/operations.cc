@@ -38,13 +38,9 @@ void change_tags(const ApiCall& to, Tags tags, Tags persistent) {
 
 void answer_ping(const ApiCall& to) { append_ok(to.out, to.request.id); }
 
-void answer_members(const ApiCall& to) {
-    to.ok([&](JsonWriter& json) { write_members(json, to.context.target.snapshot()); });
-}
+void answer_members(const ApiCall& to) { to.send(members_of(to.context.target.snapshot())); }
 
-void answer_links(const ApiCall& to) {
-    to.ok([&](JsonWriter& json) { write_links(json, to.context.target.snapshot()); });
-}
+void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.snapshot())); }
 
 void answer_config(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
@@ -54,27 +50,25 @@ void answer_config(const ApiCall& to) {
 }
 
 void answer_status(const ApiCall& to) {
-    const NodeFacts facts = to.context.target.facts();
-    to.ok([&](JsonWriter& json) {
-        write_status(
-            json, {facts.status, facts.snapshot, to.context.rates, to.context.use, to.context.now});
-        write_delivery(json, facts.snapshot, to.context.target.config().flood);
-        json.key("needs_recovery_line").flag(facts.keeping.needs_recovery_line);
-        json.key("kept_by").begin_array();
-        for (const auto& host : facts.keeping.hosts)
-            if (host.is_keeper) json.text(host.name);
-        json.end_array();
-        const auto components = component_states(to.context);
-        write_components(json, components);
-        write_health(json, all_findings(to.context, facts, components));
-    });
+    const ApiContext& context = to.context;
+    const NodeFacts facts = context.target.facts();
+    const auto components = component_states(context);
+    api::Status status = status_of(facts, context.target.config().flood, context.now);
+    status.rates = context.rates.until(facts.snapshot.counters, context.now);
+    status.local_use = context.use.counts;
+    status.components = listed_components(components);
+    status.health = health_of(all_findings(context, facts, components));
+    to.send(status);
 }
 
 void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = to.context.target.facts();
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
-        write_findings(json, all_findings(to.context, facts, component_states(to.context)));
+        const auto findings = all_findings(to.context, facts, component_states(to.context));
+        json.key("findings").begin_array();
+        for (const Finding& finding : findings) json.raw(api::to_json(listed_finding(finding)));
+        json.end_array();
     });
 }
 

@@ -13,6 +13,12 @@
 
 namespace hearsay::host {
 
+struct ApiUse {
+    api::LocalUse counts;
+    std::optional<Finding> crowd{};        // who takes all connections, if somebody does
+    std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
+};
+
 // What an answer is made from.
 struct ApiContext {
     NodeCommands& target;
@@ -38,6 +44,10 @@ struct ApiCall {
         ApiReply reply(out, request.id, true);
         fill(reply.json());
         reply.end();
+    }
+    template <typename Reply>
+    void send(const Reply& reply) const {
+        ok([&](JsonWriter& json) { api::write_fields(json, reply); });
     }
     void refuse(const ApiError& error) const {
         audit.set_result(error.code);

@@ -1,7 +1,7 @@
 #include "daemon/api/answers/reply.h"
 
+#include "api/json/writer.h"
 #include "config/text/hint.h"
-#include "daemon/api/lines/text.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {

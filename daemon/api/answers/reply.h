@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/json/writer.h"
 #include "daemon/api/lines/glob.h"
-#include "daemon/api/lines/text.h"
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/node/commands.h"
 

@@ -1,13 +1,10 @@
 #include "daemon/api/answers/view.h"
 
-#include <algorithm>
 #include <array>
 #include <map>
 
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
-#include "daemon/api/answers/reply.h"
-#include "daemon/api/answers/tags.h"
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/labels.h"
 
@@ -15,305 +12,258 @@ namespace hearsay::host {
 namespace {
 
 using gossip::Counter;
-
-constexpr double kRateMax = 9e9;  // a second; more would not fit a Duration
+using Labels = std::map<crypto::NodeId, std::string>;
 
 std::optional<Duration> from_ms(std::optional<std::int64_t> ms) {
     if (!ms) return std::nullopt;
     return std::chrono::milliseconds(*ms);
 }
 
-void write_self(JsonWriter& json, const ApiStatusParts& parts) {
-    const NodeStatus& node = parts.node;
-    json.key("self").begin_object();
-    json.key("id").text(crypto::to_text(node.id)).key("short").text(crypto::short_text(node.id));
-    json.key("name").text(node.name).key("version").text(node.version);
-    json.key("started").time(node.started_wall);
-    json.key("uptime").seconds(parts.now - node.started);
-    json.key("addresses").begin_array();
-    for (const Endpoint& at : node.bound) json.text(config::to_text(at));
-    json.end_array();
-    json.key("epoch").number(parts.snapshot.epoch);
-    json.end_object();
+template <typename Item>
+api::Texts texts_of(const std::vector<Item>& items) {
+    api::Texts texts;
+    texts.reserve(items.size());
+    for (const Item& item : items) texts.push_back(config::to_text(item));
+    return texts;
 }
 
-void write_member_counts(JsonWriter& json, const gossip::Snapshot& snapshot) {
+std::string label_or_name(const Labels& labels, const crypto::NodeId& id, const std::string& name) {
+    const auto label = labels.find(id);
+    return label == labels.end() ? name : label->second;
+}
+
+std::optional<api::Network> network_of(const NodeStatus& node) {
+    if (!node.network) return std::nullopt;
+    return api::Network{*node.network, node.network_id, node.network_is_open, node.network_secrets};
+}
+
+std::optional<api::Scan> scan_of(const gossip::ScanSnapshot& scan) {
+    if (scan.ranges.empty()) return std::nullopt;
+    return api::Scan{texts_of(scan.ranges), scan.addresses,  scan.tried,    scan.answered,
+                     scan.passes,           scan.is_running, scan.next_pass};
+}
+
+api::MemberCounts counts_of(const gossip::Snapshot& snapshot) {
     std::array<std::uint64_t, 4> counts{};
     for (const auto& member : snapshot.members) ++counts[static_cast<std::size_t>(member.state)];
-    json.key("members").begin_object();
-    for (std::size_t state = 0; state < counts.size(); ++state)
-        json.key(name_of(static_cast<gossip::MemberState>(state))).number(counts[state]);
-    json.end_object();
+    return {counts[0], counts[1], counts[2], counts[3]};
 }
 
-void write_counters(JsonWriter& json, const gossip::Counters& counters) {
-    json.key("counters").begin_object();
-    for (std::size_t i = 0; i < gossip::kCounterCount; ++i) {
-        const auto counter = static_cast<Counter>(i);
-        json.key(name_of(counter)).number(counters[counter]);
-    }
-    json.end_object();
+api::Tables tables_of(const NodeStatus& node, const gossip::Snapshot& snapshot) {
+    return {snapshot.batches_stored,
+            snapshot.bytes_stored,
+            snapshot.streams,
+            snapshot.dedup_entries,
+            snapshot.verifications_pending,
+            node.receive_buffer,
+            node.receive_dropped,
+            node.loop_lag_max,
+            from_ms(snapshot.clock_offset_ms)};
 }
 
-void write_tables(JsonWriter& json, const ApiStatusParts& parts) {
-    const gossip::Snapshot& snapshot = parts.snapshot;
-    json.key("tables").begin_object();
-    json.key("batches_stored").number(snapshot.batches_stored);
-    json.key("bytes_stored").number(snapshot.bytes_stored);
-    json.key("streams").number(snapshot.streams);
-    json.key("dedup_entries").number(snapshot.dedup_entries);
-    json.key("verifications_pending").number(snapshot.verifications_pending);
-    json.key("receive_buffer").number(parts.node.receive_buffer);
-    json.key("receive_dropped").number(parts.node.receive_dropped);
-    json.key("loop_lag_max").seconds(parts.node.loop_lag_max);
-    json.key("clock_offset");
-    json.seconds_or_null(from_ms(snapshot.clock_offset_ms));
-    json.end_object();
+api::KeptUse use_of(const gossip::KeptUse& use) {
+    return {.messages = use.messages,
+            .bytes = use.bytes,
+            .bytes_max = use.bytes_max,
+            .own_messages = use.own_messages,
+            .own_messages_max = gossip::KeptUse::kShareMessages,
+            .own_bytes = use.own_bytes,
+            .own_bytes_max = gossip::KeptUse::kShareBytes,
+            .payload_max = gossip::KeptMessage::kPayloadSizeMax};
 }
 
-void write_kept_use(JsonWriter& json, const gossip::KeptUse& use) {
-    json.key("kept").begin_object().key("messages").number(use.messages);
-    json.key("bytes").number(use.bytes).key("bytes_max").number(use.bytes_max);
-    json.key("own_messages").number(use.own_messages);
-    json.key("own_messages_max").number(gossip::KeptUse::kShareMessages);
-    json.key("own_bytes").number(use.own_bytes);
-    json.key("own_bytes_max").number(gossip::KeptUse::kShareBytes);
-    json.key("payload_max").number(gossip::KeptMessage::kPayloadSizeMax).end_object();
-}
-
-void write_sockets(JsonWriter& json, const NodeStatus& node) {
+api::Sockets sockets_of(const NodeStatus& node) {
     const UdpSocketCounts& counts = node.sockets;
-    json.key("sockets").begin_object();
-    json.key("sends_together").flag(node.sends_together);
-    json.key("receives_together").flag(node.receives_together);
-    json.key("sent").number(counts.sent).key("sent_together").number(counts.sent_together);
-    json.key("send_calls").number(counts.send_calls);
-    json.key("send_dropped").number(counts.send_dropped);
-    json.key("send_failed").number(counts.send_failed);
-    json.key("send_too_large").number(counts.send_too_large);
-    json.key("received").number(counts.received);
-    json.key("received_together").number(counts.received_together);
-    json.key("receive_calls").number(counts.receive_calls);
-    json.key("too_large").number(counts.too_large);
-    json.end_object();
+    return {node.sends_together,      node.receives_together, counts.sent,
+            counts.sent_together,     counts.send_calls,      counts.send_dropped,
+            counts.send_failed,       counts.send_too_large,  counts.received,
+            counts.received_together, counts.receive_calls,   counts.too_large};
 }
 
-using Labels = std::map<crypto::NodeId, std::string>;
-
-void write_names(JsonWriter& json, const crypto::NodeId& id, const std::string& name,
-                 const Labels& labels) {
-    json.key("id").text(crypto::to_text(id)).key("short").text(crypto::short_text(id));
-    const auto label = labels.find(id);
-    json.key("name").text(name).key("label").text(label == labels.end() ? name : label->second);
-}
-
-void write_waiting(JsonWriter& json, const gossip::Snapshot& snapshot) {
+api::Waiting waiting_of(const gossip::Snapshot& snapshot) {
     static constexpr std::array kReasons{"rate", "others", "large", "link"};
     const gossip::WaitingSnapshot& waiting = snapshot.waiting;
-    json.key("waiting").begin_object().key("for");
-    waiting.reason ? json.text(kReasons[static_cast<std::size_t>(*waiting.reason)]) : json.null();
-    json.key("label").text(waiting.member ? labels_of(snapshot)[*waiting.member] : "");
-    json.key("slowed").text(slowed_text(snapshot));
-    json.key("rate").number(waiting.rate).key("debt").seconds(waiting.debt);
-    json.key("topics").begin_array();
-    for (const auto& topic : waiting.topics) {
-        json.begin_object().key("topic").text(topic.topic).key("messages").number(topic.messages);
-        json.key("bytes").number(topic.bytes).key("age").seconds(topic.age).end_object();
-    }
-    json.end_array().end_object();
+    api::Waiting result;
+    if (waiting.reason) result.reason = kReasons[static_cast<std::size_t>(*waiting.reason)];
+    if (waiting.member) result.label = labels_of(snapshot)[*waiting.member];
+    result.slowed = slowed_text(snapshot);
+    result.rate = waiting.rate;
+    result.debt = waiting.debt;
+    for (const auto& topic : waiting.topics)
+        result.topics.push_back({topic.topic, topic.messages, topic.bytes, topic.age});
+    return result;
 }
 
-void write_member(JsonWriter& json, const gossip::MemberSnapshot& member, const Labels& labels) {
-    json.begin_object();
-    write_names(json, member.id, member.name, labels);
-    json.key("self").flag(member.is_self).key("linked").flag(member.is_linked);
-    json.key("state").text(name_of(member.state));
-    json.key("addresses").begin_array();
-    for (const Endpoint& at : member.addresses) json.text(config::to_text(at));
-    json.end_array();
-    write_tags(json.key("tags"), member.tags);
-    json.key("version").text(member.software).key("epoch").number(member.epoch);
-    json.key("keeps_messages").flag(member.keeps_messages).key("leaf").flag(member.is_leaf);
-    json.key("opens_sealed").flag(member.opens_sealed);
-    json.key("age").seconds(member.age).key("last_heard").seconds(member.last_heard);
-    json.key("rtt");
-    json.seconds_or_null(member.rtt);
-    json.key("clock_offset");
-    json.seconds_or_null(from_ms(member.clock_offset_ms));
-    json.end_object();
+api::Delivery delivery_of(const gossip::Snapshot& snapshot, const config::Flood& flood) {
+    Labels labels;
+    const auto label = [&](const crypto::NodeId& id) {
+        if (labels.empty()) labels = labels_of(snapshot);
+        return labels[id].empty() ? crypto::short_text(id) : labels[id];
+    };
+    api::Delivery result;
+    result.is_leaf = flood.leaf;
+    if (flood.leaf) result.topics = flood.topics;
+    for (const crypto::NodeId& hub : snapshot.delivery.hubs)
+        result.hubs.push_back({crypto::to_text(hub), label(hub)});
+    for (const auto& loss : snapshot.delivery.losses)
+        result.losses.push_back(
+            {crypto::to_text(loss.publisher), label(loss.publisher), loss.batches, loss.age});
+    for (const auto& slow : snapshot.delivery.slow_hosts)
+        result.slow_hosts.push_back({crypto::to_text(slow.host), label(slow.host),
+                                     slow.host == snapshot.self, crypto::to_text(slow.reported_by),
+                                     slow.rate, slow.duration, slow.is_outrun});
+    result.congested_for = snapshot.delivery.congested_for;
+    return result;
 }
 
-void write_link(JsonWriter& json, const gossip::LinkSnapshot& link, const Labels& labels) {
-    json.begin_object();
-    write_names(json, link.id, link.name, labels);
-    json.key("address").text(config::to_text(link.at));
-    json.key("initiator").flag(link.is_initiator).key("codec").text(link.codec);
-    json.key("datagram_size").number(link.datagram_size);
-    json.key("age").seconds(link.age).key("idle").seconds(link.idle);
-    json.key("rtt");
-    json.seconds_or_null(link.rtt);
-    json.key("clock_offset");
-    json.seconds_or_null(from_ms(link.clock_offset_ms));
-    json.key("packets_sent").number(link.packets_sent);
-    json.key("packets_received").number(link.packets_received);
-    json.key("bytes_sent").number(link.bytes_sent);
-    json.key("bytes_received").number(link.bytes_received);
-    json.key("packets_lost").number(link.packets_lost);
-    json.key("chunks_queued").number(link.chunks_queued);
-    json.key("packets_in_flight").number(link.packets_in_flight);
-    json.key("slow").flag(link.is_slow);
-    if (link.is_behind_nat) json.key("behind_nat").flag(true);
-    json.end_object();
+template <typename Struct>
+void write_or_null(JsonWriter& json, const std::optional<Struct>& part) {
+    json.raw(part ? api::to_json(*part) : "null");
 }
 
 }  // namespace
-
-// ---- ApiRates
 
 void ApiRates::sample(const gossip::Counters& counters, Instant now) {
     older_ = newer_;
     newer_ = {counters, now};
 }
 
-void ApiRates::write(JsonWriter& json, const gossip::Counters& counters, Instant now) const {
-    static constexpr std::array kShown{Counter::datagrams_received, Counter::datagrams_sent,
-                                       Counter::bytes_received,     Counter::bytes_sent,
-                                       Counter::messages_delivered, Counter::messages_published};
+api::Rates ApiRates::until(const gossip::Counters& counters, Instant now) const {
     const Sample before = older_ ? *older_ : newer_.value_or(Sample{counters, now});
     const Duration over = now - before.at;
-    json.key("rates").begin_object();
-    json.key("over").seconds(over);
-    for (const Counter counter : kShown) {
+    const auto rate = [&](Counter counter) {
         // Counters begin anew with the network.
         const std::uint64_t then = before.counters[counter];
         const std::uint64_t more = counters[counter] - (then > counters[counter] ? 0 : then);
-        const double seconds = static_cast<double>(over.count()) / 1e9;
-        const double rate =
-            over > Duration::zero() ? std::min(static_cast<double>(more) / seconds, kRateMax) : 0;
-        // To the thousandth, in the way seconds are written.
-        const auto thousandths = static_cast<std::int64_t>(rate * 1e3);
-        json.key(name_of(counter)).seconds(std::chrono::milliseconds(thousandths));
-    }
-    json.end_object();
+        const double seconds = std::chrono::duration<double>(over).count();
+        return over > Duration::zero() ? static_cast<double>(more) / seconds : 0;
+    };
+    return {over,
+            rate(Counter::datagrams_received),
+            rate(Counter::datagrams_sent),
+            rate(Counter::bytes_received),
+            rate(Counter::bytes_sent),
+            rate(Counter::messages_delivered),
+            rate(Counter::messages_published)};
 }
 
-// ---- Views
+api::Status status_of(const NodeFacts& facts, const config::Flood& flood, Instant now) {
+    const NodeStatus& node = facts.status;
+    const gossip::Snapshot& snapshot = facts.snapshot;
+    api::Status status;
+    status.daemon = {crypto::to_text(node.id),
+                     crypto::short_text(node.id),
+                     node.name,
+                     node.version,
+                     utc_text(node.started_wall.ms),
+                     now - node.started,
+                     texts_of(node.bound),
+                     snapshot.epoch};
+    status.network = network_of(node);
+    status.links = snapshot.links.size();
+    status.members = counts_of(snapshot);
+    status.scan = scan_of(snapshot.scan);
+    for (std::size_t i = 0; i < gossip::kCounterCount; ++i) {
+        const auto counter = static_cast<Counter>(i);
+        status.counters.emplace_back(name_of(counter), snapshot.counters[counter]);
+    }
+    status.tables = tables_of(node, snapshot);
+    status.kept = use_of(snapshot.kept);
+    status.waiting = waiting_of(snapshot);
+    status.sockets = sockets_of(node);
+    status.delivery = delivery_of(snapshot, flood);
+    status.needs_recovery_line = facts.keeping.needs_recovery_line;
+    for (const auto& host : facts.keeping.hosts)
+        if (host.is_keeper) status.kept_by.push_back(host.name);
+    return status;
+}
+
+api::Finding listed_finding(const Finding& finding) {
+    return {std::string(finding.code), std::string(name_of(finding.severity)), finding.text,
+            finding.commands};
+}
+
+api::Health health_of(const std::vector<Finding>& findings) {
+    api::Health health{std::vector<api::Finding>(), {}};
+    for (const Finding& finding : findings) {
+        health.findings->push_back(listed_finding(finding));
+        if (finding.severity != Severity::warning) health.sentences.push_back(sentence_of(finding));
+    }
+    return health;
+}
+
+api::MemberState state_of(const gossip::MemberSnapshot& member) {
+    return api::from_word<api::MemberState>(name_of(member.state));
+}
+
+api::Entries<std::string> entries_of(const std::vector<config::Tag>& tags) {
+    api::Entries<std::string> entries;
+    for (const config::Tag& tag : tags) entries.emplace_back(tag.key, tag.value);
+    return entries;
+}
+
+api::Members members_of(const gossip::Snapshot& snapshot) {
+    const Labels labels = labels_of(snapshot);
+    api::Members reply;
+    for (const gossip::MemberSnapshot& member : snapshot.members)
+        reply.members.push_back({.id = crypto::to_text(member.id),
+                                 .short_id = crypto::short_text(member.id),
+                                 .name = member.name,
+                                 .label = label_or_name(labels, member.id, member.name),
+                                 .is_self = member.is_self,
+                                 .is_linked = member.is_linked,
+                                 .state = state_of(member),
+                                 .addresses = texts_of(member.addresses),
+                                 .tags = entries_of(member.tags),
+                                 .version = member.software,
+                                 .epoch = member.epoch,
+                                 .keeps_messages = member.keeps_messages,
+                                 .is_leaf = member.is_leaf,
+                                 .opens_sealed = member.opens_sealed,
+                                 .age = member.age,
+                                 .last_heard = member.last_heard,
+                                 .rtt = member.rtt,
+                                 .clock_offset = from_ms(member.clock_offset_ms)});
+    return reply;
+}
+
+api::Links links_of(const gossip::Snapshot& snapshot) {
+    const Labels labels = labels_of(snapshot);
+    api::Links reply;
+    for (const gossip::LinkSnapshot& link : snapshot.links)
+        reply.links.push_back({.id = crypto::to_text(link.id),
+                               .short_id = crypto::short_text(link.id),
+                               .name = link.name,
+                               .label = label_or_name(labels, link.id, link.name),
+                               .address = config::to_text(link.at),
+                               .is_initiator = link.is_initiator,
+                               .codec = link.codec,
+                               .datagram_size = link.datagram_size,
+                               .age = link.age,
+                               .idle = link.idle,
+                               .rtt = link.rtt,
+                               .clock_offset = from_ms(link.clock_offset_ms),
+                               .packets_sent = link.packets_sent,
+                               .packets_received = link.packets_received,
+                               .bytes_sent = link.bytes_sent,
+                               .bytes_received = link.bytes_received,
+                               .packets_lost = link.packets_lost,
+                               .chunks_queued = link.chunks_queued,
+                               .packets_in_flight = link.packets_in_flight,
+                               .is_slow = link.is_slow,
+                               .is_behind_nat = link.is_behind_nat});
+    for (const gossip::CandidateSnapshot& candidate : snapshot.candidates)
+        reply.candidates.push_back({config::to_text(candidate.at), candidate.learnt_from,
+                                    candidate.failures, candidate.next_try});
+    return reply;
+}
 
 void write_scan(JsonWriter& json, const gossip::ScanSnapshot& scan) {
-    json.key("scan");
-    if (scan.ranges.empty()) {
-        json.null();
-        return;
-    }
-    json.begin_object().key("ranges").begin_array();
-    for (const config::AddressRange& range : scan.ranges) json.text(config::to_text(range));
-    json.end_array();
-    json.key("addresses").number(scan.addresses).key("tried").number(scan.tried);
-    json.key("answered").number(scan.answered).key("passes").number(scan.passes);
-    json.key("running").flag(scan.is_running).key("next_pass");
-    json.seconds_or_null(scan.next_pass);
-    json.end_object();
+    write_or_null(json.key("scan"), scan_of(scan));
 }
 
 void write_network(JsonWriter& json, const NodeStatus& node) {
-    json.key("network");
-    if (!node.network) {
-        json.null();
-        return;
-    }
-    json.begin_object().key("name").text(*node.network);
-    json.key("id").text(node.network_id);
-    json.key("open").flag(node.network_is_open);
-    json.key("secrets").number(node.network_secrets);
-    json.end_object();
-}
-
-void write_delivery(JsonWriter& json, const gossip::Snapshot& snapshot,
-                    const config::Flood& flood) {
-    const gossip::DeliverySnapshot& delivery = snapshot.delivery;
-    Labels labels;
-    const auto begin_host = [&](const crypto::NodeId& id) -> JsonWriter& {
-        if (labels.empty()) labels = labels_of(snapshot);
-        json.begin_object().key("id").text(crypto::to_text(id));
-        return json.key("label").text(labels[id].empty() ? crypto::short_text(id) : labels[id]);
-    };
-    json.key("delivery").begin_object().key("leaf").flag(flood.leaf);
-    write_texts(json, "topics", flood.leaf ? flood.topics : std::vector<std::string>());
-    json.key("hubs").begin_array();
-    for (const crypto::NodeId& hub : delivery.hubs) begin_host(hub).end_object();
-    json.end_array().key("losses").begin_array();
-    for (const auto& loss : delivery.losses) {
-        begin_host(loss.publisher).key("batches").number(loss.batches);
-        json.key("age").seconds(loss.age).end_object();
-    }
-    json.end_array().key("slow_hosts").begin_array();
-    for (const auto& slow : delivery.slow_hosts) {
-        begin_host(slow.host).key("self").flag(slow.host == snapshot.self);
-        json.key("reported_by").text(crypto::to_text(slow.reported_by));
-        json.key("rate").number(slow.rate).key("duration").seconds(slow.duration);
-        json.key("outrun").flag(slow.is_outrun).end_object();
-    }
-    json.end_array().key("congested_for").seconds(delivery.congested_for).end_object();
-}
-
-void write_status(JsonWriter& json, const ApiStatusParts& parts) {
-    write_self(json, parts);
-    write_network(json, parts.node);
-    json.key("links").number(parts.snapshot.links.size());
-    write_member_counts(json, parts.snapshot);
-    write_scan(json, parts.snapshot.scan);
-    parts.rates.write(json, parts.snapshot.counters, parts.now);
-    write_counters(json, parts.snapshot.counters);
-    write_tables(json, parts);
-    write_kept_use(json, parts.snapshot.kept);
-    write_waiting(json, parts.snapshot);
-    write_sockets(json, parts.node);
-    json.key("api").begin_object().key("clients").number(parts.use.clients);
-    json.key("subscribers").number(parts.use.subscribers);
-    json.key("lagged").number(parts.use.lagged);
-    json.key("missed").number(parts.use.missed).end_object();
-}
-
-void write_findings(JsonWriter& json, const std::vector<Finding>& findings) {
-    json.key("findings").begin_array();
-    for (const Finding& finding : findings) {
-        json.begin_object().key("code").text(finding.code);
-        json.key("severity").text(name_of(finding.severity)).key("text").text(finding.text);
-        json.key("commands").begin_array();
-        for (const std::string& command : finding.commands) json.text(command);
-        json.end_array().end_object();
-    }
-    json.end_array();
-}
-
-void write_health(JsonWriter& json, const std::vector<Finding>& findings) {
-    write_findings(json, findings);
-    json.key("health").begin_array();
-    for (const Finding& finding : findings)
-        if (finding.severity != Severity::warning) json.text(sentence_of(finding));
-    json.end_array();
-}
-
-void write_members(JsonWriter& json, const gossip::Snapshot& snapshot) {
-    const Labels labels = labels_of(snapshot);
-    json.key("members").begin_array();
-    for (const auto& member : snapshot.members) write_member(json, member, labels);
-    json.end_array();
-}
-
-void write_links(JsonWriter& json, const gossip::Snapshot& snapshot) {
-    const Labels labels = labels_of(snapshot);
-    json.key("links").begin_array();
-    for (const auto& link : snapshot.links) write_link(json, link, labels);
-    json.end_array();
-    json.key("candidates").begin_array();
-    for (const auto& candidate : snapshot.candidates) {
-        json.begin_object().key("address").text(config::to_text(candidate.at));
-        json.key("learnt_from").text(candidate.learnt_from);
-        json.key("failures").number(candidate.failures);
-        json.key("next_try").seconds(candidate.next_try).end_object();
-    }
-    json.end_array();
+    write_or_null(json.key("network"), network_of(node));
 }
 
 }  // namespace hearsay::host

@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <optional>
 
-#include "daemon/api/lines/text.h"
+#include "api/links.h"
+#include "api/members.h"
+#include "api/status.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "daemon/node/commands.h"
 #include "daemon/node/findings.h"
 
-// What the daemon knows, as JSON in the shape of docs/API.md.
+// What the daemon knows, as the structs of api/.
 namespace hearsay::host {
 
 // How much of it happened a second, lately.
@@ -17,8 +19,8 @@ class ApiRates {
 public:
     // To be called every 10 seconds or so.
     void sample(const gossip::Counters& counters, Instant now);
-    // "rates": {...}, from the sample before the last up to now.
-    void write(JsonWriter& json, const gossip::Counters& counters, Instant now) const;
+    // From the sample before the last up to now.
+    api::Rates until(const gossip::Counters& counters, Instant now) const;
 
 private:
     struct Sample {
@@ -29,33 +31,19 @@ private:
     std::optional<Sample> newer_;
 };
 
-struct ApiUse {
-    std::size_t clients = 0;
-    std::size_t subscribers = 0;
-    std::uint64_t lagged = 0;  // messages and events not given to slow readers
-    std::uint64_t missed = 0;  // messages that had left the store before they were read from it
-    std::optional<Finding> crowd{};  // who takes all connections, if somebody does
-    std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
-};
+// Without rates, local use, components and health, which the node does not know.
+api::Status status_of(const NodeFacts& facts, const config::Flood& flood, Instant now);
+api::Finding listed_finding(const Finding& finding);
+// Its sentences are those by which `hearsay check` and other monitoring warn. What may only keep
+// hosts that start from finding each other is no reason to wake anybody.
+api::Health health_of(const std::vector<Finding>& findings);
+api::Members members_of(const gossip::Snapshot& snapshot);
+api::Links links_of(const gossip::Snapshot& snapshot);
+api::MemberState state_of(const gossip::MemberSnapshot& member);
+api::Entries<std::string> entries_of(const std::vector<config::Tag>& tags);
 
-struct ApiStatusParts {
-    const NodeStatus& node;
-    const gossip::Snapshot& snapshot;
-    const ApiRates& rates;
-    const ApiUse& use;
-    Instant now;
-};
-// The members of a status reply, into an object that is open.
-void write_status(JsonWriter& json, const ApiStatusParts& parts);
-void write_delivery(JsonWriter& json, const gossip::Snapshot& snapshot, const config::Flood& flood);
-void write_findings(JsonWriter& json, const std::vector<Finding>& findings);
-// With "health": the sentences by which `hearsay check` and other monitoring warn. What may only
-// keep hosts that start from finding each other is no reason to wake anybody.
-void write_health(JsonWriter& json, const std::vector<Finding>& findings);
-// Null when there is none.
+// Each is one key of another reply, and null when there is none.
 void write_scan(JsonWriter& json, const gossip::ScanSnapshot& scan);
 void write_network(JsonWriter& json, const NodeStatus& node);
-void write_members(JsonWriter& json, const gossip::Snapshot& snapshot);
-void write_links(JsonWriter& json, const gossip::Snapshot& snapshot);
 
 }  // namespace hearsay::host

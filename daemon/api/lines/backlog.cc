@@ -1,6 +1,6 @@
 #include "daemon/api/lines/backlog.h"
 
-#include "daemon/api/lines/text.h"
+#include "api/json/writer.h"
 
 namespace hearsay::host {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "daemon/api/lines/text.h"
+#include "api/json/writer.h"
 
 namespace hearsay::host {
 namespace {

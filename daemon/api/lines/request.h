@@ -40,11 +40,11 @@ enum class ApiRight {
     report,      // the health of a component
 };
 
-// All there is to know of one operation: a row of Conversation::operations().
+// All there is to know of one operation: a row of api_operations().
 struct ApiOperation {
     enum class Payloads { none, one, many };
     using ByNode = void (*)(const ApiCall&);
-    using ByConnection = void (Conversation::*)(const ApiRequest&);
+    using ByConnection = void (*)(Conversation&, const ApiRequest&);
 
     std::string_view name;
     ApiRight right;  // for each topic or key of the request

@@ -4,9 +4,9 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "api/json/writer.h"
 #include "config/text/suggest.h"
 #include "daemon/api/lines/request.h"
-#include "daemon/api/lines/text.h"
 
 namespace hearsay::host {
 namespace {

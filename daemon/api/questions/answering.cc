@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "daemon/api/access/internal_names.h"
+#include "api/json/writer.h"
+#include "api/names.h"
 #include "daemon/api/lines/message.h"
-#include "daemon/api/lines/text.h"
 
 namespace hearsay::host {
 namespace {
@@ -34,14 +34,14 @@ gossip::Letter letter_for(const Answering::Question& question, gossip::Letter::O
 
 }  // namespace
 
-void Answering::listen(Recipient& program, TopicPatterns topics) {
+void Answering::listen(Output& program, TopicPatterns topics) {
     if (topics.empty())
         programs_.erase(&program);
     else
         programs_.insert_or_assign(&program, std::move(topics));
 }
 
-std::size_t Answering::waiting_for(const Recipient* program) const {
+std::size_t Answering::waiting_for(const Output* program) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         given_, [&](const auto& entry) { return entry.second.program == program; }));
 }
@@ -67,21 +67,21 @@ void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now)
         {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});
 }
 
-std::vector<std::string> Answering::patterns_of(const Recipient& program) const {
+std::vector<std::string> Answering::patterns_of(const Output& program) const {
     for (const auto& [listener, topics] : programs_)
         if (listener == &program) return topics.texts();
     return {};
 }
 
-std::vector<Recipient*> Answering::listeners_for(const Question& question) const {
+std::vector<Output*> Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
-    const bool is_internal = internal::is_service_topic(topic);
-    std::vector<Recipient*> listeners;
+    const bool is_internal = api::is_service_topic(topic);
+    std::vector<Output*> listeners;
     for (const auto& [program, topics] : programs_)
         if ((is_internal ? topics.names(topic) : topics.match(topic)) &&
             program->caller().may(ApiRight::answer, topic))
             listeners.push_back(program);
-    const auto is_service = [&](const Recipient* program) {
+    const auto is_service = [&](const Output* program) {
         return program->caller().is_service(topic);
     };
     if (is_internal && std::ranges::any_of(listeners, is_service))
@@ -91,20 +91,20 @@ std::vector<Recipient*> Answering::listeners_for(const Question& question) const
 
 void Answering::ask(Question question, Instant now) {
     if (question.until <= now) return;
-    std::vector<Recipient*> listeners = listeners_for(question);
+    std::vector<Output*> listeners = listeners_for(question);
     if (listeners.empty())
         return say(question, gossip::Letter::Outcome::nobody,
                    why_nobody ? why_nobody(question.topic) : "");
-    std::erase_if(listeners, [&](const Recipient* program) {
+    std::erase_if(listeners, [&](const Output* program) {
         return question.is_sealed && !program->caller().may(ApiRight::read_sealed, question.topic);
     });
     if (listeners.empty())
         return say(question, gossip::Letter::Outcome::failed,
                    "the program that answers may not read sealed questions: it has to run as "
                    "root, or be named in `read` of an [[api.topic]] table of that host");
-    Recipient* idlest = nullptr;
+    Output* idlest = nullptr;
     std::size_t fewest = kWaitingMax;
-    for (Recipient* const program : listeners) {
+    for (Output* const program : listeners) {
         const std::size_t waiting = waiting_for(program);
         if (waiting >= fewest) continue;
         fewest = waiting;
@@ -119,7 +119,7 @@ void Answering::ask(Question question, Instant now) {
 }
 
 std::optional<Answering::Answer> Answering::take(const gossip::MessageId& id,
-                                                 const Recipient& program) {
+                                                 const Output& program) {
     const auto found = given_.find(id);
     if (found == given_.end() || found->second.program != &program) return std::nullopt;
     const Question& question = found->second.question;
@@ -142,7 +142,7 @@ void Answering::say_again(const gossip::MessageId& question) {
     answers_.back().letter.is_again = true;
 }
 
-void Answering::remove(const Recipient& program, Instant now) {
+void Answering::remove(const Output& program, Instant now) {
     std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
     std::vector<Question> left;
     std::erase_if(given_, [&](auto& entry) {

@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "daemon/api/answers/output.h"
 #include "daemon/api/lines/glob.h"
-#include "daemon/api/questions/recipient.h"
 #include "daemon/gossip/told/outputs.h"
 #include "wire/limits.h"
 
@@ -54,22 +54,22 @@ public:
     std::function<std::string_view(std::string_view topic)> why_nobody;
 
     // Without patterns it answers nothing any more.
-    void listen(Recipient& program, TopicPatterns topics);
-    std::vector<std::string> patterns_of(const Recipient& program) const;
+    void listen(Output& program, TopicPatterns topics);
+    std::vector<std::string> patterns_of(const Output& program) const;
     void ask(Question question, Instant now);
     // By this host itself.
     void answer(const Question& question, std::string_view text) {
         say(question, gossip::Letter::Outcome::answered, text);
     }
     // By the program that was given it; nullopt: it is too late, or has been answered.
-    std::optional<Answer> take(const gossip::MessageId& id, const Recipient& program);
+    std::optional<Answer> take(const gossip::MessageId& id, const Output& program);
     // The program's own answer could not be sent.
     void refuse(gossip::Letter answer, std::string_view why, Instant now);
     void note_said(const gossip::Letter& answer, ByteView payload, Instant until);
     // Whoever asked has not heard it.
     void say_again(const gossip::MessageId& question);
     // Its questions go to others.
-    void remove(const Recipient& program, Instant now);
+    void remove(const Output& program, Instant now);
     // What was not given to a program.
     std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }
     // There was no room for it yet.
@@ -81,16 +81,16 @@ public:
 
 private:
     struct Given {
-        Recipient* program = nullptr;
+        Output* program = nullptr;
         Question question;
     };
     // Those that listen for it and may answer its topic.
-    std::vector<Recipient*> listeners_for(const Question& question) const;
-    std::size_t waiting_for(const Recipient* program) const;
+    std::vector<Output*> listeners_for(const Question& question) const;
+    std::size_t waiting_for(const Output* program) const;
     bool has_room_for(const Question& question) const;
     void say(const Question& question, gossip::Letter::Outcome outcome, std::string_view text);
 
-    std::map<Recipient*, TopicPatterns> programs_;
+    std::map<Output*, TopicPatterns> programs_;
     std::map<gossip::MessageId, Given> given_;
     std::vector<Answer> answers_;
     std::map<gossip::MessageId, Answer> said_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/names.h"
 #include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
@@ -19,27 +20,21 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
     return "error";
 }
 
-// Runs (client/run_protocol.h) and shared files (addons/files/local/line.h) report on every listed
-// host, and their clients learn from a "gone" answer that one is offline.
-bool reports_on_every_host(std::string_view topic) {
-    return topic == "hearsay/run" || topic == "hearsay/files";
-}
-
 }  // namespace
 
-std::size_t AskedQuestions::count_of(const Recipient& asker) const {
+std::size_t AskedQuestions::count_of(const Output& asker) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         questions_, [&](const auto& entry) { return entry.second.asker == &asker; }));
 }
 
-void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Recipient& asker,
+void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
                            std::vector<MeantHost> hosts, Instant now, Instant until) {
     Question question;
     question.asker = &asker;
     question.asked = now;
     question.until = until;
     for (MeantHost& host : hosts) {
-        if (host.state == gossip::MemberState::left && !reports_on_every_host(topic))
+        if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
             question.left.push_back(std::move(host.label));
         else if (host.is_away())
             question.away.push_back(std::move(host));
@@ -107,7 +102,7 @@ void AskedQuestions::handle_gone(const crypto::NodeId& gone, Instant now) {
     }
 }
 
-void AskedQuestions::remove(const Recipient& asker) {
+void AskedQuestions::remove(const Output& asker) {
     std::erase_if(questions_, [&](const auto& entry) { return entry.second.asker == &asker; });
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/api/answers/addressing.h"
-#include "daemon/api/questions/recipient.h"
+#include "daemon/api/answers/output.h"
 
 namespace hearsay::host {
 
@@ -18,16 +18,16 @@ public:
     // reminded, and says it to everybody.
     static constexpr Duration kRemindAfter = std::chrono::milliseconds(250);
 
-    std::size_t count_of(const Recipient& asker) const;
+    std::size_t count_of(const Output& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure.
-    void begin(const gossip::MessageId& id, std::string_view topic, Recipient& asker,
+    void begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
                std::vector<MeantHost> hosts, Instant now, Instant until);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
-    void remove(const Recipient& asker);
+    void remove(const Output& asker);
 
     void handle_timeout(Instant now);
     std::vector<gossip::Letter> take_reminders() { return std::exchange(reminders_, {}); }
@@ -35,7 +35,7 @@ public:
 
 private:
     struct Question {
-        Recipient* asker = nullptr;
+        Output* asker = nullptr;
         Instant asked;
         Instant until;
         Instant remind_at;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "api/run.h"
 #include "base/byte_io.h"
 
 namespace hearsay::host {
@@ -16,14 +17,18 @@ constexpr std::size_t kHostOverhead = 320;
 // Charged for each word, so that empty ones fill the limit too.
 constexpr std::size_t kWordOverhead = 8;
 
-bool is_one_of(std::string_view state, std::initializer_list<std::string_view> states) {
-    return std::ranges::find(states, state) != states.end();
+using State = api::RunState;
+
+// The word is stored as the client gave it, also if this release does not know it.
+bool is_one_of(std::string_view state, std::initializer_list<State> states) {
+    return std::ranges::find(states, api::from_word<State>(state)) != states.end();
 }
 
 // None of these says that the command has ended on the host.
 bool says_little(std::string_view state) {
-    return is_one_of(state, {"", "asked", "waiting", "running", "later", "off", "silent", "lost",
-                             "skipped", "refused", "too_old"});
+    return state.empty() || is_one_of(state, {State::asked, State::waiting, State::running,
+                                              State::later, State::off, State::silent, State::lost,
+                                              State::skipped, State::refused, State::too_old});
 }
 
 // Between two characters of UTF-8.
@@ -144,24 +149,29 @@ RecordedHost read_host_record(ByteReader& reader) {
 }  // namespace
 
 HostState RecordedRun::shown(const RecordedHost& host, std::uint64_t now_ms) const {
-    const auto as = [&](const char* state, const char* cause, const char* why) {
-        return HostState{state, cause, why, std::nullopt, host.known.at_ms};
+    const auto as = [&](State state, const char* cause, const char* why) {
+        return HostState{name_of(state), cause, why, std::nullopt, host.known.at_ms};
     };
     const std::string& state = host.known.state;
-    const bool has_not_begun = is_one_of(state, {"asked", "waiting"});
+    const bool has_not_begun = is_one_of(state, {State::asked, State::waiting});
     const bool is_queued = until_ms != 0 && !host.is_direct && !host.has_reported;
-    const bool is_left_to_order = is_queued && !is_driven && (has_not_begun || state == "running");
-    if (state == "later" || is_left_to_order) {
-        if (has_order) return state == "later" ? host.known : as("later", "", "");
-        if (state == "running") return as("lost", "no_report", "it began, and never reported");
-        if (now_ms >= until_ms) return as("off", "expired", "the order expired without a report");
-        return as("lost", "withdrawn", "the order was withdrawn before this host reported");
+    const bool is_left_to_order =
+        is_queued && !is_driven && (has_not_begun || state == name_of(State::running));
+    if (state == name_of(State::later) || is_left_to_order) {
+        if (has_order)
+            return state == name_of(State::later) ? host.known : as(State::later, "", "");
+        if (state == name_of(State::running))
+            return as(State::lost, "no_report", "it began, and never reported");
+        if (now_ms >= until_ms)
+            return as(State::off, "expired", "the order expired without a report");
+        return as(State::lost, "withdrawn", "the order was withdrawn before this host reported");
     }
-    if (is_driven || !(has_not_begun || is_one_of(state, {"running", "rebooting", "checking"})))
+    if (is_driven ||
+        !(has_not_begun || is_one_of(state, {State::running, State::rebooting, State::checking})))
         return host.known;
     if (has_not_begun && is_closed)
-        return as("skipped", "client_gone", "the client ended before this host's turn");
-    return as("lost", "client_gone", "the client ended before it had this host's result");
+        return as(State::skipped, "client_gone", "the client ended before this host's turn");
+    return as(State::lost, "client_gone", "the client ended before it had this host's result");
 }
 
 RecordedRun* RunHistory::find(std::string_view id) {
@@ -219,8 +229,8 @@ void RunHistory::set_state(RecordedRun& run, const crypto::NodeId& key, const st
     RecordedHost host = old == run.hosts.end() ? RecordedHost{} : old->second;
     const bool is_outranked =
         says_little(next.state) &&
-        (is_one_of(host.known.state, {"ok", "failed"}) ||
-         (host.has_reported && !is_one_of(host.known.state, {"rebooting", "checking"})));
+        (is_one_of(host.known.state, {State::ok, State::failed}) ||
+         (host.has_reported && !is_one_of(host.known.state, {State::rebooting, State::checking})));
     if (is_outranked && host.is_promised) return;
     if (!label.empty()) host.label = label;
     host.is_promised = true;

@@ -1,12 +1,12 @@
 #include "daemon/api/runs/recorder.h"
 
 #include <algorithm>
-#include <charconv>
+#include <cstring>
 
+#include "api/names.h"
+#include "api/run.h"
 #include "config/text/typed.h"
-#include "daemon/api/access/internal_names.h"
 #include "daemon/api/lines/message.h"
-#include "daemon/api/lines/peek.h"
 
 namespace hearsay::host {
 namespace {
@@ -17,11 +17,6 @@ constexpr std::size_t kBriefRunsMax = 50;
 constexpr std::size_t kStateWordSizeMax = 24;
 constexpr std::uint64_t kExitCodeMax = 255;
 
-bool is_id_of_run(std::string_view id) {
-    return id.size() >= kRunDigitsMin && id.size() <= kRunIdSizeMax &&
-           id.find_first_not_of("0123456789abcdef/") == id.npos;
-}
-
 bool is_state_word(std::string_view word) {
     return word.size() <= kStateWordSizeMax &&
            word.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == word.npos;
@@ -29,15 +24,8 @@ bool is_state_word(std::string_view word) {
 
 // Commands and output are for those who could have started them.
 bool may_see_runs(const Caller& caller) {
-    return caller.may(ApiRight::publish, internal::kRunTopic) &&
-           caller.may(ApiRight::read, internal::kRunTopic);
-}
-
-std::optional<std::uint64_t> peek_number(std::string_view head, std::string_view key) {
-    const std::string digits = peek_json(head, key);
-    std::uint64_t number = 0;
-    const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    return read.ec == std::errc() ? std::optional(number) : std::nullopt;
+    return caller.may(ApiRight::publish, api::kRunTopic) &&
+           caller.may(ApiRight::read, api::kRunTopic);
 }
 
 std::optional<std::uint8_t> as_exit_code(std::optional<std::uint64_t> number) {
@@ -45,25 +33,10 @@ std::optional<std::uint8_t> as_exit_code(std::optional<std::uint64_t> number) {
     return static_cast<std::uint8_t>(*number);
 }
 
-// Without the script and the input that follow them: docs/RUN-PROTOCOL.md.
-std::vector<std::string> words_of_order(std::string_view order) {
-    const std::string_view head = order.substr(0, order.find('\n'));
-    order.remove_prefix(std::min(head.size() + 1, order.size()));
-    for (const char* const key : {"stdin", "script"})
-        order.remove_suffix(static_cast<std::size_t>(
-            std::min<std::uint64_t>(peek_number(head, key).value_or(0), order.size())));
-    std::vector<std::string> words;
-    for (std::size_t end = order.find('\0'); end != order.npos; end = order.find('\0')) {
-        words.emplace_back(order.substr(0, end));
-        order.remove_prefix(end + 1);
-    }
-    return words;
-}
-
 std::optional<ApiError> check_run_record(const ApiRequest& request,
                                          std::vector<crypto::NodeId>& keys) {
     const auto bad = [](const char* why) { return ApiError{"bad_request", why}; };
-    if (!is_id_of_run(request.run.value_or(""))) return bad(R"("run" is not the id of a run)");
+    if (!api::is_run_id(request.run.value_or(""))) return bad(R"("run" is not the id of a run)");
     if (request.command && request.command->empty()) return bad(R"("command" is empty)");
     if (!request.hosts) return std::nullopt;
     const std::string state = request.state.value_or("");
@@ -99,29 +72,27 @@ ApiError no_such_run(const std::string& id) {
     return {"no_such_run", "this host has no record of the run " + id.substr(0, kRunIdSizeMax)};
 }
 
-void write_run(JsonWriter& json, const RecordedRun& run, bool shows_command, std::uint64_t now_ms) {
-    json.key("id").text(run.id).key("user").text(run.user).key("created").time({run.created_ms});
-    json.key("until");
-    run.until_ms == 0 ? json.null() : json.time({run.until_ms});
-    json.key("sealed").flag(run.is_sealed).key("active").flag(run.is_driven);
-    write_texts(json, "to", run.to);
-    if (shows_command)
-        write_texts(json, "command", run.command);
-    else
-        json.key("command").null();
-    json.key("command_cut").flag(run.is_command_cut).key("host_count").number(run.hosts.size());
-    std::map<std::string, std::size_t> counts;
+api::Run listed_run(const RecordedRun& run, bool shows_command, std::uint64_t now_ms) {
+    std::map<std::string, std::uint64_t> counts;
     for (const auto& [key, host] : run.hosts) ++counts[run.shown(host, now_ms).state];
-    json.key("states").begin_object();
-    for (const auto& [state, count] : counts) json.key(state).number(count);
-    json.end_object();
+    return {.id = run.id,
+            .user = run.user,
+            .created = utc_text(run.created_ms),
+            .until = utc_text_if_set(run.until_ms),
+            .is_sealed = run.is_sealed,
+            .is_active = run.is_driven,
+            .to = run.to,
+            .command = shows_command ? std::optional(run.command) : std::nullopt,
+            .is_command_cut = run.is_command_cut,
+            .host_count = run.hosts.size(),
+            .states = {counts.begin(), counts.end()}};
 }
 
 }  // namespace
 
 // ---- from clients
 
-void RunRecorder::record(const Recipient& client, const ApiRequest& request, const Reply& reply) {
+void RunRecorder::record(Output& client, const ApiRequest& request) {
     const auto line_of = [id = request.id](const std::optional<ApiError>& error) {
         std::string line;
         error ? append_error(line, id, *error) : append_ok(line, id);
@@ -130,18 +101,16 @@ void RunRecorder::record(const Recipient& client, const ApiRequest& request, con
     const std::optional<ApiError> error = apply(client, request);
     if (error || !request.wait) {
         flush(nullptr);
-        return reply(line_of(error));
+        return client.reply(line_of(error));
     }
-    unanswered_[++last_ticket_] = {&client, reply};
-    flush([this, line_of, ticket = last_ticket_](bool is_saved) {
-        if (const auto waiting = unanswered_.extract(ticket))
-            waiting.mapped().reply(line_of(
-                is_saved ? std::nullopt : std::optional(error_of(refusals::kCannotWriteState))));
+    flush([line_of, reply = client.defer()](bool is_saved) {
+        reply(line_of(is_saved ? std::nullopt
+                               : std::optional(error_of(refusals::kCannotWriteState))));
     });
 }
 
-std::optional<ApiError> RunRecorder::apply(const Recipient& client, const ApiRequest& request) {
-    if (auto why = client.caller().refuse(request, ApiRight::publish, internal::kRunTopic))
+std::optional<ApiError> RunRecorder::apply(const Output& client, const ApiRequest& request) {
+    if (auto why = client.caller().refuse(request, ApiRight::publish, api::kRunTopic))
         return ApiError{"forbidden", std::move(*why)};
     std::vector<crypto::NodeId> keys;
     if (auto error = check_run_record(request, keys)) return error;
@@ -181,8 +150,7 @@ void RunRecorder::release(const std::string& id) {
     history_.save_head(*run);
 }
 
-void RunRecorder::remove(const Recipient& client) {
-    std::erase_if(unanswered_, [&](const auto& entry) { return entry.second.client == &client; });
+void RunRecorder::remove(const Output& client) {
     std::vector<std::string> driven;
     for (const auto& [id, driver] : drivers_)
         if (driver == &client) driven.push_back(id);
@@ -217,7 +185,7 @@ std::string RunRecorder::note_order() {
 }
 
 void RunRecorder::note_delivery(std::string_view topic) {
-    if (topic.starts_with(internal::kReportPrefix)) has_unread_kept_ = true;
+    if (topic.starts_with(api::kReportPrefix)) has_unread_kept_ = true;
 }
 
 // From the list and not from deliveries: the same code then catches up after a crash, and a sealed
@@ -228,11 +196,11 @@ void RunRecorder::read_kept() {
     for (RecordedRun* const run : history_.list()) run->has_order = false;
     const crypto::NodeId self = all.empty() ? crypto::NodeId{} : target_.status().id;
     for (const gossip::ListedKept& kept : all)
-        if (kept.message->topic == internal::kRunTopic && kept.message->publisher == self)
+        if (kept.message->topic == api::kRunTopic && kept.message->publisher == self)
             take_order(*kept.message);
     for (const gossip::ListedKept& kept : all)
         if (kept.is_for_here && !kept.is_held_back &&
-            kept.message->topic.starts_with(internal::kReportPrefix))
+            kept.message->topic.starts_with(api::kReportPrefix))
             take_report(*kept.message);
     // Synced at once: a host drops its output as soon as it has this host's receipt.
     flush(history_.has_new_records() ? OnSaved([](bool) {}) : nullptr);
@@ -245,13 +213,15 @@ void RunRecorder::take_order(const gossip::KeptMessage& order) {
     if (run.until_ms != 0) return;
     run.until_ms = order.ends_ms();
     run.is_sealed = run.is_sealed || order.letter.is_sealed;
-    if (run.command.empty() && !run.is_sealed)
-        RunHistory::describe(run, words_of_order(text_of(order.payload)), order.letter.to);
+    if (run.command.empty() && !run.is_sealed) {
+        const auto read = api::RunOrder::read(text_of(order.payload));
+        RunHistory::describe(run, read.value_or(api::RunOrder{}).words, order.letter.to);
+    }
     history_.save_head(run);
 }
 
 void RunRecorder::take_report(const gossip::KeptMessage& report) {
-    RecordedRun* const run = history_.find(report.topic.substr(internal::kReportPrefix.size()));
+    RecordedRun* const run = history_.find(report.topic.substr(std::strlen(api::kReportPrefix)));
     if (run == nullptr || run->until_ms == 0) return;
     if (const auto host = run->hosts.find(report.publisher);
         host != run->hosts.end() && host->second.has_reported)
@@ -260,12 +230,11 @@ void RunRecorder::take_report(const gossip::KeptMessage& report) {
     if (report.letter.is_sealed) stored.letter = gossip::encode_letter(report.letter);
     const Bytes text =
         report.letter.is_sealed ? target_.open_kept(report).value_or(Bytes()) : stored.payload;
-    const std::string_view head = text_of(text).substr(0, text_of(text).find('\n'));
-    HostState said{peek_json(head, "status"), peek_json(head, "cause"), peek_json(head, "why"),
-                   as_exit_code(peek_number(head, "exit")), report.created_ms};
-    if (said.state != "ok" && said.state != "failed" && said.state != "refused" &&
-        said.state != "skipped")
+    const auto read = api::RunReport::read(text_of(text));
+    if (!read || read->status == api::RunState::unstarted || read->status == api::RunState::running)
         return;
+    HostState said{name_of(read->status), read->cause, read->why, std::nullopt, report.created_ms};
+    if (read->exit_code >= 0) said.exit_code = static_cast<std::uint8_t>(read->exit_code);
     if (!is_state_word(said.cause)) said.cause.clear();
     history_.take_report(*run, report.publisher, report.name, std::move(said), std::move(stored));
 }
@@ -289,52 +258,48 @@ std::string RunRecorder::list(const Caller& caller, const ApiRequest& request) {
             return line;
         }
     }
-    ApiReply reply(line, request.id, true);
-    JsonWriter& json = reply.json();
-    json.key("count").number(runs.size()).key("runs").begin_array();
+    api::Runs listed{runs.size(), {}};
     if (request.brief && runs.size() > kBriefRunsMax) runs.resize(kBriefRunsMax);
     const bool shows_commands = may_see_runs(caller);
     const std::uint64_t now_ms = now_().wall.ms;
     for (const RecordedRun* const run : runs) {
-        write_run(json.begin_object(), *run, shows_commands, now_ms);
-        if (request.run) write_hosts(json, caller, *run, request.payloads);
-        json.end_object();
+        listed.runs.push_back(listed_run(*run, shows_commands, now_ms));
+        if (request.run) listed.runs.back().hosts = listed_hosts(caller, *run, request.payloads);
     }
-    json.end_array();
+    ApiReply reply(line, request.id, true);
+    api::write_fields(reply.json(), listed);
     reply.end();
     return line;
 }
 
-void RunRecorder::write_hosts(JsonWriter& json, const Caller& caller, const RecordedRun& run,
-                              bool with_reports) const {
+std::vector<api::RunHost> RunRecorder::listed_hosts(const Caller& caller, const RecordedRun& run,
+                                                    bool with_reports) const {
     const bool shows_details = may_see_runs(caller);
     const std::uint64_t now_ms = now_().wall.ms;
-    json.key("hosts").begin_array();
+    std::vector<api::RunHost> hosts;
     for (const auto& [key, host] : run.hosts) {
         const HostState shown = run.shown(host, now_ms);
-        json.begin_object().key("id").text(crypto::to_text(key));
-        json.key("label").text(host.label.empty() ? crypto::short_text(key) : host.label);
-        json.key("state").text(shown.state).key("exit");
-        shown.exit_code ? json.number(*shown.exit_code) : json.null();
-        json.key("why");
-        shows_details ? json.text(shown.why) : json.null();
-        json.key("cause").text(shown.cause).key("promised").flag(host.is_promised);
-        json.key("at").time({shown.at_ms});
-        if (with_reports) {
-            const auto report = shows_details ? report_for(caller, run, key) : std::nullopt;
-            json.key("report_base64");
-            report ? json.text(crypto::base64(*report)) : json.null();
-        }
-        json.end_object();
+        hosts.push_back({.id = crypto::to_text(key),
+                         .label = host.label.empty() ? crypto::short_text(key) : host.label,
+                         .state = shown.state,
+                         .exit_code = shown.exit_code,
+                         .why = shows_details ? std::optional(shown.why) : std::nullopt,
+                         .cause = shown.cause,
+                         .is_promised = host.is_promised,
+                         .at = utc_text(shown.at_ms)});
+        if (!with_reports) continue;
+        const auto report = shows_details ? report_for(caller, run, key) : std::nullopt;
+        hosts.back().report_base64.emplace(report ? std::optional(crypto::base64(*report))
+                                                  : std::nullopt);
     }
-    json.end_array();
+    return hosts;
 }
 
 std::optional<Bytes> RunRecorder::report_for(const Caller& caller, const RecordedRun& run,
                                              const crypto::NodeId& key) const {
     const StoredReport& stored = run.hosts.at(key).report;
     const bool is_sealed = !stored.letter.empty();
-    const std::string topic = std::string(internal::kReportPrefix) + run.id;
+    const std::string topic = std::string(api::kReportPrefix) + run.id;
     if (stored.payload.empty() ||
         !caller.may(is_sealed ? ApiRight::read_sealed : ApiRight::read, topic))
         return std::nullopt;

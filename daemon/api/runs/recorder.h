@@ -4,8 +4,9 @@
 #include <map>
 #include <string>
 
+#include "api/runs.h"
+#include "daemon/api/answers/output.h"
 #include "daemon/api/answers/reply.h"
-#include "daemon/api/questions/recipient.h"
 #include "daemon/api/runs/history.h"
 
 namespace hearsay::host {
@@ -14,19 +15,17 @@ namespace hearsay::host {
 // answers `run.record` and `runs` (docs/API.md). It touches no disk: runs_file.h does.
 class RunRecorder {
 public:
-    using Reply = std::function<void(const std::string& line)>;
     using OnSaved = std::function<void(bool is_saved)>;
 
-    RunRecorder(NodeCommands& target, std::function<Now()> now)
+    RunRecorder(NodeMessages& target, std::function<Now()> now)
         : target_(target), now_(std::move(now)) {}
 
     // Appends them, and tells when they are on disk if `on_saved` is set. Unset: memory only.
     std::function<void(const RunHistory::Records&, OnSaved on_saved)> save;
 
-    // `reply` is called once, now or later, unless `client` is removed first.
-    void record(const Recipient& client, const ApiRequest& request, const Reply& reply);
+    void record(Output& client, const ApiRequest& request);
     std::string list(const Caller& caller, const ApiRequest& request);
-    void remove(const Recipient& client);
+    void remove(const Output& client);
 
     // A queued order has just been published here. Returns its id, which is that of the run.
     std::string note_order();
@@ -39,27 +38,20 @@ public:
     RunHistory& history() { return history_; }
 
 private:
-    struct Unanswered {
-        const Recipient* client;
-        Reply reply;
-    };
-
-    std::optional<ApiError> apply(const Recipient& client, const ApiRequest& request);
+    std::optional<ApiError> apply(const Output& client, const ApiRequest& request);
     void release(const std::string& id);
     void take_order(const gossip::KeptMessage& order);
     void take_report(const gossip::KeptMessage& report);
     void flush(OnSaved on_saved);
     std::optional<Bytes> report_for(const Caller& caller, const RecordedRun& run,
                                     const crypto::NodeId& key) const;
-    void write_hosts(JsonWriter& json, const Caller& caller, const RecordedRun& run,
-                     bool with_reports) const;
+    std::vector<api::RunHost> listed_hosts(const Caller& caller, const RecordedRun& run,
+                                           bool with_reports) const;
 
-    NodeCommands& target_;
+    NodeMessages& target_;
     std::function<Now()> now_;
     RunHistory history_;
-    std::map<std::string, const Recipient*> drivers_;  // by run
-    std::map<std::uint64_t, Unanswered> unanswered_;   // Conversation::kUnacceptedMax of each
-    std::uint64_t last_ticket_ = 0;
+    std::map<std::string, const Output*> drivers_;  // by run
     bool has_unread_kept_ = true;
 };
 

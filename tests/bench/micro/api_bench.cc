@@ -32,10 +32,10 @@ struct Bench {
     }
     void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
     void drain() {
-        conversation.flush_batch();
-        const std::string_view bytes = conversation.backlog().pending();
+        conversation.output().flush_batch();
+        const std::string_view bytes = conversation.output().backlog().pending();
         benchmark::DoNotOptimize(bytes.data());
-        conversation.backlog().consume(bytes.size());
+        conversation.output().backlog().consume(bytes.size());
     }
 
     Willing target;

@@ -1,4 +1,5 @@
 // Questions, answers and values in the library, with a scripted daemon.
+#include "api/values.h"
 #include "client/hearsay.hpp"
 #include "tests/catch.h"
 #include "tests/unit/client/fake_daemon.h"
@@ -128,8 +129,10 @@ TEST_CASE("what a handle answers, watches and holds goes on when the daemon is b
 
 TEST_CASE("a value is text or nothing, and an older daemon is named as the cause") {
     FakeDaemon daemon([&](FakeConnection& connection) {
-        connection.answer(connection.line(), R"("ok":true,"values":[{"key":"a","value":"1"},)"
-                                             R"({"key":"a","value":"2"}])");
+        api::Values found;
+        for (const char* const text : {"1", "2"}) found.values.emplace_back().text = text;
+        const std::string reply = api::to_json(found);
+        connection.answer(connection.line(), R"("ok":true,)" + reply.substr(1, reply.size() - 2));
         connection.answer(connection.line(), R"("ok":true,"values":[])");
         connection.answer(
             connection.line(),

@@ -18,7 +18,7 @@ Plan rolling_plan(Keys words) {
 }
 
 RunReport probe_answer(const char* boot, const char* cause = "") {
-    RunReport answer{"new"};
+    RunReport answer{RunState::unstarted};
     answer.boot = boot;
     answer.cause = cause;
     return answer;
@@ -38,7 +38,7 @@ struct Fleet {
         for (const std::string& key : keys) hosts.at(key).step = Step::start;
         return keys;
     }
-    void end(const std::string& key, const char* status) {
+    void end(const std::string& key, RunState status) {
         hosts.at(key).step = Step::done;
         hosts.at(key).report = {status};
     }
@@ -48,7 +48,7 @@ struct Fleet {
 
 TEST_CASE("a rolling run takes a percentage of the ready hosts, and halts beyond its budget") {
     Fleet fleet(12);
-    fleet.end("web12", "off");
+    fleet.end("web12", RunState::off);
     Plan plan;
     plan.at_once.percent = 25;
     plan.max_failures.percent = 10;
@@ -56,9 +56,9 @@ TEST_CASE("a rolling run takes a percentage of the ready hosts, and halts beyond
     CHECK(fleet.admit(rollout) == Keys{"web1", "web2"});
     fleet.hosts.at("web1").step = Step::probe;
     CHECK(fleet.admit(rollout).empty());
-    fleet.end("web2", "failed");
+    fleet.end("web2", RunState::failed);
     CHECK(fleet.admit(rollout) == Keys{"web3"});
-    fleet.end("web3", "off");
+    fleet.end("web3", RunState::off);
     CHECK(rollout.is_halted(fleet.hosts));
     CHECK(fleet.admit(rollout).empty());
 }
@@ -70,16 +70,18 @@ TEST_CASE("a pause follows a whole batch, and the initiating host goes last and 
     plan.pause = 10s;
     Rollout rollout(plan, fleet.hosts, "web1");
     CHECK(fleet.admit(rollout) == Keys{"web2", "web3"});
-    fleet.end("web2", "ok");
+    fleet.end("web2", RunState::ok);
     CHECK(fleet.admit(rollout, 60s).empty());
-    fleet.end("web3", "ok");
+    fleet.end("web3", RunState::ok);
     CHECK(fleet.admit(rollout, 61s).empty());
     CHECK(fleet.admit(rollout, 70s).empty());
     CHECK(fleet.admit(rollout, 71s) == Keys{"web4"});
 }
 
 TEST_CASE("a command is known to reboot only by its program") {
-    const auto of = [](Keys words) { return disruption_of({"start", "", 0, std::move(words)}); };
+    const auto of = [](Keys words) {
+        return disruption_of({RunStep::start, "", 0, std::move(words)});
+    };
     for (const Keys& words : {Keys{"/sbin/reboot", "-f"}, Keys{"sudo", "shutdown", "-r", "+1"},
                               Keys{"systemctl", "--no-wall", "kexec"}, Keys{"init", "6"}})
         CHECK(of(words) == Disruption::certain);
@@ -92,40 +94,40 @@ TEST_CASE("a command is known to reboot only by its program") {
 TEST_CASE("only a new boot id ends the wait for a reboot") {
     Plan plan = rolling_plan({"upgrade"});
     plan.waits_for_reboot = true;
-    Recovery recovery(plan, {"ok", "", 0}, {"one", 1}, kRunStart);
+    Recovery recovery(plan, {RunState::ok, "", 0}, {"one", 1}, kRunStart);
     recovery.miss();
     recovery.hear(probe_answer("one"), 2, kRunStart + 1s);  // the upgrade has restarted its daemon
     recovery.hear(probe_answer("one"), 2, kRunStart + 60s);
-    CHECK(recovery.report(kRunStart + 60s).status == "rebooting");
+    CHECK(recovery.report(kRunStart + 60s).status == RunState::rebooting);
     CHECK(recovery.report(kRunStart + 15min).cause == "no_reboot");
     recovery.miss();
     CHECK(recovery.report(kRunStart + 15min).cause == "not_back");
     recovery.hear(probe_answer("two"), 3, kRunStart + 90s);
-    CHECK(recovery.report(kRunStart + 90s).status == "ok");
+    CHECK(recovery.report(kRunStart + 90s).status == RunState::ok);
 }
 
 TEST_CASE("a host that cannot announce a shutdown is watched before the next one starts") {
-    Recovery recovery(rolling_plan({"sh", "-c", "upgrade && reboot"}), {"ok", "", 0}, {"", 1},
-                      kRunStart);
+    Recovery recovery(rolling_plan({"sh", "-c", "upgrade && reboot"}), {RunState::ok, "", 0},
+                      {"", 1}, kRunStart);
     recovery.hear(probe_answer(""), 1, kRunStart);
     recovery.hear(probe_answer(""), 1, kRunStart + 9s);
-    CHECK(recovery.report(kRunStart + 9s).status == "running");
+    CHECK(recovery.report(kRunStart + 9s).status == RunState::running);
     recovery.miss();
-    CHECK(recovery.report(kRunStart + 60s).status == "rebooting");
+    CHECK(recovery.report(kRunStart + 60s).status == RunState::rebooting);
     recovery.hear(probe_answer(""), 2, kRunStart + 90s);
     recovery.hear(probe_answer(""), 2, kRunStart + 100s);
-    CHECK(recovery.report(kRunStart + 100s).status == "ok");
+    CHECK(recovery.report(kRunStart + 100s).status == RunState::ok);
 }
 
 TEST_CASE("a scheduled shutdown keeps a host's place") {
-    Recovery recovery(rolling_plan({"patch"}), {"ok", "", 0}, {"one", 1}, kRunStart);
+    Recovery recovery(rolling_plan({"patch"}), {RunState::ok, "", 0}, {"one", 1}, kRunStart);
     recovery.hear(probe_answer("one", "shutdown_scheduled"), 1, kRunStart + 30s);
-    CHECK(recovery.report(kRunStart + 30s).status == "rebooting");
+    CHECK(recovery.report(kRunStart + 30s).status == RunState::rebooting);
 }
 
 TEST_CASE("a command that was cut off is a success only if its own reboot explains that") {
     const auto is_awaited = [](const Plan& plan, const char* cause) {
-        RunReport cut_off{"failed"};
+        RunReport cut_off{RunState::failed};
         cut_off.cause = cause;
         return Recovery::is_needed(plan, cut_off, true);
     };
@@ -140,20 +142,20 @@ TEST_CASE("a command that was cut off is a success only if its own reboot explai
 TEST_CASE("a service is not healthy by a check from before the command") {
     Plan plan = rolling_plan({"restart"});
     plan.service = "web";
-    Recovery recovery(plan, {"ok", "", 0}, {"one", 1}, kRunStart);
+    Recovery recovery(plan, {RunState::ok, "", 0}, {"one", 1}, kRunStart);
     const auto status_after = [&](const ServiceHealth& health, Clock::duration at) {
         recovery.hear(probe_answer("one"), 1, kRunStart + at);
         recovery.see(health, kRunStart + at);
         return recovery.report(kRunStart + at).status;
     };
-    CHECK(status_after({"", "before", 8s}, 0s) == "checking");
-    CHECK(status_after({"", "before", 8s}, 7s) == "checking");
-    SECTION("it stays healthy") { CHECK(status_after({"", "before", 8s}, 8s) == "ok"); }
+    CHECK(status_after({"", "before", 8s}, 0s) == RunState::checking);
+    CHECK(status_after({"", "before", 8s}, 7s) == RunState::checking);
+    SECTION("it stays healthy") { CHECK(status_after({"", "before", 8s}, 8s) == RunState::ok); }
     SECTION("it fails and recovers") {
-        CHECK(status_after({"refused", "fell", 8s}, 8s) == "checking");
+        CHECK(status_after({"refused", "fell", 8s}, 8s) == RunState::checking);
         CHECK(recovery.report(kRunStart + 15min).why ==
               "ran it, but the service web was not healthy after 900 s: refused");
-        CHECK(status_after({"", "rose", 8s}, 9s) == "ok");
+        CHECK(status_after({"", "rose", 8s}, 9s) == RunState::ok);
     }
 }
 

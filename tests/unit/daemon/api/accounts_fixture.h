@@ -21,10 +21,10 @@ struct AccountsFixture {
 
         // The lines that have come, each with its "payload".
         std::vector<Json> take() {
-            conversation.follow();
-            conversation.flush_batch();
-            const std::string bytes(conversation.backlog().pending());
-            conversation.backlog().consume(bytes.size());
+            conversation.follower().follow();
+            conversation.output().flush_batch();
+            const std::string bytes(conversation.output().backlog().pending());
+            conversation.output().backlog().consume(bytes.size());
             std::vector<Json> lines;
             for (std::string_view rest = bytes; !rest.empty();) {
                 const std::size_t end = rest.find('\n');

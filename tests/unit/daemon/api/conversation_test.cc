@@ -107,7 +107,7 @@ TEST_CASE("a publish without room is refused after ten seconds") {
     Fixture f;
     f.target.room = 0;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"sizes\":[1,1,1]}\nabc");
-    f.now.monotonic += Conversation::kRoomWaitMax - 1ns;
+    f.now.monotonic += Publisher::kRoomWaitMax - 1ns;
     f.conversation.resume();
     CHECK(f.take().empty());
     f.now.monotonic += 1ns;
@@ -129,13 +129,13 @@ TEST_CASE("a publish that will not wait is refused at once") {
 TEST_CASE("at most 1,024 messages of a connection wait to be accepted") {
     Fixture f;
     for (int i = 0; i < 1100; ++i) f.send("{\"op\":\"publish\",\"topic\":\"t\",\"size\":0}\n");
-    CHECK(f.target.published.size() == Conversation::kUnacceptedMax);
+    CHECK(f.target.published.size() == Output::kPendingMax);
     CHECK_FALSE(f.conversation.wants_input());
     CHECK_FALSE(f.conversation.wants_turn());
     f.accept(1);
     CHECK(f.conversation.wants_turn());
     f.conversation.resume();
-    CHECK(f.target.published.size() == Conversation::kUnacceptedMax + 1);
+    CHECK(f.target.published.size() == Output::kPendingMax + 1);
 }
 
 TEST_CASE("who may not publish is told which key says so, and the payload is skipped") {
@@ -225,7 +225,7 @@ TEST_CASE("a slow reader loses messages and is told how many") {
     f.take(slow);
     const std::string payload(10'000, 'x');
     for (int i = 0; i < 20; ++i) f.hub.handle_delivery(delivery("t", payload));
-    CHECK(slow.backlog().size() <= 64 << 10);
+    CHECK(slow.output().backlog().size() <= 64 << 10);
     f.take(slow);
     const Json notice = Json::parse(f.take(slow));
     CHECK(notice == Json::parse(R"({"event":"lagged","messages":14,"events":0})"));
@@ -388,7 +388,7 @@ TEST_CASE("a connection that reads no replies is served no further") {
         f.send(many);
         f.conversation.resume();
     }
-    CHECK(f.conversation.backlog().size() < Conversation::kUnreadMax + (1 << 20));
+    CHECK(f.conversation.output().backlog().size() < Output::kUnreadMax + (1 << 20));
     CHECK_FALSE(f.conversation.wants_turn());
     f.take();
     CHECK(f.conversation.wants_turn());
@@ -468,7 +468,7 @@ TEST_CASE("more than 256 patterns are refused and change nothing") {
     for (int i = 1; i < 300; ++i) topics += ",\"a" + std::to_string(i) + "\"";
     const Json reply = f.ask(R"({"op":"subscribe","topics":[)" + topics + "]}");
     CHECK(reply["error"]["code"] == "too_many_topics");
-    CHECK_FALSE(f.conversation.is_subscribed());
+    CHECK_FALSE(f.conversation.subscriber().is_subscribed());
     CHECK(f.ask(R"({"op":"subscribe","topics":[]})")["error"]["code"] == "bad_topic");
 }
 

@@ -74,7 +74,7 @@ TEST_CASE("a publisher that is held or refused is told which host limits it") {
 
     f.target.room = 0;
     f.send("{\"op\":\"publish\",\"topic\":\"t\",\"sizes\":[1,1]}\na");
-    f.now.monotonic += Conversation::kRoomWaitMax;
+    f.now.monotonic += Publisher::kRoomWaitMax;
     f.conversation.resume();
     f.target.room = 1;
     f.send("b");

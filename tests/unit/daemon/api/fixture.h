@@ -27,9 +27,9 @@ struct Fixture {
     void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
     // All that is in the backlog, taken.
     std::string take(Conversation& from) {
-        from.flush_batch();
-        std::string bytes(from.backlog().pending());
-        from.backlog().consume(bytes.size());
+        from.output().flush_batch();
+        std::string bytes(from.output().backlog().pending());
+        from.output().backlog().consume(bytes.size());
         return bytes;
     }
     std::string take() { return take(conversation); }

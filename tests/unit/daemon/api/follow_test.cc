@@ -15,13 +15,13 @@ struct FollowFixture : Fixture {
     }
     // What one turn brings.
     std::string turn() {
-        conversation.follow();
+        conversation.follower().follow();
         return take();
     }
     // What every turn brings until there is no more.
     std::string read_all() {
         std::string all = turn();
-        while (conversation.can_follow()) all += turn();
+        while (conversation.follower().can_follow()) all += turn();
         return all;
     }
 };
@@ -59,7 +59,7 @@ TEST_CASE("who asks for what came before gets it, then what comes, and each once
     CHECK(payloads_in(f.read_all()) == Texts{"1", "2", "3"});
     CHECK_FALSE(f.conversation.wants_turn());
     f.deliver("t", "4");
-    CHECK(f.conversation.can_follow());
+    CHECK(f.conversation.follower().can_follow());
     CHECK(payloads_in(f.read_all()) == Texts{"4"});
     CHECK(f.turn().empty());
 }
@@ -76,10 +76,10 @@ TEST_CASE("what came before may be more than the queue of a reader: it sets the 
     reader.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"since\":3600}\n"));
     f.take(reader);
     std::string all;
-    while (reader.can_follow()) {
-        for (int i = 0; i < 3; ++i) reader.follow();  // nobody reads: it stops by itself
-        CHECK(reader.backlog().size() < (32 << 10) + 101'000);
-        CHECK((!reader.can_follow() || reader.backlog().size() <= (32 << 10)));
+    while (reader.follower().can_follow()) {
+        for (int i = 0; i < 3; ++i) reader.follower().follow();  // nobody reads: it stops by itself
+        CHECK(reader.output().backlog().size() < (32 << 10) + 101'000);
+        CHECK((!reader.follower().can_follow() || reader.output().backlog().size() <= (32 << 10)));
         all += f.take(reader);
     }
     CHECK(payloads_in(all) == sent);
@@ -133,7 +133,7 @@ TEST_CASE("a wrong since is answered with one sentence that says what is right")
     const auto refusal = [&](const std::string& keys) {
         const Json reply = f.ask(R"({"op":"subscribe","topics":["t"],)" + keys + "}");
         CHECK(reply["error"]["code"] == "bad_request");
-        CHECK_FALSE(f.conversation.is_subscribed());
+        CHECK_FALSE(f.conversation.subscriber().is_subscribed());
         return reply["error"]["message"].get<std::string>();
     };
     const std::string uid(32, '0');
@@ -163,14 +163,14 @@ TEST_CASE("a reader that has gone, or sends no more, takes no part of others' tu
     {
         Conversation gone(f.hub, Peer{kAnn, kAnn, {}});
         gone.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"ordered\":true}\n"));
-        CHECK(f.hub.follower_count() == 1);
+        CHECK(f.hub.feed().follower_count() == 1);
     }
     f.ask(R"({"op":"subscribe","topics":["*"],"ordered":true})");
-    CHECK(f.hub.follower_count() == 1);
+    CHECK(f.hub.feed().follower_count() == 1);
     f.conversation.receive_end();
-    CHECK(f.hub.follower_count() == 0);
+    CHECK(f.hub.feed().follower_count() == 0);
     f.deliver("t", "x");
-    CHECK_FALSE(f.conversation.can_follow());
+    CHECK_FALSE(f.conversation.follower().can_follow());
 }
 
 }  // namespace hearsay::host

@@ -1,5 +1,5 @@
 // Readers with a name: what they confirmed comes no more, whatever happens to the daemon.
-#include "daemon/api/readers/readers.h"
+#include "daemon/api/subscriptions/readers.h"
 
 #include <set>
 
@@ -27,8 +27,8 @@ struct NamedFixture : Fixture {
     // The payloads of what comes, and the id of the last of them.
     Texts read() {
         Texts payloads;
-        while (reader->can_follow()) {
-            reader->follow();
+        while (reader->follower().can_follow()) {
+            reader->follower().follow();
             std::string bytes = take(*reader);
             for (std::string_view rest = bytes; !rest.empty();) {
                 const Json line = Json::parse(rest.substr(0, rest.find('\n')));
@@ -44,8 +44,8 @@ struct NamedFixture : Fixture {
     }
     Json confirm(const std::string& id) {
         reader->receive(bytes_of(R"({"op":"confirm","message":")" + id + "\"}\n"));
-        hub.begin_saving();
-        hub.answer_confirmations(true);
+        hub.feed().confirmations().begin_saving();
+        hub.feed().confirmations().answer(true);
         return Json::parse(take(*reader));
     }
     std::string last;
@@ -81,18 +81,19 @@ TEST_CASE("after a crash everything comes again to the daemon, and to the reader
     f.confirm(f.last);
     f.deliver("t", "10");
     CHECK(f.read() == Texts{"10"});
-    const Bytes file = f.hub.readers().encode(f.now.wall);
+    const Bytes file = f.hub.feed().readers().encode(f.now.wall);
 
     NamedFixture restarted;
     restarted.target.stored = f.target.stored;
     restarted.target.gap = gossip::ReplayGap::unknown_id;
-    REQUIRE(restarted.hub.readers().decode(file, f.now.wall));
+    REQUIRE(restarted.hub.feed().readers().decode(file, f.now.wall));
     restarted.subscribe(R"("name":"jobs")");
     CHECK(restarted.read() == Texts{"gap", "10"});
     // Damage is noticed, and takes only the places.
     restarted.reader.reset();
-    CHECK_FALSE(restarted.hub.readers().decode(ByteView(file).first(file.size() - 1), f.now.wall));
-    CHECK(restarted.hub.readers().size() == 0);
+    CHECK_FALSE(
+        restarted.hub.feed().readers().decode(ByteView(file).first(file.size() - 1), f.now.wall));
+    CHECK(restarted.hub.feed().readers().size() == 0);
 }
 
 TEST_CASE("a reader that confirms nothing is sent no more than it may have") {
@@ -135,7 +136,7 @@ TEST_CASE("one program at a time reads under a name, and what is wrong is said")
 
 TEST_CASE("names are bounded: who was away longest leaves, and nobody who reads") {
     Fixture f;
-    NamedReaders& readers = f.hub.readers();
+    NamedReaders& readers = f.hub.feed().readers();
     ApiError why;
     WallTime now = f.now.wall;
     const auto read = [&](uid_t user, const std::string& name) {
@@ -163,7 +164,7 @@ TEST_CASE("names are bounded: who was away longest leaves, and nobody who reads"
 
 TEST_CASE("a place that nobody reads is kept for a while, in which the daemon runs") {
     Fixture f;
-    NamedReaders& readers = f.hub.readers();
+    NamedReaders& readers = f.hub.feed().readers();
     ApiError why;
     WallTime now = f.now.wall;
     const auto add = [&](const char* name, Duration keep) {
@@ -222,11 +223,11 @@ bool is_sent(NamedReader& reader, std::uint64_t seq, std::uint32_t lifetime_ms =
 TEST_CASE("a leaf's sparse numbers come once across a crash, and lower ones still come") {
     Fixture f;
     ApiError why;
-    NamedReader& before = *f.hub.readers().enter(kAnn, "jobs", f.now.wall, why);
+    NamedReader& before = *f.hub.feed().readers().enter(kAnn, "jobs", f.now.wall, why);
     for (std::uint64_t seq = 10; seq <= 80'000; seq += 10) REQUIRE(is_sent(before, seq));
     CHECK(is_sent(before, 5));
     NamedReaders restarted;
-    REQUIRE(restarted.decode(f.hub.readers().encode(f.now.wall), f.now.wall));
+    REQUIRE(restarted.decode(f.hub.feed().readers().encode(f.now.wall), f.now.wall));
     NamedReader& after = *restarted.find(kAnn, "jobs");
     CHECK_FALSE(is_sent(after, 5));
     for (std::uint64_t seq = 10; seq <= 80'000; seq += 5)

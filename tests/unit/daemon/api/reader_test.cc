@@ -34,7 +34,7 @@ struct Transcript {
 };
 
 std::vector<std::string> read(std::string_view input) {
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(api_operations());
     Transcript transcript;
     reader.feed(bytes_of(input));
     transcript.drain(reader);
@@ -42,7 +42,7 @@ std::vector<std::string> read(std::string_view input) {
 }
 
 std::vector<std::string> read_in_pieces(std::string_view input, std::size_t piece) {
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(api_operations());
     Transcript transcript;
     for (std::size_t at = 0; at < input.size(); at += piece) {
         reader.feed(bytes_of(input.substr(at, piece)));
@@ -69,7 +69,7 @@ TEST_CASE("requests, payloads and mistakes are told apart") { CHECK(read(kMixed)
 
 TEST_CASE("input split at every byte reads the same") {
     for (std::size_t at = 0; at <= kMixed.size(); ++at) {
-        ApiReader reader(Conversation::operations());
+        ApiReader reader(api_operations());
         Transcript transcript;
         reader.feed(bytes_of(std::string_view(kMixed).substr(0, at)));
         transcript.drain(reader);
@@ -109,7 +109,7 @@ TEST_CASE("a line of 64 KiB is read and a longer one is skipped to its end with 
 }
 
 TEST_CASE("a line without end holds no memory beyond its bound") {
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(api_operations());
     Transcript transcript;
     const std::string piece(4096, 'x');
     for (int i = 0; i < 1000; ++i) {
@@ -190,7 +190,7 @@ TEST_CASE("a size that counts characters is found behind its payload, and said")
     for (std::size_t piece = 1; piece < 40; ++piece)
         REQUIRE(read_in_pieces(input, piece) == expected);
 
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(api_operations());
     reader.feed(bytes_of(input));
     for (int i = 0; i < 2; ++i) reader.next();
     REQUIRE(reader.next() == ApiReader::Step::problem);
@@ -203,7 +203,7 @@ TEST_CASE("a size that counts characters is found behind its payload, and said")
 
 TEST_CASE("at the end what has begun is a request, or a problem that says what is missing") {
     const auto read_to_end = [](std::string_view input) {
-        ApiReader reader(Conversation::operations());
+        ApiReader reader(api_operations());
         Transcript transcript;
         reader.feed(bytes_of(input));
         transcript.drain(reader);
@@ -223,7 +223,7 @@ TEST_CASE("at the end what has begun is a request, or a problem that says what i
 }
 
 TEST_CASE("a payload held back is still there after more input") {
-    ApiReader reader(Conversation::operations());
+    ApiReader reader(api_operations());
     reader.feed(bytes_of("{\"op\":\"publish\",\"topic\":\"t\",\"size\":3}\nabc"));
     REQUIRE(reader.next() == ApiReader::Step::request);
     REQUIRE(reader.next() == ApiReader::Step::payload);

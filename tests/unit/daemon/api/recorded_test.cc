@@ -159,7 +159,7 @@ TEST_CASE("replies are byte for byte those that were recorded") {
           R"({"op":"runs"})", R"({"op":"runs","run":"abcdef","payloads":true})"})
         replies += std::string(request) + "\n" + ask(request);
 
-    const std::string path = HEARSAY_VECTORS "/api_replies.txt";
+    const std::string path = HEARSAY_VECTORS "/api/replies.txt";
     if (std::getenv("HEARSAY_RECORD") != nullptr) std::ofstream(path) << replies;
     std::ifstream recorded(path);
     std::istringstream now(replies);

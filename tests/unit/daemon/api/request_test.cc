@@ -11,7 +11,7 @@ namespace {
 
 ApiRequest good(std::string_view line) {
     ApiRequest request;
-    const auto problem = parse_api_request(line, Conversation::operations(), request);
+    const auto problem = parse_api_request(line, api_operations(), request);
     INFO(line);
     INFO((problem ? problem->message : ""));
     REQUIRE_FALSE(problem);
@@ -20,7 +20,7 @@ ApiRequest good(std::string_view line) {
 
 ApiProblem bad(std::string_view line) {
     ApiRequest request;
-    const auto problem = parse_api_request(line, Conversation::operations(), request);
+    const auto problem = parse_api_request(line, api_operations(), request);
     INFO(line);
     REQUIRE(problem);
     return *problem;
@@ -109,10 +109,10 @@ TEST_CASE("the fast path reads what the slow path reads") {
     for (int round = 0; round < 50'000; ++round) {
         const std::string line = random_line(random_bits);
         ApiRequest fast;
-        if (!parse_publish_fast(line, Conversation::operations(), fast)) continue;
+        if (!parse_publish_fast(line, api_operations(), fast)) continue;
         ++taken;
         ApiRequest slow;
-        const auto problem = parse_api_request_slow(line, Conversation::operations(), slow);
+        const auto problem = parse_api_request_slow(line, api_operations(), slow);
         INFO(line);
         REQUIRE_FALSE(problem);
         REQUIRE(fast == slow);
@@ -123,11 +123,11 @@ TEST_CASE("the fast path reads what the slow path reads") {
 TEST_CASE("ordinary publish lines take the fast path") {
     ApiRequest request;
     CHECK(parse_publish_fast(R"({"op":"publish","id":1,"topic":"deploy","size":9})",
-                             Conversation::operations(), request));
+                             api_operations(), request));
     CHECK(parse_publish_fast(R"({"op": "publish", "topic": "a b", "sizes": [1, 2]})",
-                             Conversation::operations(), request));
+                             api_operations(), request));
     CHECK(parse_publish_fast(R"({"size":0,"wait":false,"lifetime":5,"topic":"t","op":"publish"})",
-                             Conversation::operations(), request));
+                             api_operations(), request));
     CHECK(request.lifetime == std::chrono::seconds(5));
     CHECK_FALSE(request.wait);
 }
@@ -135,9 +135,9 @@ TEST_CASE("ordinary publish lines take the fast path") {
 TEST_CASE("storage reused from line to line keeps nothing of the line before") {
     ApiRequest request;
     REQUIRE(parse_publish_fast(R"({"op":"publish","id":1,"topic":"a","sizes":[1,2],"wait":false})",
-                               Conversation::operations(), request));
-    REQUIRE(parse_publish_fast(R"({"op":"publish","topic":"b","size":3})",
-                               Conversation::operations(), request));
+                               api_operations(), request));
+    REQUIRE(
+        parse_publish_fast(R"({"op":"publish","topic":"b","size":3})", api_operations(), request));
     CHECK(request.id.empty());
     CHECK(request.wait);
     CHECK(request.sizes == std::vector<std::uint64_t>{3});
@@ -145,11 +145,10 @@ TEST_CASE("storage reused from line to line keeps nothing of the line before") {
 }
 
 TEST_CASE("every operation is read by its name, and needs only keys that exist") {
-    for (const ApiOperation& op : Conversation::operations()) {
+    for (const ApiOperation& op : api_operations()) {
         CAPTURE(op.name);
         ApiRequest request;
-        parse_api_request(R"({"op":")" + std::string(op.name) + "\"}", Conversation::operations(),
-                          request);
+        parse_api_request(R"({"op":")" + std::string(op.name) + "\"}", api_operations(), request);
         CHECK(request.op == &op);
         for (const std::string_view key : op.needed_keys)
             CHECK((key.empty() || std::ranges::count(kApiKeys, key, &ApiKey::name) > 0));
@@ -242,10 +241,10 @@ TEST_CASE("sizes that cannot be understood are fatal") {
 
 TEST_CASE("a refused line still tells what follows it") {
     ApiRequest request;
-    REQUIRE(parse_api_request(R"({"op":"dance","size":5})", Conversation::operations(), request));
+    REQUIRE(parse_api_request(R"({"op":"dance","size":5})", api_operations(), request));
     CHECK(request.sizes == std::vector<std::uint64_t>{5});
-    REQUIRE(parse_api_request(R"({"op":"ping","sizes":[5,6]})", Conversation::operations(), request)
-                ->code == "bad_request");
+    REQUIRE(parse_api_request(R"({"op":"ping","sizes":[5,6]})", api_operations(), request)->code ==
+            "bad_request");
     CHECK(request.sizes == std::vector<std::uint64_t>{5, 6});
 }
 

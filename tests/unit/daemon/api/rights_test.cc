@@ -144,7 +144,7 @@ struct RightsFixture : AccountsFixture {
 };
 
 TEST_CASE("every operation has a row of who may use it", "[rights]") {
-    for (const ApiOperation& op : Conversation::operations()) {
+    for (const ApiOperation& op : api_operations()) {
         CAPTURE(op.name);
         CHECK(std::ranges::count(kRightsRows, op.name, &RightsRow::op) > 0);
     }
@@ -230,7 +230,8 @@ TEST_CASE("values are listed and watched only by who may read them", "[rights]")
     watcher.ask(R"({"op":"get","watch":true})");
     for (const std::string key : {"db/password", "service/web", "service-password"})
         f.as("root").ask(R"({"op":"set","value":"v","key":")" + key + "\"}");
-    watcher.conversation.tell_values();
+    f.hub.values().note_change();
+    f.hub.serve_letters();
     CHECK(watcher.take().size() == 2);
     CHECK(f.as("bob").ask(R"({"op":"get"})")["values"].size() == 3);
     const Json shown = f.as(kWebUser).ask(R"({"op":"get","keys":["service*"]})")["values"];

@@ -45,8 +45,8 @@ struct Fixture {
         return target.node_snapshot.members[member].id;
     }
     std::string take() {
-        std::string bytes(conversation->backlog().pending());
-        conversation->backlog().consume(bytes.size());
+        std::string bytes(conversation->output().backlog().pending());
+        conversation->output().backlog().consume(bytes.size());
         return bytes;
     }
     void send(const std::string& line) { conversation->receive(bytes_of(line + "\n")); }

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <string_view>
+
+// The topics and keys that hearsay's own programs use (docs/API.md). No other source spells them.
+namespace hearsay::api {
+
+inline constexpr const char* kRunTopic = "hearsay/run";
+// Followed by the id of a run.
+inline constexpr const char* kReportPrefix = "hearsay/ran/";
+// After kReportPrefix and the id: the kept message that cancels a queued order for its recipients.
+inline constexpr const char* kCancelSuffix = "/stop";
+// Messages: what is shared or removed. Questions: how far a host is.
+inline constexpr const char* kOffersTopic = "hearsay/files";
+// From hearsay-files to its own host, for handlers: the N of its shares/N/record.
+inline constexpr const char* kWholeFileTopic = "hearsay/files/whole";
+// A question that every daemon answers itself, to whoever may read: whom it is linked with.
+inline constexpr const char* kLinksTopic = "hearsay/links";
+inline constexpr const char* kOwnTopics = "hearsay/*";
+
+// Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.
+inline constexpr const char* kFilesKey = "hearsay/files";
+inline constexpr const char* kCheckerKey = "services";
+inline constexpr std::string_view kServicePrefix = "service/";
+inline constexpr const char* kServiceKeys = "service*";  // matches both of the above
+inline constexpr std::string_view kDutyPrefix = "duty/";
+inline constexpr const char* kDutyKeys = "duty/*";
+
+// Questions that start privileged work on every selected host, or follow it.
+constexpr bool is_service_topic(std::string_view topic) {
+    return topic == kRunTopic || topic == kOffersTopic;
+}
+
+// Keys that a service sets again whenever they change.
+constexpr bool is_service_key(std::string_view key) {
+    return key == kCheckerKey || key == kFilesKey;
+}
+
+}  // namespace hearsay::api

@@ -1,0 +1,106 @@
+#include "daemon/api/answers/output.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+
+void Output::reply(const std::string& line) {
+    backlog_.add_reply(line);
+    wake();
+}
+
+void Output::reply_error(const ApiRequest& request, const ApiError& error) {
+    std::string line;
+    append_error(line, request.id, error);
+    reply(line);
+}
+
+void Output::reply_result(const ApiRequest& request, std::optional<Refusal> refusal,
+                          const std::vector<std::string>& warnings) {
+    if (refusal) return reply_error(request, error_of(*refusal));
+    std::string line;
+    ApiReply result(line, request.id, true);
+    write_warnings(result.json(), warnings);
+    result.end();
+    reply(line);
+}
+
+Output::Later Output::defer() {
+    begin_pending();
+    return [this, alive = lifetime()](const std::string& line) {
+        if (alive.expired()) return;
+        end_pending();
+        reply(line);
+    };
+}
+
+void Output::end_pending() {
+    if (pending_-- == kPendingMax) wake();  // to be read on
+}
+
+bool Output::hand(std::string_view line, ByteView payload) {
+    const std::size_t size = line.size() + payload.size();
+    if (backlog_.size() + size > std::max<std::uint64_t>(backlog_.limit(), 2 * kUnreadMax))
+        return false;
+    backlog_.add_reply(line);
+    backlog_.add_reply(text_of(payload));
+    wake();
+    return true;
+}
+
+void Output::add_event(std::string_view line) {
+    backlog_.add_event(line);
+    wake();
+}
+
+void Output::set_batching(bool batches, bool runs) {
+    flush_batch();
+    wants_batches_ = batches || runs;
+    wants_runs_ = runs;
+}
+
+void Output::offer_message(const gossip::Delivery& delivery, const ApiMessage* message) {
+    const std::size_t line_size = message == nullptr ? 0 : message->line.size();
+    if (!wants_batches_ && message != nullptr)
+        backlog_.add_message(message->line, message->payload);
+    else if (backlog_.admit_message(batch_.bytes(), line_size + delivery.payload.size()))
+        add_message(delivery, message);
+    wake();
+}
+
+void Output::add_message(const gossip::Delivery& delivery, const ApiMessage* message) {
+    if (message == nullptr) {
+        batch_.add_to_run(delivery);
+    } else if (!wants_batches_) {
+        backlog_.admitted().append(message->line).append(text_of(message->payload));
+    } else if (message->payload.size() < ApiBatch::kAloneMin) {
+        batch_.add(delivery, *message);
+    } else {
+        flush_batch();
+        batch_.write_alone(*message, backlog_.admitted());
+    }
+    if (batch_.is_full()) flush_batch();
+}
+
+void Output::add_sealed_gap() {
+    flush_batch();
+    add_event(R"({"event":"gap","reason":"sealed","messages":1})"
+              "\n");
+}
+
+void Output::add_loss(std::uint64_t messages) {
+    flush_batch();
+    backlog_.add_loss(messages);
+    wake();
+}
+
+void Output::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
+    flush_batch();
+    backlog_.add_gap(reason, messages);
+}
+
+void Output::flush_batch() {
+    if (!batch_.empty()) batch_.flush(backlog_.admitted());
+}
+
+}  // namespace hearsay::host

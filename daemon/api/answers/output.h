@@ -1,0 +1,85 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "daemon/api/access/caller.h"
+#include "daemon/api/answers/reply.h"
+#include "daemon/api/lines/backlog.h"
+#include "daemon/api/lines/message.h"
+#include "daemon/api/lines/request.h"
+
+namespace hearsay::host {
+
+// All that goes to one connection. Replies, events, gaps and messages share one backlog, and this
+// keeps their order with the batch of messages that is still open.
+class Output {
+public:
+    // Requests are not served while this much waits to be read by their sender,
+    static constexpr std::size_t kUnreadMax = std::size_t{1} << 20;
+    // or while so many messages and requests wait for their reply.
+    static constexpr std::size_t kPendingMax = 1024;
+
+    // Sends the reply. It is called once, and does nothing if the connection has gone by then.
+    using Later = std::function<void(const std::string& line)>;
+
+    Output(const Caller& caller, std::uint64_t limit) : caller_(caller), backlog_(limit) {}
+    Output(const Output&) = delete;
+    Output& operator=(const Output&) = delete;
+
+    // There is something to write, or the connection has more to do.
+    std::function<void()> on_ready;
+    void wake() const {
+        if (on_ready) on_ready();
+    }
+
+    const Caller& caller() const { return caller_; }
+    ApiBacklog& backlog() { return backlog_; }
+    const ApiBacklog& backlog() const { return backlog_; }
+    // With the open batch.
+    std::size_t queued() const { return backlog_.size() + batch_.bytes(); }
+    bool is_full() const { return pending_ >= kPendingMax || backlog_.size() >= kUnreadMax; }
+    // Work that may finish after the connection has gone checks this.
+    std::weak_ptr<void> lifetime() const { return is_alive_; }
+
+    void reply(const std::string& line);
+    void reply_error(const ApiRequest& request, const ApiError& error);
+    void reply_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
+                      const std::vector<std::string>& warnings = {});
+    Later defer();
+    void begin_pending() { ++pending_; }
+    void end_pending();
+    bool has_pending() const { return pending_ > 0; }
+
+    // A question, an answer or a value. False: whoever reads there is too slow, and has no room.
+    bool hand(std::string_view line, ByteView payload);
+    void add_event(std::string_view line);
+
+    // `runs`: messages of one signed batch share one entry.
+    void set_batching(bool batches, bool runs);
+    bool continues_run(const gossip::Delivery& delivery) const {
+        return wants_runs_ && batch_.continues(delivery);
+    }
+    // In both, `message` is null if continues_run(). The first drops and counts what finds no room;
+    // the caller of the second has seen to that.
+    void offer_message(const gossip::Delivery& delivery, const ApiMessage* message);
+    void add_message(const gossip::Delivery& delivery, const ApiMessage* message);
+    // Each stands behind the messages so far.
+    void add_sealed_gap();
+    void add_loss(std::uint64_t messages);
+    void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
+    // Puts what a batch has collected into the backlog.
+    void flush_batch();
+
+private:
+    const Caller& caller_;
+    ApiBacklog backlog_;
+    ApiBatch batch_;
+    std::size_t pending_ = 0;
+    bool wants_batches_ = false;
+    bool wants_runs_ = false;
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,124 @@
+#include "daemon/api/operations.h"
+
+#include "daemon/api/answers/health.h"
+#include "daemon/api/answers/keeping.h"
+#include "daemon/api/conversation.h"
+
+namespace hearsay::host {
+namespace {
+
+template <auto Method>
+void by_publisher(Conversation& from, const ApiRequest& request) {
+    (from.publisher().*Method)(request);
+}
+
+template <auto Method>
+void by_subscriber(Conversation& from, const ApiRequest& request) {
+    (from.subscriber().*Method)(request);
+}
+
+template <auto Method>
+void by_values(Conversation& from, const ApiRequest& request) {
+    (from.hub().values().*Method)(request, from.output());
+}
+
+void confirm(Conversation& from, const ApiRequest& request) { from.follower().confirm(request); }
+
+void answer_questions(Conversation& from, const ApiRequest& request) {
+    from.hub().questions().listen(request, from.output());
+}
+
+void record_run(Conversation& from, const ApiRequest& request) {
+    from.hub().runs().record(from.output(), request);
+}
+
+void list_runs(Conversation& from, const ApiRequest& request) {
+    from.output().reply(from.hub().runs().list(from.caller(), request));
+}
+
+void ping_member(Conversation& from, const ApiRequest& request) {
+    from.hub().pings().ping(request, from.output());
+}
+
+void leave(Conversation& from, const ApiRequest& request) {
+    from.output().reply_result(request);
+    if (from.on_leave) from.on_leave();
+}
+
+}  // namespace
+
+ApiOperations api_operations() {
+    using enum ApiRight;
+    using enum ApiOperation::Payloads;
+    static constexpr ApiOperation kOperations[] = {
+        {"publish", publish, {"topic"}, by_publisher<&Publisher::publish_messages>, many},
+        {"publish.sealed",
+         publish,
+         {"topic", "to"},
+         by_publisher<&Publisher::publish_messages>,
+         many,
+         true},
+        {"ask", publish, {"topic"}, by_publisher<&Publisher::ask>, one},
+        {"ask.sealed", publish, {"topic", "to"}, by_publisher<&Publisher::ask>, one, true},
+        {"recipients", inspect, {"to"}, answer_recipients},
+        {"select", inspect, {}, answer_select},
+        // Only who was handed the question can reply.
+        {"reply", inspect, {"question"}, by_publisher<&Publisher::reply_to_question>, one},
+        {"answer", answer, {"topics"}, answer_questions},
+        {"subscribe", read, {"topics"}, by_subscriber<&Subscriber::subscribe>},
+        {"unsubscribe", inspect, {}, by_subscriber<&Subscriber::unsubscribe>},
+        {"confirm", inspect, {"message"}, confirm},
+        {"events", inspect, {}, by_subscriber<&Subscriber::switch_events>},
+        {"set", set, {"value", "key"}, by_values<&Values::set>},
+        {"unset", set, {"key"}, by_values<&Values::unset>},
+        {"get", get, {}, by_values<&Values::get>},
+        // These two ask for the right to the topic of each message.
+        {"kept", inspect, {}, answer_kept},
+        {"withdraw", inspect, {"message"}, answer_withdraw},
+        // These two ask for the right to run: to write, and to show commands and output.
+        {"run.record", inspect, {"run"}, record_run},
+        {"runs", inspect, {}, list_runs},
+
+        {"ping", inspect, {}, answer_ping},
+        {"version", inspect, {}, answer_version},
+        {"status", inspect, {}, answer_status},
+        {"members", inspect, {}, answer_members},
+        {"links", inspect, {}, answer_links},
+        {"key", inspect, {}, answer_key},
+        {"topics", inspect, {}, answer_topics},
+        {"config.show", inspect, {}, answer_config},
+        {"doctor", inspect, {}, answer_doctor},
+        {"tags", inspect, {}, answer_tags},
+        {"tags.set", administer, {"tags"}, answer_set_tags},
+        {"tags.remove", administer, {"tags"}, answer_remove_tags},
+        {"member.ping", inspect, {"member"}, ping_member},
+        {"member.forget", administer, {"member"}, answer_forget},
+        {"connect", administer, {"address"}, answer_connect},
+        {"disconnect", administer, {"member"}, answer_disconnect},
+        {"reload", administer, {}, answer_reload},
+        {"leave", administer, {}, leave},
+
+        {"health.report", report, {"name"}, answer_health_report},
+
+        {"network.show", inspect, {}, answer_network},
+        {"network.rules", inspect, {}, answer_rules},
+        {"network.pin", pin, {}, answer_pin},
+        {"network.trust", trust, {}, answer_trust},
+        {"network.create", keep, {"name"}, answer_create},
+        {"network.open", keep, {"name"}, answer_open},
+        {"network.join", keep, {"token"}, answer_join},
+        {"network.token", keep, {}, answer_token},
+        {"network.leave", keep, {}, answer_leave},
+        {"network.rotate", keep, {"step"}, answer_rotate},
+        {"network.secret", keep, {"step"}, answer_secret},
+        {"network.ban", keep, {"member"}, answer_ban},
+        {"network.accept", keep, {"member"}, answer_accept},
+        {"network.role", keep, {"member", "name"}, answer_role},
+        {"network.allow", keep, {"topic", "roles"}, answer_allow},
+        {"network.invite", keep, {}, answer_invite},
+        {"network.keeper", keep, {}, answer_keeper},
+    };
+    return kOperations;
+}
+
+}  // namespace hearsay::host

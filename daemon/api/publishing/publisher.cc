@@ -1,0 +1,277 @@
+#include "daemon/api/publishing/publisher.h"
+
+#include <utility>
+
+#include "api/names.h"
+
+namespace hearsay::host {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A publish that is accepted sooner has waited for nothing but its batch and the processor.
+constexpr Duration kHeldAfter = 50ms;
+
+constexpr Duration kTimeoutDefault = 10s;
+constexpr Duration kTimeoutMin = 100ms;
+constexpr Duration kTimeoutMax = 1h;
+
+void write_many(ApiReply& reply, const ApiPublish& publish) {
+    JsonWriter& json = reply.json();
+    json.key("accepted").number(publish.ids.size() - publish.refused);
+    json.key("refused").number(publish.refused);
+    json.key("messages").begin_array();
+    MessageIdWriter ids;
+    for (const auto& id : publish.ids) id ? json.raw(ids.quoted(*id)) : json.null();
+    json.end_array();
+}
+
+}  // namespace
+
+Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, Output& output)
+    : shared_(shared),
+      node_(shared.uses().node),
+      questions_(shared.uses().questions),
+      now_(shared.uses().now),
+      reader_(reader),
+      caller_(caller),
+      output_(output),
+      program_(shared.enter()) {}
+
+Publisher::~Publisher() {
+    // It was about to answer, and whoever asked waits.
+    if (publish_ && publish_->kind == Kind::answer && publish_->letter && publish_->unread > 0)
+        questions_.answering().refuse(*publish_->letter, "the program that answers has ended",
+                                      now_().monotonic);
+    shared_.leave(*this, program_);
+}
+
+void Publisher::check_rights() {
+    if (publish_ && publish_->unread > 0 && publish_->kind == Kind::message &&
+        !caller_.may(ApiRight::publish, publish_->topic))
+        publish_->refusal = {"forbidden", "you may no longer publish (" + publish_->topic + ")"};
+}
+
+void Publisher::resume() {
+    if (room_deadline_ && publish_payload()) room_deadline_.reset();
+    if (std::exchange(has_payload_due_, false)) take_payload();
+}
+
+void Publisher::begin_publish(const ApiRequest& request, Kind kind) {
+    publish_ = std::make_shared<ApiPublish>();
+    publish_->id = request.id;
+    publish_->began = now_().monotonic;
+    publish_->is_many = request.has_sizes;
+    publish_->may_wait = request.wait;
+    publish_->lifetime = request.lifetime;
+    publish_->topic = request.topic.value_or("");
+    publish_->kind = kind;
+    publish_->ids.resize(request.sizes.size());
+    publish_->unread = request.sizes.size();
+    const bool is_reading = request.op->name == "ask" && request.topic == api::kLinksTopic;
+    const ApiRight right = is_reading ? ApiRight::inspect : request.op->right;
+    if (auto why = caller_.refuse(request, right, publish_->topic)) {
+        publish_->may_wait = false;
+        publish_->refusal = {"forbidden", std::move(*why)};
+    } else if (auto error = begin_letter(request)) {
+        publish_->refusal = std::move(*error);
+    }
+}
+
+void Publisher::take_payload() {
+    ApiPublish& publish = *publish_;
+    if (const auto refusal = std::exchange(publish.seal_refusal, std::nullopt))
+        return refuse_message(error_of(*refusal));
+    const bool needs_sealing = !publish.recipients.empty() && !publish.sealed && !publish.refusal &&
+                               !reader_.is_payload_too_large();
+    if (needs_sealing) return seal_payload();
+    if (!publish_payload()) room_deadline_ = now_().monotonic + kRoomWaitMax;
+}
+
+// The connection is read no further meanwhile, so the payload stays in hand.
+void Publisher::seal_payload() {
+    const NodeStatus status = node_.status();
+    const Sealing sealing{status.whole_network_id, status.id, publish_->topic, *publish_->letter,
+                          publish_->recipients};
+    const Bytes text(reader_.payload().begin(), reader_.payload().end());
+    is_sealing_ = true;
+    shared_.run_aside([this, alive = output_.lifetime(), sealing, text]() -> Background::Finish {
+        return [this, alive, result = seal_letter(sealing, text)]() mutable {
+            if (alive.expired()) return;
+            if (result)
+                publish_->sealed = std::move(*result);
+            else
+                publish_->seal_refusal = result.error();
+            is_sealing_ = false;
+            has_payload_due_ = true;
+            output_.wake();  // to be taken up again
+        };
+    });
+}
+
+bool Publisher::publish_payload() {
+    ApiPublish& publish = *publish_;
+    if (publish.refusal) return refuse_message(*publish.refusal), true;
+    if (reader_.is_payload_too_large())
+        return refuse_message(error_of(refusals::kPayloadTooLarge)), true;
+
+    gossip::PublishTicket ticket = 0;
+    if (publish.kind == Kind::answer && answer_here(publish)) return true;
+    const gossip::PublishOptions options{
+        publish.lifetime, publish.sealed ? publish.sealed->letter : publish.letter, program_};
+    const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
+    const auto refusal = node_.publish(publish.topic, payload, options, ticket);
+    if (!refusal) {
+        if (publish.kind == Kind::answer)
+            questions_.answering().note_said(*options.letter, payload, publish.until);
+        if (api::is_service_topic(publish.topic)) record_order(publish);
+        publish.sealed.reset();
+        --publish.unread;
+        ++publish.unaccepted;
+        output_.begin_pending();
+        shared_.await(ticket, *this, publish_, reader_.payload_index());
+        return true;
+    }
+    const bool is_busy = refusal == refusals::kBusy;
+    if (is_busy && publish.may_wait && (!room_deadline_ || now_().monotonic < *room_deadline_))
+        return false;
+    ApiError error = error_of(*refusal);
+    if (is_busy && publish.refused == 0) {
+        publish.slowed = shared_.why_slowed(true);
+        if (!publish.slowed.empty())
+            error.message = "no room for more messages now: " + publish.slowed + "; try again";
+    }
+    // The rest of the request neither waits as long each nor overtakes: it can be sent again whole.
+    if (is_busy && publish.may_wait) publish.refusal = error;
+    refuse_message(std::move(error));
+    return true;
+}
+
+void Publisher::record_order(const ApiPublish& publish) {
+    const bool is_question = publish.kind == Kind::question;
+    auto entry = AuditEntry::of_order(publish.topic, reader_.payload(), is_question,
+                                      publish.sealed.has_value());
+    if (!entry) return;
+    if (publish.topic == api::kRunTopic && !is_question && gossip::is_kept(publish.lifetime))
+        entry->add("run", shared_.uses().runs.note_order());
+    std::vector<std::string> to = publish.letter ? publish.letter->to : std::vector<std::string>();
+    for (const crypto::NodeId& id : publish.recipients) to.push_back(crypto::to_text(id));
+    if (publish.letter)
+        for (const std::uint64_t host : publish.letter->more_hosts)
+            to.push_back(gossip::key_prefix_text(host));
+    caller_.record_order(std::move(*entry), reader_.payload(), std::move(to), is_question);
+}
+
+void Publisher::refuse_message(ApiError error) {
+    publish_->sealed.reset();
+    // Whoever asked hears why there is no answer.
+    if (publish_->kind == Kind::answer && publish_->letter)
+        questions_.answering().refuse(*publish_->letter, error.message, now_().monotonic);
+    if (publish_->refused == 0) publish_->error = std::move(error);
+    ++publish_->refused;
+    --publish_->unread;
+    answer_if_complete(*publish_);
+}
+
+void Publisher::accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id) {
+    publish.ids[index] = id;
+    --publish.unaccepted;
+    output_.end_pending();
+    answer_if_complete(publish);
+}
+
+void Publisher::answer_if_complete(const ApiPublish& publish) {
+    if (publish.unread > 0 || publish.unaccepted > 0) return;
+    std::string line;
+    ApiReply reply(line, publish.id, publish.refused == 0);
+    if (publish.is_many) {
+        write_many(reply, publish);
+    } else if (publish.refused == 0) {
+        const std::string_view key = publish.kind == Kind::question ? "question" : "message";
+        if (publish.ids[0]) reply.json().key(key).text(message_id_text(*publish.ids[0]));
+    }
+    if (publish.kept && publish.refused == 0)
+        publish.kept->write(reply.json());
+    else if (publish.kind != Kind::answer && publish.letter && publish.refused == 0)
+        write_meant(reply.json(), publish.meant,
+                    publish.kind == Kind::message && !publish.recipients.empty());
+    if (publish.kind != Kind::answer && !publish.recipients.empty()) {
+        reply.json().key("recipients").begin_array();
+        for (const crypto::NodeId& id : publish.recipients) reply.json().text(crypto::to_text(id));
+        reply.json().end_array();
+    }
+    write_warnings(reply.json(), publish.warnings);
+    const bool was_held = publish.refused == 0 && now_().monotonic - publish.began >= kHeldAfter;
+    const std::string& slowed = was_held ? shared_.why_slowed(false) : publish.slowed;
+    if (!slowed.empty()) reply.json().key("slowed").text(slowed);
+    if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
+    reply.end();
+    output_.reply(line);
+    if (publish.kind != Kind::question || publish.refused > 0) return;
+    const Instant now = now_().monotonic;
+    questions_.asked().begin(*publish.ids[0], publish.topic, output_, publish.meant, now,
+                             now + *publish.timeout);
+}
+
+std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
+    if (publish_->kind == Kind::answer) {
+        const auto id = message_id_from(*request.question);
+        const auto answer = id ? questions_.answering().take(*id, output_) : std::nullopt;
+        if (!answer)
+            return ApiError{"no_such_question", "it was answered already, or its time is over"};
+        publish_->letter = answer->letter;
+        publish_->until = answer->until;
+        if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
+        publish_->lifetime = letter_lifetime(answer->until - now_().monotonic);
+        if (answer->letter.is_sealed && answer->letter.asker != node_.status().id)
+            publish_->recipients = {answer->letter.asker};
+        return std::nullopt;
+    }
+    const bool selects = request.to || request.where || request.except;
+    if (publish_->kind == Kind::message && !selects && !gossip::is_kept(request.lifetime))
+        return std::nullopt;
+    gossip::Letter& letter = publish_->letter.emplace();
+    letter.kind = publish_->kind;
+    if (api::is_service_topic(publish_->topic)) letter.user = caller_.user();
+    if (auto error = address(request)) return error;
+    if (publish_->kind == Kind::question) {
+        const Duration timeout = request.timeout.value_or(kTimeoutDefault);
+        if (timeout < kTimeoutMin || timeout > kTimeoutMax)
+            return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
+        if (questions_.asked().count_of(output_) >= AskedQuestions::kOpenMax)
+            return ApiError{"busy", "64 questions of this connection are open already"};
+        letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
+        publish_->timeout = timeout;
+        publish_->lifetime = letter_lifetime(timeout);
+    }
+    return std::nullopt;
+}
+
+std::optional<ApiError> Publisher::address(const ApiRequest& request) {
+    ApiPublish& publish = *publish_;
+    if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
+    const SelectionWords words = SelectionWords::of(request);
+    if (request.op->is_sealed || (request.to && shared_.uses().sealed.must_seal(publish.topic))) {
+        if (!node_.status().network) return error_of(refusals::kNoNetwork);
+        if (auto error = find_recipients(KnownHosts(node_), words, publish.meant, publish.warnings))
+            return error;
+        for (const MeantHost& host : publish.meant) {
+            publish.recipients.push_back(host.id);
+            if (publish.kept) publish.kept->add(host);
+        }
+        return std::nullopt;
+    }
+    if (publish.kept)
+        return address_kept(node_, words, *publish.letter, *publish.kept, publish.warnings);
+    return address_live(node_, words, *publish.letter, publish.meant, publish.warnings);
+}
+
+bool Publisher::answer_here(ApiPublish& publish) {
+    if (publish.letter->asker != node_.status().id) return false;
+    questions_.answer_here(*publish.letter, reader_.payload());
+    --publish.unread;
+    answer_if_complete(publish);
+    return true;
+}
+
+}  // namespace hearsay::host

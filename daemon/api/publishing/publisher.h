@@ -1,0 +1,100 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "daemon/api/answers/addressing.h"
+#include "daemon/api/answers/kept.h"
+#include "daemon/api/lines/reader.h"
+#include "daemon/api/publishing/publishing.h"
+#include "daemon/node/sealing.h"
+
+namespace hearsay::host {
+
+// One publish request until it is answered.
+struct ApiPublish {
+    std::string id;
+    bool is_many = false;
+    bool may_wait = true;
+    std::optional<Duration> lifetime;
+    std::string topic;
+    gossip::Letter::Kind kind = gossip::Letter::Kind::message;
+    std::optional<gossip::Letter> letter;    // to some hosts, a question or an answer
+    std::optional<Duration> timeout;         // of a question
+    Instant until{};                         // of an answer
+    std::vector<MeantHost> meant;            // of a message to some hosts and of a question
+    std::optional<KeptReach> kept;           // in its place, of a kept message
+    std::vector<crypto::NodeId> recipients;  // of a sealed one; else empty
+    std::optional<SealedLetter> sealed;      // the payload in hand, once it is sealed
+    std::optional<Refusal> seal_refusal;     // or why it cannot be
+    std::vector<std::string> warnings;       // about the words of "to"
+    std::optional<ApiError> refusal;         // of the whole request
+    std::vector<std::optional<gossip::MessageId>> ids;
+    std::size_t unread = 0;      // payloads that have not come yet
+    std::size_t unaccepted = 0;  // tickets whose event has not come yet
+    std::size_t refused = 0;
+    ApiError error;  // why the first one was refused
+    Instant began{};
+    std::string slowed;  // by which host, if that is why
+};
+
+// Publishing over one connection, from the request to its one reply: messages, questions, answers.
+class Publisher {
+public:
+    // A message that finds no room waits this long for some.
+    static constexpr Duration kRoomWaitMax = std::chrono::seconds(10);
+
+    // `reader` has the payload in hand for as long as this is_busy().
+    Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, Output& output);
+    ~Publisher();
+    Publisher(const Publisher&) = delete;
+    Publisher& operator=(const Publisher&) = delete;
+
+    void publish_messages(const ApiRequest& request) { begin_publish(request, Kind::message); }
+    void ask(const ApiRequest& request) { begin_publish(request, Kind::question); }
+    void reply_to_question(const ApiRequest& request) { begin_publish(request, Kind::answer); }
+    void take_payload();
+    void accept(ApiPublish& publish, std::size_t index, const gossip::MessageId& id);
+    // After a reload: the rest of the request may be refused.
+    void check_rights();
+
+    // Takes up the payload in hand, if there is room for it now or it has been sealed.
+    void resume();
+    bool is_waiting_for_room() const { return room_deadline_.has_value(); }
+    // There is nothing to resume() yet.
+    bool is_blocked() const { return room_deadline_ || is_sealing_; }
+    bool is_busy() const { return is_blocked() || has_payload_due_; }
+    std::uint8_t program() const { return program_; }
+
+private:
+    using Kind = gossip::Letter::Kind;
+
+    void begin_publish(const ApiRequest& request, Kind kind);
+    // What is needed beside the payload of a letter.
+    std::optional<ApiError> begin_letter(const ApiRequest& request);
+    std::optional<ApiError> address(const ApiRequest& request);
+    // Whether this host has asked itself: then nobody else need hear the answer.
+    bool answer_here(ApiPublish& publish);
+    void seal_payload();
+    // False: no room, to be tried again.
+    bool publish_payload();
+    void record_order(const ApiPublish& publish);
+    void refuse_message(ApiError error);
+    void answer_if_complete(const ApiPublish& publish);
+
+    Publishing& shared_;
+    NodeMessages& node_;
+    Questions& questions_;
+    const ApiClock& now_;
+    const ApiReader& reader_;
+    Caller& caller_;
+    Output& output_;
+    std::uint8_t program_;
+    std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read
+    std::optional<Instant> room_deadline_;
+    bool is_sealing_ = false;
+    bool has_payload_due_ = false;  // sealing is over, and the payload in hand is yet to be taken
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,63 @@
+#include "daemon/api/publishing/publishing.h"
+
+#include <algorithm>
+
+#include "daemon/api/publishing/publisher.h"
+#include "daemon/node/delivery_findings.h"
+
+namespace hearsay::host {
+namespace {
+
+// A publisher whose messages are accepted is told of a limit that is more than a burst.
+constexpr Duration kSlowedAfter = std::chrono::seconds(2);
+
+}  // namespace
+
+std::uint8_t Publishing::enter() {
+    const auto fewest = std::min_element(users_.begin() + 1, users_.end());
+    ++*fewest;
+    return static_cast<std::uint8_t>(fewest - users_.begin());
+}
+
+void Publishing::leave(const Publisher& publisher, std::uint8_t program) {
+    --users_[program];
+    std::erase_if(waiting_,
+                  [&](const auto& entry) { return entry.second.publisher == &publisher; });
+}
+
+void Publishing::await(gossip::PublishTicket ticket, Publisher& publisher,
+                       const std::shared_ptr<ApiPublish>& publish, std::size_t index) {
+    if (!waiting_.empty()) {
+        auto& [first, last] = *waiting_.rbegin();
+        if (last.publish == publish && first + last.count == ticket &&
+            last.first_index + last.count == index) {
+            ++last.count;
+            return;
+        }
+    }
+    waiting_.insert_or_assign(ticket, Waiting{&publisher, publish, index});
+}
+
+void Publishing::handle_accepted(const gossip::Event& event) {
+    auto found = waiting_.upper_bound(event.ticket);
+    if (found == waiting_.begin()) return;
+    auto& [first, waiting] = *--found;
+    if (event.ticket - first >= waiting.count) return;  // whoever published it has gone
+    const std::size_t index = waiting.first_index + static_cast<std::size_t>(event.ticket - first);
+    waiting.publisher->accept(*waiting.publish, index, event.id);
+    if (++waiting.accepted == waiting.count) waiting_.erase(found);
+}
+
+const std::string& Publishing::why_slowed(bool is_refused) {
+    Slowed& slowed = is_refused ? refused_for_ : slowed_by_;
+    if (const Instant at = uses_.now().monotonic; at >= slowed.until)
+        slowed = {slowed_text(uses_.node.snapshot(), is_refused ? Duration{} : kSlowedAfter),
+                  at + std::chrono::seconds(1)};
+    return slowed.text;
+}
+
+void Publishing::run_aside(const std::function<Background::Finish()>& work) const {
+    if (!uses_.run_aside || !uses_.run_aside(work)) work()();
+}
+
+}  // namespace hearsay::host

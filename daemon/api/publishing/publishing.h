@@ -1,0 +1,67 @@
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+
+#include "daemon/api/answers/member_names.h"
+#include "daemon/api/questions/questions.h"
+#include "daemon/api/runs/recorder.h"
+#include "daemon/api/runs/sealed_orders.h"
+#include "daemon/loop/background.h"
+
+namespace hearsay::host {
+
+class Publisher;
+struct ApiPublish;
+
+// What the publishers of all connections share, and which of them waits for which ticket.
+class Publishing {
+public:
+    // Does the work on another thread, and what it returns in a later turn. False: it cannot.
+    using RunAside = std::function<bool(std::function<Background::Finish()>)>;
+    struct Uses {
+        NodeMessages& node;
+        Questions& questions;
+        RunRecorder& runs;
+        const SealedOrders& sealed;
+        const ApiClock& now;
+        RunAside run_aside;
+    };
+
+    explicit Publishing(Uses uses) : uses_(std::move(uses)) {}
+    const Uses& uses() const { return uses_; }
+
+    // For PublishOptions::program: the one that fewest connections have; 0 is the daemon itself.
+    std::uint8_t enter();
+    void leave(const Publisher& publisher, std::uint8_t program);
+    void await(gossip::PublishTicket ticket, Publisher& publisher,
+               const std::shared_ptr<ApiPublish>& publish, std::size_t index);
+    void handle_accepted(const gossip::Event& event);
+    // Which host limits publishing; empty: none. Up to a second old, as it costs a snapshot.
+    const std::string& why_slowed(bool is_refused);
+    // For what takes too long for the loop's thread, on which it runs only if there is no other.
+    void run_aside(const std::function<Background::Finish()>& work) const;
+
+private:
+    // Consecutive tickets of consecutive messages of one request.
+    struct Waiting {
+        Publisher* publisher;
+        std::shared_ptr<ApiPublish> publish;
+        std::size_t first_index;
+        std::size_t count = 1;
+        std::size_t accepted = 0;
+    };
+    struct Slowed {
+        std::string text;
+        Instant until{};
+    };
+
+    Uses uses_;
+    std::array<std::size_t, gossip::PublishOptions::kPrograms> users_{};
+    std::map<gossip::PublishTicket, Waiting> waiting_;  // by the first ticket
+    Slowed slowed_by_;
+    Slowed refused_for_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,48 @@
+#pragma once
+
+#include "daemon/api/answers/member_names.h"
+#include "daemon/api/questions/answering.h"
+#include "daemon/api/questions/asked.h"
+
+namespace hearsay::host {
+
+// Questions and answers between the node and the connections. What comes is only queued, and served
+// in a turn of its own: the node cannot be asked for anything while it delivers.
+class Questions {
+public:
+    Questions(NodeMessages& node, MemberNames& names, const ApiClock& now)
+        : node_(node), names_(names), now_(now) {}
+
+    AskedQuestions& asked() { return asked_; }
+    Answering& answering() { return answering_; }
+
+    // False: it is a message, and no question, answer or reminder.
+    bool take(const gossip::Delivery& delivery);
+    // An answer to a question that was asked here.
+    void answer_here(const gossip::Letter& answer, ByteView payload);
+
+    // The operation `answer`.
+    void listen(const ApiRequest& request, Output& program);
+    void stop_listening(const Output& program) { answering_.remove(program, now_().monotonic); }
+    void remove(const Output& program);
+
+    bool has_work() const;
+    void serve();
+    std::optional<Instant> next_deadline() const;
+
+private:
+    void handle_question(const gossip::Delivery& delivery);
+    std::string own_links() const;
+    void send_answers();
+    void send_reminders();
+
+    NodeMessages& node_;
+    MemberNames& names_;
+    const ApiClock& now_;
+    AskedQuestions asked_;
+    Answering answering_;
+    std::vector<Answering::Question> questions_;  // that have just come
+    std::optional<Instant> answer_again_at_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,12 @@
+#pragma once
+
+#include <string>
+
+#include "daemon/api/answers/member_names.h"
+
+namespace hearsay::host {
+
+// As the operation `events` sends it, with its newline.
+std::string event_line(const gossip::Event& event, MemberNames& names, WallTime at);
+
+}  // namespace hearsay::host

@@ -1,0 +1,139 @@
+#include "daemon/api/subscriptions/follower.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+namespace {
+
+// What waits for one reader, at most, and one message more: enough to keep it busy, while the rest
+// stays in the store.
+constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
+// Of one turn, shared by all who read: about a quarter of a millisecond each.
+constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
+constexpr std::size_t kLooksPerTurn = 2048;
+
+}  // namespace
+
+std::optional<ApiError> Follower::begin(const ApiRequest& request) {
+    if (!request.since && !request.since_id && !request.ordered && !request.name)
+        return std::nullopt;
+    gossip::ReplayStart start{std::nullopt, request.since, request.ordered};
+    if (request.since_id) start.after = message_id_from(*request.since_id);
+    ApiError problem{"bad_request", ""};
+    if (request.since_id && !start.after)
+        problem.message = "\"since\" is a number of seconds, or the id of a message: \"UID/INDEX\"";
+    if (start.since && *start.since < Duration::zero())
+        problem.message = "\"since\" is a time that has passed: a negative one has not";
+    if (!topics_.empty())
+        problem.message =
+            "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
+    if (problem.message.empty() && request.name)
+        named_ = feed_.readers().enter(output_.caller().peer().uid, *request.name, feed_.now().wall,
+                                       problem);
+    if (!problem.message.empty()) return problem;
+    if (named_ != nullptr && named_->is_new()) feed_.confirmations().urge_saving();
+    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
+    feed_.add_follower();
+    return std::nullopt;
+}
+
+// Of a reader with a name: where it was, or as the request says if it is new.
+gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
+                                         const gossip::ReplayStart& start) {
+    const Now now = feed_.now();
+    NamedReader::Saved& saved = named_->saved();
+    if (request.keep) saved.keep = std::clamp(*request.keep, Duration::zero(), NamedReaders::kKeep);
+    const bool is_new = named_->is_new();
+    const auto place = named_->resume(request.ordered, now.monotonic);
+    if (place) return *place;
+    if (is_new && start.since)
+        saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
+    if (is_new) {
+        gossip::ReplayPlace first = feed_.node().begin_replay(start);
+        if (named_->was_evicted()) first.gap = gossip::ReplayGap::dropped;
+        return first;
+    }
+    gossip::ReplayStart again{saved.last, std::nullopt, request.ordered};
+    again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
+    gossip::ReplayPlace found = feed_.node().begin_replay(again);
+    // Its own id it cannot have made up.
+    if (found.gap == gossip::ReplayGap::unknown_id) found.gap = gossip::ReplayGap::restarted;
+    return found;
+}
+
+void Follower::stop() {
+    if (!place_) return;
+    if (named_ != nullptr) named_->leave(*place_, feed_.now().wall);
+    named_ = nullptr;
+    place_.reset();
+    feed_.remove_follower();
+}
+
+// Also for one whose connection has ended: then it says its name.
+void Follower::confirm(const ApiRequest& request) {
+    const auto message = message_id_from(*request.message);
+    NamedReader* const reader =
+        request.name ? feed_.readers().find(output_.caller().peer().uid, *request.name) : named_;
+    if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
+        if (reader != named_) feed_.confirmations().urge_saving();
+        return feed_.confirmations().add(request, output_);
+    }
+    output_.reply_error(
+        request,
+        reader == nullptr
+            ? ApiError{"bad_request", "nobody reads here: `subscribe` with a \"name\" comes before"}
+            : ApiError{"no_such_message",
+                       "no such message has been sent to this reader and waits to be "
+                       "confirmed"});
+}
+
+// A notice that this reader has missed events comes first.
+bool Follower::has_room_to_follow() const {
+    const bool may_send = named_ == nullptr || (!is_named_over_ && !named_->is_full());
+    return may_send && !output_.backlog().is_lagging() &&
+           output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
+}
+
+bool Follower::can_follow() const {
+    return place_ && has_room_to_follow() && feed_.node().has_more(*place_);
+}
+
+void Follower::follow() {
+    if (!place_) return;
+    const std::size_t enough = output_.queued() + kBytesPerTurn / feed_.follower_count();
+    std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
+    const auto wants = [this](const gossip::ReplayBatch& batch) {
+        const std::string_view topic = batch.header.topic;
+        const bool is_topic_wanted =
+            topics_.match(topic) && output_.caller().may(ApiRight::read, topic);
+        return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
+    };
+    while (has_room_to_follow() && output_.queued() < enough) {
+        const gossip::ReplayStep step = feed_.node().replay(*place_, wants, looks);
+        if (step.gap != gossip::ReplayGap::none) {
+            tell_gap(step);
+            continue;
+        }
+        if (step.messages.empty()) return;
+        for (const gossip::Delivery& delivery : step.messages) {
+            if ((named_ == nullptr || !named_->has_finished(delivery)) &&
+                feed_.admits(delivery, output_)) {
+                if (named_ != nullptr)
+                    named_->note_sent(delivery, *place_, &delivery == &step.messages.back());
+                feed_.begin_delivery();
+                output_.add_message(
+                    delivery, output_.continues_run(delivery) ? nullptr : &feed_.written(delivery));
+            }
+            ++place_->index;
+            if (!has_room_to_follow()) return;
+        }
+    }
+}
+
+void Follower::tell_gap(const gossip::ReplayStep& step) {
+    if (step.gap != gossip::ReplayGap::never_came) missed_ += step.missed;
+    if (named_ != nullptr) named_->note_gap(step);
+    output_.add_gap(step.gap, step.missed);
+}
+
+}  // namespace hearsay::host

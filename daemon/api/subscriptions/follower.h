@@ -1,0 +1,49 @@
+#pragma once
+
+#include "daemon/api/lines/glob.h"
+#include "daemon/api/subscriptions/feed.h"
+
+namespace hearsay::host {
+
+// A subscriber that asked for what came before, or for order, reads messages from the node's chunk
+// store, at its own pace and for good: so there is no seam between old and new, and the store is
+// its queue.
+class Follower {
+public:
+    // `topics` are those of the subscriber, and outlive this.
+    Follower(Feed& feed, Output& output, const TopicPatterns& topics)
+        : feed_(feed), output_(output), topics_(topics) {}
+    ~Follower() { stop(); }
+    Follower(const Follower&) = delete;
+    Follower& operator=(const Follower&) = delete;
+
+    // If the request asks for it, and before its topics are added.
+    std::optional<ApiError> begin(const ApiRequest& request);
+    void stop();
+    bool is_on() const { return place_.has_value(); }
+    void confirm(const ApiRequest& request);
+
+    // Whether there is more to read and room for it.
+    bool can_follow() const;
+    // Reads on, as far as there is room and one turn may take.
+    void follow();
+    // Who reads under a name gets the rest from the next daemon: this one hears no confirmation.
+    void end_named() { is_named_over_ = true; }
+    // Messages that had left the store before they were read.
+    std::uint64_t missed() const { return missed_; }
+
+private:
+    gossip::ReplayPlace find_place(const ApiRequest& request, const gossip::ReplayStart& start);
+    bool has_room_to_follow() const;
+    void tell_gap(const gossip::ReplayStep& step);
+
+    Feed& feed_;
+    Output& output_;
+    const TopicPatterns& topics_;
+    std::optional<gossip::ReplayPlace> place_;
+    NamedReader* named_ = nullptr;  // of one that reads under a name
+    std::uint64_t missed_ = 0;
+    bool is_named_over_ = false;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,200 @@
+#include "daemon/api/subscriptions/readers.h"
+
+#include <algorithm>
+
+#include "base/byte_io.h"
+#include "base/insist.h"
+#include "daemon/loop/unset_clock.h"
+
+// As bytes:
+//   reader_count u16 | reader...
+//   reader: user u32 | name_size u8 | name | began_ms u64 | used_ms u64 | keep_ms u64 | in_order u8
+//           | last id | begun id | stream_count u32 | stream...
+//   id:     there u8 | uid[16] | index u32
+//   stream: publisher[32] | epoch u64 | ends_ms u64 | range_count u32 | (first u64 | last u64)...
+namespace hearsay::host {
+namespace {
+
+constexpr std::uint64_t kTimeToComeBackMs = 60'000;
+
+using MaybeId = std::optional<gossip::MessageId>;
+
+void write_id(ByteWriter& writer, const MaybeId& id) {
+    writer.u8(id ? 1 : 0);
+    writer.bytes(id.value_or(gossip::MessageId{}).uid.view());
+    writer.u32(id.value_or(gossip::MessageId{}).index);
+}
+
+MaybeId read_id(ByteReader& reader) {
+    const bool is_there = reader.u8() != 0;
+    gossip::MessageId id;
+    id.uid = reader.fixed<crypto::Uid>();
+    id.index = reader.u32();
+    return is_there ? MaybeId(id) : std::nullopt;
+}
+
+std::uint64_t in_ms(Duration duration) {
+    return static_cast<std::uint64_t>(duration / std::chrono::milliseconds(1));
+}
+
+void write_reader(ByteWriter& writer, const NamedReader::Saved& saved) {
+    writer.u64(saved.began.ms);
+    writer.u64(saved.used.ms);
+    writer.u64(in_ms(saved.keep));
+    writer.u8(saved.in_order ? 1 : 0);
+    write_id(writer, saved.last);
+    write_id(writer, saved.begun);
+    writer.u32(static_cast<std::uint32_t>(saved.streams.size()));
+    for (const auto& [name, stream] : saved.streams) {
+        writer.bytes(name.publisher.view());
+        writer.u64(name.epoch);
+        writer.u64(stream.ends_ms);
+        writer.u32(static_cast<std::uint32_t>(stream.finished.all().size()));
+        for (const NumberRanges::Range& range : stream.finished.all()) {
+            writer.u64(range.first);
+            writer.u64(range.last);
+        }
+    }
+}
+
+bool read_stream(ByteReader& reader, NamedReader::Saved& saved) {
+    NamedReader::StreamName name;
+    name.publisher = reader.fixed<crypto::NodeId>();
+    name.epoch = reader.u64();
+    NamedReader::Stream& stream = saved.streams[name];
+    stream.ends_ms = reader.u64();
+    const std::uint32_t range_count = reader.u32();
+    for (std::uint32_t i = 0; i < range_count && reader.ok(); ++i) {
+        const std::uint64_t first = reader.u64();
+        stream.finished.add({first, reader.u64(), stream.ends_ms});
+    }
+    return reader.ok();
+}
+
+bool read_reader(ByteReader& reader, NamedReader::Saved& saved) {
+    saved.began.ms = reader.u64();
+    saved.used.ms = reader.u64();
+    saved.keep = std::chrono::milliseconds(std::min(reader.u64(), in_ms(NamedReaders::kKeep)));
+    saved.in_order = reader.u8() != 0;
+    saved.last = read_id(reader);
+    saved.begun = read_id(reader);
+    const std::uint32_t stream_count = reader.u32();
+    for (std::uint32_t i = 0; i < stream_count; ++i)
+        if (!read_stream(reader, saved)) return false;
+    return reader.ok();
+}
+
+}  // namespace
+
+bool NamedReaders::is_valid_name(std::string_view name) {
+    const auto is_good = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+               c == '.' || c == '_' || c == '-' || c == '@';
+    };
+    return !name.empty() && name.size() <= kNameSizeMax &&
+           std::all_of(name.begin(), name.end(), is_good);
+}
+
+NamedReader* NamedReaders::find(uid_t user, const std::string& name) {
+    const auto found = readers_.find({user, name});
+    return found == readers_.end() ? nullptr : &found->second;
+}
+
+NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime now, ApiError& why) {
+    if (!is_valid_name(name)) {
+        why = {"bad_name", "the name of a reader has 1 to 64 letters, digits and . _ - @"};
+        return nullptr;
+    }
+    forget_old(now);
+    NamedReader* const known = find(user, name);
+    if (known != nullptr && known->is_read()) {
+        why = {"name_taken",
+               "another program reads as " + name + " now; take another name, or end that one"};
+        return nullptr;
+    }
+    if (known != nullptr) return known;
+    const auto own = std::count_if(readers_.begin(), readers_.end(),
+                                   [&](const auto& entry) { return entry.first.first == user; });
+    const bool has_share = static_cast<std::size_t>(own) >= kShareMax;
+    if ((has_share && !make_room(user)) ||
+        (readers_.size() >= kCountMax && !make_room(std::nullopt))) {
+        why = {"too_many_readers",
+               "16 programs of this user, or 64 in all, read under a name already"};
+        return nullptr;
+    }
+    NamedReader& reader = readers_[{user, name}];
+    reader.saved().began = reader.saved().used = now;
+    reader.saved().keep = kKeep;
+    if (std::erase(evicted_, std::pair(user, name)) > 0) reader.set_evicted();
+    return &reader;
+}
+
+bool NamedReaders::make_room(std::optional<uid_t> user) {
+    const auto end_of = [](const NamedReader& reader) {
+        return reader.saved().used.ms + in_ms(reader.saved().keep);
+    };
+    auto oldest = readers_.end();
+    for (auto entry = readers_.begin(); entry != readers_.end(); ++entry) {
+        const NamedReader& reader = entry->second;
+        if (reader.is_read() || (user && entry->first.first != *user)) continue;
+        if (oldest == readers_.end() || end_of(reader) < end_of(oldest->second)) oldest = entry;
+    }
+    if (oldest == readers_.end()) return false;
+    evicted_.push_back(oldest->first);
+    if (evicted_.size() > kEvictedMax) evicted_.pop_front();
+    readers_.erase(oldest);
+    return true;
+}
+
+void NamedReaders::forget_old(WallTime now) {
+    for (auto& [key, reader] : readers_)
+        if (is_of_unset_clock(reader.saved().used, now)) reader.saved().used = now;
+    std::erase_if(readers_, [&](const auto& entry) {
+        const NamedReader::Saved& saved = entry.second.saved();
+        return !entry.second.is_read() && saved.used.ms + in_ms(saved.keep) < now.ms;
+    });
+}
+
+Bytes NamedReaders::encode(WallTime now) {
+    forget_old(now);
+    Bytes content;
+    ByteWriter writer(content);
+    writer.u16(static_cast<std::uint16_t>(readers_.size()));
+    for (auto& [key, reader] : readers_) {
+        const auto& [user, name] = key;
+        if (reader.is_read()) reader.saved().used = now;
+        reader.forget_expired(now);
+        writer.u32(user);
+        writer.u8(static_cast<std::uint8_t>(name.size()));
+        writer.bytes(bytes_of(name));
+        write_reader(writer, reader.saved());
+    }
+    return content;
+}
+
+bool NamedReaders::decode(ByteView content, WallTime now) {
+    for (const auto& [key, known] : readers_) INSIST(!known.is_read());
+    readers_.clear();
+    ByteReader reader(content);
+    const std::uint16_t count = reader.u16();
+    bool is_good = reader.ok() && count <= kCountMax;
+    for (std::uint16_t i = 0; i < count && is_good; ++i) {
+        const uid_t user = reader.u32();
+        const std::string name(text_of(reader.bytes(reader.u8())));
+        is_good = is_valid_name(name) && read_reader(reader, readers_[{user, name}].saved());
+    }
+    if (!is_good || !reader.at_end()) {
+        readers_.clear();
+        return false;
+    }
+    for (auto& [name, known] : readers_) {
+        known.set_known();
+        NamedReader::Saved& saved = known.saved();
+        const std::uint64_t keep_ms = in_ms(saved.keep);
+        if (saved.used.ms + keep_ms < now.ms + kTimeToComeBackMs)
+            saved.used.ms = now.ms + kTimeToComeBackMs - std::min(keep_ms, now.ms);
+    }
+    return true;
+}
+
+}  // namespace hearsay::host

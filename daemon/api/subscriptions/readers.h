@@ -1,0 +1,57 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "daemon/api/answers/reply.h"
+#include "daemon/api/subscriptions/reader.h"
+
+namespace hearsay::host {
+
+// Everybody who reads under a name, and the file that keeps their places.
+//
+// A name belongs to its user: nobody else can read there, or confirm what was not read.
+//
+// Bounds: kCountMax names and kShareMax of one user, of which the one that would expire first
+// leaves for a new one; a place that nobody reads is kept for kKeep, or less if its reader said so.
+class NamedReaders {
+public:
+    static constexpr std::size_t kCountMax = 64;
+    static constexpr std::size_t kShareMax = 16;
+    // Names that had to leave, remembered so that they get a gap if they return.
+    static constexpr std::size_t kEvictedMax = 1024;
+    static constexpr std::size_t kNameSizeMax = 64;
+    static constexpr Duration kKeep = std::chrono::hours(24 * 7);
+    // The file is written as a whole, and not more often than this.
+    static constexpr Duration kSaveInterval = std::chrono::seconds(1);
+
+    static bool is_valid_name(std::string_view name);
+
+    // For somebody who begins to read: NamedReader::resume() follows. nullptr: `why` says why not.
+    NamedReader* enter(uid_t user, const std::string& name, WallTime now, ApiError& why);
+    NamedReader* find(uid_t user, const std::string& name);
+    std::size_t size() const { return readers_.size(); }
+
+    // What the file holds; places that are over are left out.
+    Bytes encode(WallTime now);
+    // Replaces all. False: damaged, and nobody has a place. Readers have a minute from `now`
+    // on to come back, however long the daemon was away. Precondition: nobody reads, since a
+    // connection points to its reader.
+    bool decode(ByteView content, WallTime now);
+
+private:
+    void forget_old(WallTime now);
+    // Of that user, if it is given.
+    bool make_room(std::optional<uid_t> user);
+
+    std::map<std::pair<uid_t, std::string>, NamedReader> readers_;
+    std::deque<std::pair<uid_t, std::string>> evicted_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,124 @@
+#include "daemon/api/values/values.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/names.h"
+#include "api/service_record.h"
+
+namespace hearsay::host {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Before somebody who reads slowly is told again.
+constexpr Duration kReaderPause = 100ms;
+
+}  // namespace
+
+// hearsay-services holds one key for all its services, and marks their values with its "run".
+const Output* Values::maintainer_of(const std::string& key) const {
+    std::string held = key;
+    if (key.starts_with(api::kServicePrefix)) {
+        const crypto::NodeId self = node_.status().id;
+        if (std::ranges::none_of(node_.values(), [&](const gossip::Value* value) {
+                return value->key == key && value->host == self &&
+                       !api::read_leniently<api::ServiceRecord>(value->text).run.empty();
+            }))
+            return nullptr;
+        held = api::kCheckerKey;
+    } else if (!api::is_service_key(key) && !key.starts_with(api::kDutyPrefix)) {
+        return nullptr;
+    }
+    const auto found = holders_.find(held);
+    return found == holders_.end() ? nullptr : found->second;
+}
+
+// Another run of the same program takes over by holding the key, as does any contender for a duty.
+std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Output& client) const {
+    const std::string& key = *request.key;
+    const Output* const other = maintainer_of(key);
+    if (other == nullptr || other == &client) return std::nullopt;
+    const Peer& holder = other->caller().peer();
+    const bool may_take_over = key.starts_with(api::kDutyPrefix) ||
+                               holder.uid == client.caller().peer().uid ||
+                               client.caller().is_service(key);
+    if (request.while_connected && may_take_over && !key.starts_with(api::kServicePrefix))
+        return std::nullopt;
+    return ApiError{"reserved", key + " is maintained by a program of hearsay on this host (pid " +
+                                    std::to_string(holder.pid) +
+                                    "), which would overwrite it; choose another key"};
+}
+
+void Values::set(const ApiRequest& request, Output& client) {
+    if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
+    gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
+    if (request.lifetime) {
+        if (*request.lifetime < 1s)
+            return client.reply_result(request, refusals::kBadValueLifetime);
+        order.until_ms = now_().wall.ms + static_cast<std::uint64_t>(*request.lifetime / 1ms);
+    }
+    const auto refusal = node_.set_value(order);
+    if (!refusal) holders_.erase(*request.key);
+    if (!refusal && request.while_connected) holders_[*request.key] = &client;
+    std::vector<std::string> warnings;
+    if (api::is_service_key(*request.key) && !request.while_connected)
+        warnings.push_back(*request.key + " is a key of hearsay's own services, and is " +
+                           "overwritten when one starts here; choose another key");
+    client.reply_result(request, refusal, warnings);
+}
+
+void Values::unset(const ApiRequest& request, Output& client) {
+    if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
+    const auto refusal = node_.unset_value(*request.key);
+    if (!refusal) holders_.erase(*request.key);
+    client.reply_result(request, refusal);
+}
+
+void Values::get(const ApiRequest& request, Output& client) {
+    TopicPatterns wanted;
+    if (const auto error = add_patterns(wanted, request.keys.value_or(api::Texts())))
+        return client.reply_error(request, *error);
+    const auto values = find_values(node_, wanted, client.caller());
+    api::Values found;
+    found.is_clock_skewed = node_.status().is_clock_skewed;
+    if (found.is_clock_skewed && values.empty() && !request.watch)
+        return client.reply_result(request, refusals::kClockSkewedForReading);
+    found.warnings =
+        client.caller().warn_of_hidden(ApiRight::get, request.keys.value_or(api::Texts{"*"}));
+    for (const gossip::Value* value : values) found.values.push_back(listed_value(*value, names_));
+    if (request.watch) watchers_[&client].watch(std::move(wanted), values);
+    std::string line;
+    ApiReply reply(line, request.id, true);
+    api::write_fields(reply.json(), found);
+    reply.end();
+    client.reply(line);
+}
+
+std::vector<std::string> Values::watched_by(Output& client) const {
+    const auto found = watchers_.find(&client);
+    return found == watchers_.end() ? api::Texts() : found->second.subjects();
+}
+
+void Values::remove(Output& client) {
+    stop_watching(client);
+    for (const auto& [key, holder] : holders_)
+        if (holder == &client) released_.push_back(key);
+    std::erase_if(holders_, [&](const auto& entry) { return entry.second == &client; });
+}
+
+bool Values::has_work() const {
+    const bool may_tell = !tell_again_at_ || *tell_again_at_ <= now_().monotonic;
+    return !released_.empty() || (!are_values_told_ && may_tell);
+}
+
+void Values::serve() {
+    for (const std::string& key : std::exchange(released_, {})) node_.unset_value(key);
+    tell_again_at_.reset();
+    if (std::exchange(are_values_told_, true)) return;
+    for (auto& [client, watched] : watchers_)
+        are_values_told_ &= watched.tell(node_, names_, *client);
+    if (!are_values_told_) tell_again_at_ = now_().monotonic + kReaderPause;
+}
+
+}  // namespace hearsay::host

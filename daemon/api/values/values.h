@@ -1,0 +1,49 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "daemon/api/values/watched_values.h"
+
+namespace hearsay::host {
+
+// Serves `set`, `unset` and `get`, and knows which connection holds or watches which value.
+class Values {
+public:
+    Values(NodeValues& node, MemberNames& names, const ApiClock& now)
+        : node_(node), names_(names), now_(now) {}
+
+    void set(const ApiRequest& request, Output& client);
+    void unset(const ApiRequest& request, Output& client);
+    void get(const ApiRequest& request, Output& client);
+
+    // The patterns and keys that it needs the right for.
+    std::vector<std::string> watched_by(Output& client) const;
+    void stop_watching(Output& client) { watchers_.erase(&client); }
+    // What it held is unset by the next serve().
+    void remove(Output& client);
+
+    void note_change() { are_values_told_ = false; }
+    bool has_work() const;
+    // Not while the node delivers.
+    void serve();
+    std::optional<Instant> next_deadline() const { return tell_again_at_; }
+
+private:
+    // Why it would only be overwritten, or take a service's place.
+    std::optional<ApiError> refuse_key(const ApiRequest& request, const Output& client) const;
+    // The connection of the program of hearsay that maintains this key; null: none does.
+    const Output* maintainer_of(const std::string& key) const;
+
+    NodeValues& node_;
+    MemberNames& names_;
+    const ApiClock& now_;
+    std::map<std::string, const Output*> holders_;  // of values that end with their connection
+    std::vector<std::string> released_;             // keys whose holder has gone
+    std::map<Output*, WatchedValues> watchers_;
+    bool are_values_told_ = true;
+    std::optional<Instant> tell_again_at_;  // values that a reader had no room for
+};
+
+}  // namespace hearsay::host

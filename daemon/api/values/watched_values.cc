@@ -1,0 +1,80 @@
+#include "daemon/api/values/watched_values.h"
+
+#include <algorithm>
+
+#include "api/json/writer.h"
+
+namespace hearsay::host {
+
+std::vector<const gossip::Value*> find_values(const NodeValues& target, const TopicPatterns& wanted,
+                                              const Caller& caller) {
+    std::vector<const gossip::Value*> values = target.values();
+    std::erase_if(values, [&](const gossip::Value* value) {
+        return (!wanted.empty() && !wanted.match(value->key)) ||
+               !caller.may(ApiRight::get, value->key);
+    });
+    std::ranges::stable_sort(values, [](const gossip::Value* a, const gossip::Value* b) {
+        return std::tie(a->key, b->since_ms) < std::tie(b->key, a->since_ms);
+    });
+    return values;
+}
+
+api::Value listed_value(const gossip::Value& value, MemberNames& names) {
+    const MemberNames::Names& host = names.of(value.host);
+    return {.key = value.key,
+            .text = value.is_set ? std::optional(value.text) : std::nullopt,
+            .host = crypto::to_text(value.host),
+            .short_id = crypto::short_text(value.host),
+            .name = host.name,
+            .label = host.label,
+            .since = utc_text(value.since_ms),
+            .until = utc_text_if_set(value.until_ms),
+            .is_held = value.is_held};
+}
+
+void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told) {
+    wanted_ = std::move(wanted);
+    told_.clear();
+    for (const gossip::Value* value : told) told_[{value->host, value->key}] = told_of(*value);
+}
+
+std::vector<std::string> WatchedValues::subjects() const {
+    std::vector<std::string> subjects = wanted_.texts();
+    for (const auto& [place, told] : told_) subjects.push_back(place.second);
+    return subjects;
+}
+
+bool WatchedValues::tell(const NodeValues& target, MemberNames& names, Output& reader) {
+    const auto hand = [&](const gossip::Value& value) {
+        std::string line;
+        JsonWriter json(line);
+        json.begin_object().key("event").text("value");
+        api::write_fields(json, listed_value(value, names));
+        json.end_object();
+        return reader.hand(line + '\n', {});
+    };
+    std::map<Place, Told> now;
+    for (const gossip::Value* value : find_values(target, wanted_, reader.caller())) {
+        const Place place{value->host, value->key};
+        const auto known = told_.find(place);
+        if ((known == told_.end() || known->second != told_of(*value)) && !hand(*value))
+            return false;
+        told_[place] = now[place] = told_of(*value);
+    }
+    for (auto told = told_.begin(); told != told_.end();) {
+        if (now.contains(told->first)) {
+            ++told;
+            continue;
+        }
+        gossip::Value gone;
+        gone.host = told->first.first;
+        gone.key = told->first.second;
+        gone.is_set = false;
+        gone.since_ms = told->second.first;
+        if (!hand(gone)) return false;
+        told = told_.erase(told);
+    }
+    return true;
+}
+
+}  // namespace hearsay::host

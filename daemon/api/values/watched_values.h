@@ -1,0 +1,37 @@
+#pragma once
+
+#include <map>
+
+#include "api/values.h"
+#include "daemon/api/answers/member_names.h"
+#include "daemon/api/answers/output.h"
+#include "daemon/api/lines/glob.h"
+#include "daemon/node/commands.h"
+
+namespace hearsay::host {
+
+// What a `get` asks for, and may have; without patterns all. By key, the newest first.
+std::vector<const gossip::Value*> find_values(const NodeValues& target, const TopicPatterns& wanted,
+                                              const Caller& caller);
+api::Value listed_value(const gossip::Value& value, MemberNames& names);
+
+// Values that one connection watches, and what it has been told of them.
+class WatchedValues {
+public:
+    void watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told);
+    // Its patterns, and the keys of the values that it has been told of.
+    std::vector<std::string> subjects() const;
+    // Tells what has changed since. False: not all of it, for want of room.
+    bool tell(const NodeValues& target, MemberNames& names, Output& reader);
+
+private:
+    using Place = std::pair<crypto::NodeId, std::string>;
+    // Signed anew it is the same.
+    using Told = std::pair<std::uint64_t, std::string>;
+    static Told told_of(const gossip::Value& value) { return {value.since_ms, value.text}; }
+
+    TopicPatterns wanted_;
+    std::map<Place, Told> told_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,188 @@
+// Readers that come back after a restart, and state that is older than the last run.
+#include "daemon/gossip/engine/saved_deliveries.h"
+#include "tests/catch.h"
+#include "tests/unit/daemon/gossip/lan.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+using ground::kEpoch;
+using ground::Lan;
+using Texts = std::vector<std::string>;
+
+struct Saved {
+    Bytes state;
+    Bytes deliveries;
+};
+
+Saved save(Lan& lan, unsigned number) {
+    Saved saved;
+    saved.state = lan.engine(number).save(lan.now());
+    saved.deliveries = lan.engine(number).save_deliveries(saved.state, lan.now());
+    return saved;
+}
+
+void start(Lan& lan, unsigned number, std::uint64_t epoch, const Saved& saved,
+           bool has_seed = false, std::uint64_t last_epoch = 0) {
+    lan.add(
+        number,
+        [&](EngineSetup& setup) {
+            setup.epoch = epoch;
+            setup.last_epoch = last_epoch;
+            setup.saved = saved.state;
+            setup.saved_deliveries = saved.deliveries;
+            setup.is_first_start = false;
+        },
+        has_seed);
+}
+
+// All there is to read now; a gap as its name.
+Texts read(Engine& engine, ReplayPlace& place) {
+    Texts texts;
+    while (engine.has_more(place)) {
+        std::size_t looks = 1000;
+        const ReplayStep step = engine.replay(
+            place, [](const ReplayBatch&) { return true; }, looks);
+        if (step.gap != ReplayGap::none) texts.emplace_back(name_of(step.gap));
+        for (const Delivery& delivery : step.messages) {
+            texts.emplace_back(text_of(delivery.payload));
+            ++place.index;
+        }
+    }
+    return texts;
+}
+
+MessageId id_of(Lan& lan, unsigned number, const std::string& payload) {
+    const Texts texts = lan.payloads(number);
+    const auto at = std::find(texts.begin(), texts.end(), payload) - texts.begin();
+    return lan.put(number).deliveries.at(static_cast<std::size_t>(at)).facts.id;
+}
+
+}  // namespace
+
+TEST_CASE("after a clean restart readers go on where they were, and others get nothing anew",
+          "[engine][restart]") {
+    const bool in_order = GENERATE(false, true);
+    const bool is_stopped_again = GENERATE(false, true);
+    Lan lan;
+    REQUIRE(lan.make_complete(3));
+    for (int i = 0; i < 20; ++i) {
+        lan.publish(1 + 2 * (static_cast<unsigned>(i) % 2), std::to_string(i), {60s});
+        lan.run_for(5ms);
+    }
+    lan.run_for(1s);
+    const Texts before = lan.payloads(2);
+    REQUIRE(before.size() == 20);
+    const MessageId last = id_of(lan, 2, before[7]);
+    Saved saved = save(lan, 2);
+    lan.remove(2);
+    lan.run_for(1s);
+    start(lan, 2, kEpoch + 1, saved);
+    if (is_stopped_again) {  // before anybody could bring anything
+        saved = save(lan, 2);
+        lan.remove(2);
+        start(lan, 2, kEpoch + 2, saved, true);
+    }
+    // A reader is not told of what comes before all that it waits for.
+    ReplayPlace place = lan.engine(2).begin_replay({last, std::nullopt, in_order}, lan.now());
+    Texts texts = read(lan.engine(2), place);
+    CHECK(texts.empty());
+    lan.publish(1, "new", {60s});
+    CHECK(lan.run_until([&] {
+        const Texts more = read(lan.engine(2), place);
+        texts.insert(texts.end(), more.begin(), more.end());
+        return texts.size() >= 13;
+    }));
+    Texts expected(before.begin() + 8, before.end());
+    expected.emplace_back("new");
+    CHECK(texts == expected);
+    lan.run_for(6s);
+    CHECK(read(lan.engine(2), place).empty());
+    CHECK(lan.payloads(2) == Texts{"new"});
+}
+
+TEST_CASE("who waits for what no neighbour has is told so in time", "[engine][restart]") {
+    Lan lan;
+    REQUIRE(lan.make_complete(2));
+    lan.publish(1, "a", {60s});
+    lan.publish(1, "b", {60s});
+    lan.run_for(1s);
+    const MessageId first = id_of(lan, 2, "a");
+    const Saved saved = save(lan, 2);
+    lan.remove(1);
+    lan.remove(2);
+    start(lan, 2, kEpoch + 1, saved);
+    ReplayPlace place = lan.engine(2).begin_replay({first, std::nullopt, false}, lan.now());
+    lan.run_for(4s);
+    CHECK(read(lan.engine(2), place).empty());
+    lan.publish(2, "c", {60s});
+    lan.run_for(2s);
+    CHECK(read(lan.engine(2), place) == Texts{"restarted", "c"});
+}
+
+TEST_CASE("state older than the last run is noticed, and repeats are marked", "[engine][restart]") {
+    const bool has_deliveries = GENERATE(true, false);  // 9dfde4d saves none
+    Lan lan;
+    REQUIRE(lan.make_complete(3));
+    Saved old = save(lan, 2);
+    if (!has_deliveries) old.deliveries.clear();
+    lan.remove(2);
+    lan.run_for(100ms);
+    start(lan, 2, kEpoch + 1, old, false, kEpoch);
+    REQUIRE(lan.run_until([&] { return lan.is_complete(); }));
+    lan.publish(1, "new", {60s});
+    lan.run_for(1s);
+    REQUIRE(lan.payloads(2) == Texts{"new"});
+    CHECK_FALSE(lan.put(2).deliveries[0].facts.may_repeat);
+    lan.publish(1, "delivered", {60s});
+    lan.run_for(1s);
+    REQUIRE(lan.payloads(2) == Texts{"new", "delivered"});
+    lan.remove(2);
+    lan.run_for(3s);
+    start(lan, 2, kEpoch + 2, old, false, kEpoch);
+    lan.run_for(3s);
+    REQUIRE(lan.payloads(2).size() == 2);
+    CHECK(lan.put(2).deliveries[0].facts.may_repeat);
+}
+
+TEST_CASE("saved deliveries belong to the state of the same stop", "[engine][restart]") {
+    PastDeliveries past;
+    past.epoch = 7;
+    past.restarted_ms = 8;
+    past.arrived.push_back({crypto::Uid{{1}}, 2, 3, 4, {ground::node_of(5), 6}, 7, true});
+    past.arrived.push_back({crypto::Uid{{2}}, 1, 3, 4, {}, 0, false});
+    past.ordered = {1, 0};
+    const Bytes state{1, 2, 3};
+    const Bytes bytes = encode_deliveries(past, state);
+    const auto read = decode_deliveries(bytes, state);
+    REQUIRE(read);
+    CHECK(std::tie(read->epoch, read->restarted_ms, read->arrived, read->ordered) ==
+          std::tie(past.epoch, past.restarted_ms, past.arrived, past.ordered));
+    CHECK_FALSE(decode_deliveries(bytes, Bytes{1, 2, 4}));
+    for (std::size_t size = 0; size < bytes.size(); ++size)
+        CHECK_FALSE(decode_deliveries(ByteView(bytes).first(size), state));
+    past.ordered = {2};  // there is no such batch
+    CHECK_FALSE(decode_deliveries(encode_deliveries(past, state), state));
+}
+
+TEST_CASE("who comes after a death learns of it, though nobody tells it again",
+          "[engine][restart]") {
+    Lan lan;
+    REQUIRE(lan.make_complete(4));
+    lan.remove(4);
+    lan.run_for(20s);  // longer than accusations are repeated to new neighbours
+    lan.add(5);
+    const auto state_of = [&](unsigned number) {
+        const Snapshot snapshot = lan.engine(5).snapshot(lan.now());
+        const auto found = std::ranges::find_if(snapshot.members, [&](const auto& member) {
+            return member.id == ground::node_of(number);
+        });
+        return found == snapshot.members.end() ? MemberState::left : found->state;
+    };
+    CHECK(lan.run_until([&] { return state_of(4) == MemberState::alive; }, 3s));
+    CHECK(lan.run_until([&] { return state_of(4) == MemberState::failed; }, 20s));
+    CHECK(state_of(2) == MemberState::alive);
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,175 @@
+#include "daemon/gossip/messages/publishing.h"
+
+#include "tests/catch.h"
+#include "tests/unit/daemon/gossip/ground.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using ground::kStart;
+using namespace std::chrono_literals;
+
+constexpr Duration kDelay = 1ms;
+
+struct Scene {
+    void push(std::string_view payload, std::string_view topic = "t",
+              std::uint32_t lifetime_ms = 60'000) {
+        queue.push(topic, bytes_of(payload), lifetime_ms, ++ticket, ground::after(0s));
+    }
+    void push_by(std::uint8_t program, std::string_view topic, std::size_t size) {
+        queue.push(topic, Bytes(size), 60'000, ++ticket, ground::after(0s), {}, program);
+    }
+    // The tickets of each batch that leaves at `elapsed`.
+    std::vector<std::vector<PublishTicket>> take(Duration elapsed) {
+        std::vector<std::vector<PublishTicket>> result;
+        while (auto batch = queue.take(kDelay, kStart + elapsed)) result.push_back(batch->tickets);
+        return result;
+    }
+    PublishQueue queue;
+    PublishTicket ticket = 0;
+};
+
+using Batches = std::vector<std::vector<PublishTicket>>;
+
+TEST_CASE("a lone message leaves at once, those that follow wait for company", "[publish]") {
+    Scene scene;
+    scene.push("a");
+    CHECK(scene.queue.next_deadline(kDelay) == Instant{});
+    CHECK(scene.take(0s) == Batches{{1}});
+    CHECK(scene.queue.is_empty());
+    scene.push("b");
+    scene.push("c");
+    CHECK(scene.take(500us).empty());
+    CHECK(scene.queue.next_deadline(kDelay) == kStart + kDelay);
+    CHECK(scene.take(kDelay) == Batches{{2, 3}});
+    scene.push("d");
+    CHECK(scene.take(1s) == Batches{{4}});
+    CHECK_FALSE(scene.queue.next_deadline(kDelay));
+}
+
+TEST_CASE("programs take turns, and each program and each topic keeps its order", "[publish]") {
+    Scene scene;
+    for (const char* topic : {"a", "a", "b"}) scene.push_by(1, topic, 50'000);
+    for (const char* topic : {"c", "b", "d"}) scene.push_by(2, topic, 50'000);
+    CHECK(scene.take(0s) == Batches{{1}, {4}, {2}, {3}, {5}, {6}});
+}
+
+TEST_CASE("out of turn leaves only what is short, of another topic and program", "[publish]") {
+    Scene scene;
+    scene.push_by(1, "logs", 50'000);
+    scene.push_by(1, "done", 10);
+    scene.push_by(2, "logs", 10);
+    scene.push_by(3, "table", PublishQueue::kShortMax + 1);
+    CHECK_FALSE(scene.queue.take_short("", kStart));
+    scene.push_by(4, "alarm", 10);
+    CHECK_FALSE(scene.queue.take_short("alarm", kStart));
+    CHECK(scene.queue.take_short("logs", kStart).value().topic == "alarm");
+    CHECK(scene.queue.size() == 4);
+}
+
+TEST_CASE("what has waited long leaves with all of its lifetime", "[publish]") {
+    Scene scene;
+    scene.push("a");
+    const Now created = scene.queue.take(kDelay, kStart + 2min).value().created;
+    CHECK(created.monotonic == kStart + 2min);
+    CHECK(created.wall == ground::after(2min).wall);
+}
+
+TEST_CASE("the delay stretches while batches leave late", "[publish]") {
+    Scene scene;
+    scene.push("a");
+    scene.take(0s);
+    Instant last_left = kStart;
+    // How long the next batch has to wait; it leaves so much later.
+    const auto spacing = [&](Duration late) {
+        scene.push("b");
+        const Duration result = *scene.queue.next_deadline(kDelay) - last_left;
+        last_left += result + late;
+        REQUIRE(scene.queue.take(kDelay, last_left));
+        return result;
+    };
+    for (int i = 0; i < 10; ++i) CHECK(spacing(kDelay / 4) == kDelay);
+    for (int i = 0; i < 10; ++i) spacing(kDelay / 2);
+    CHECK(spacing(0s) == 4 * kDelay);
+    for (int i = 0; i < 100; ++i) spacing(0s);
+    CHECK(spacing(0s) == kDelay);
+}
+
+TEST_CASE("messages share a batch by topic and lifetime, each keeping its order", "[publish]") {
+    Scene scene;
+    scene.push("1", "a");
+    scene.push("2", "b");
+    scene.push("3", "a");
+    scene.push("4", "a", 1'000);
+    scene.push("5", "b");
+    const auto first = scene.queue.take(kDelay, kStart);
+    REQUIRE(first);
+    CHECK(first->topic == "a");
+    CHECK(first->lifetime_ms == 60'000);
+    REQUIRE(first->payloads().size() == 2);
+    CHECK(text_of(first->payloads()[0]) == "1");
+    CHECK(text_of(first->payloads()[1]) == "3");
+    // What is due is due for all that wait.
+    CHECK(scene.take(0s) == Batches{{2, 5}, {4}});
+}
+
+TEST_CASE("a batch that fills its chunks leaves before its time", "[publish]") {
+    Scene scene;
+    scene.push("first");
+    scene.take(0s);
+    constexpr std::size_t kFull = PublishQueue::kChunksMax;
+    const std::size_t room = wire::chunk_bytes_max(1, kFull) - wire::kMessageOverhead;
+    const std::string payload(room, 'x');  // one fills a chunk
+    for (std::size_t i = 0; i < 2 * kFull + 3; ++i) scene.push(payload);
+    const Batches full = scene.take(0s);
+    REQUIRE(full.size() == 2);
+    CHECK(full[0].size() == kFull);
+    CHECK(full[1].size() == kFull);
+    CHECK(full[0].front() == 2);
+    CHECK(full[1].front() == 2 + kFull);
+    CHECK(scene.take(kDelay) == Batches{{2 + 2 * kFull, 3 + 2 * kFull, 4 + 2 * kFull}});
+}
+
+TEST_CASE("what the queue packs, the builder cuts into as many chunks", "[publish]") {
+    crypto::Random random(crypto::Secret{});
+    for (int round = 0; round < 200; ++round) {
+        Scene scene;
+        const std::size_t size_max = 1 + random.below(1'500);
+        for (int i = 0; i < 300; ++i) scene.push(std::string(random.below(size_max), 'x'));
+        std::size_t count = 0;
+        for (Duration now{}; count < 300; now += kDelay)
+            while (const auto batch = scene.queue.take(kDelay, kStart + now)) {
+                const BuiltBatch built = build_batch(batch->payloads(), batch->topic.size());
+                REQUIRE(built.chunks.size() <= PublishQueue::kChunksMax);
+                count += batch->sizes.size();
+                REQUIRE(batch->tickets.back() == count);
+            }
+    }
+}
+
+TEST_CASE("a message larger than a shared batch is one of its own", "[publish]") {
+    Scene scene;
+    scene.push("small");
+    scene.push(std::string(wire::kPayloadSizeMax, 'x'));
+    scene.push("small");
+    CHECK(scene.take(0s) == Batches{{1}, {2}});
+    CHECK(scene.take(kDelay) == Batches{{3}});
+}
+
+TEST_CASE("the queue has room for so many messages and bytes", "[publish]") {
+    Scene scene;
+    for (std::size_t i = 0; i < PublishQueue::kMessagesMax; ++i) {
+        REQUIRE(scene.queue.has_room(1));
+        scene.push("x", std::to_string(i % 40));
+    }
+    CHECK_FALSE(scene.queue.has_room(1));
+    std::size_t taken = 0;
+    for (Duration now{}; now < 1s; now += kDelay)
+        for (const auto& batch : scene.take(now)) taken += batch.size();
+    CHECK(taken == PublishQueue::kMessagesMax);
+    CHECK(scene.queue.has_room(PublishQueue::kBytesMax));
+    CHECK_FALSE(scene.queue.has_room(PublishQueue::kBytesMax + 1));
+}
+
+}  // namespace
+}  // namespace hearsay::gossip

@@ -1,0 +1,167 @@
+// Each publisher's messages in the order it published them, for those who ask.
+#include "daemon/gossip/messages/deliveries.h"
+
+#include <algorithm>
+#include <random>
+
+#include "tests/catch.h"
+#include "tests/unit/daemon/gossip/ground.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+using ground::kStart;
+using Seqs = std::vector<std::uint64_t>;
+
+// Batches that are only names: publisher and number are in the uid.
+struct Scene {
+    ground::Ground ground;
+    ChunkStore store{1 << 20, {}};
+    Streams streams{ground.core, 64};
+    DeliveryLog ordered{store};
+    PublisherOrder order{ground.core, streams, ordered};
+
+    StreamKey key(unsigned publisher) const { return {ground::node_of(publisher), 1}; }
+    Stream& stream(unsigned publisher) { return streams.get(key(publisher), kStart); }
+    void deliver(unsigned publisher, std::uint64_t seq, Duration at = 0s) {
+        stream(publisher).settled.settle(seq);
+        DeliveryLog::Entry entry;
+        entry.uid.bytes[0] = static_cast<std::uint8_t>(publisher);
+        for (std::size_t i = 0; i < 8; ++i)
+            entry.uid.bytes[8 + i] = static_cast<std::uint8_t>(seq >> (8 * i));
+        order.add(stream(publisher), seq, entry, kStart + at);
+        // It costs time in the size of the table.
+        if (order.size() < 100 || seq % 500 == 1) order.check_invariants();
+    }
+    // The numbers of a publisher as they were passed on.
+    Seqs passed(unsigned publisher) const {
+        Seqs seqs;
+        const DeliveryLog::Entry* entry = ordered.at_or_after(0);
+        for (; entry != nullptr; entry = ordered.at_or_after(entry->number + 1)) {
+            if (entry->uid.bytes[0] != publisher) continue;
+            std::uint64_t seq = 0;
+            for (std::size_t i = 8; i-- > 0;) seq = seq << 8 | entry->uid.bytes[8 + i];
+            seqs.push_back(seq);
+        }
+        return seqs;
+    }
+    std::uint64_t given_up() const { return ground.counted(Counter::order_given_up); }
+};
+
+}  // namespace
+
+TEST_CASE("what came early waits for what is missing before it, other publishers do not",
+          "[in_order]") {
+    Scene scene;
+    scene.deliver(1, 1);
+    scene.deliver(1, 4);
+    scene.deliver(1, 3);
+    scene.deliver(2, 1);
+    CHECK(scene.passed(1) == Seqs{1});
+    CHECK(scene.passed(2) == Seqs{1});
+    scene.deliver(1, 2);
+    CHECK(scene.passed(1) == Seqs{1, 2, 3, 4});
+    CHECK(scene.order.size() == 0);
+    CHECK_FALSE(scene.order.next_deadline());
+}
+
+TEST_CASE("what will never come is not waited for", "[in_order]") {
+    Scene scene;
+    scene.deliver(1, 1);
+    scene.deliver(1, 3);
+    scene.stream(1).settled.settle(2);  // refused, or expired in parts
+    scene.order.note_skipped();
+    REQUIRE(scene.order.next_deadline());
+    scene.order.handle_timeout(kStart);
+    CHECK(scene.passed(1) == Seqs{1, 3});
+    CHECK(scene.given_up() == 0);
+}
+
+TEST_CASE("patience ends, is counted, and what comes later still is passed on", "[in_order]") {
+    Scene scene;
+    scene.deliver(1, 1);
+    scene.deliver(1, 3);
+    scene.deliver(1, 5, 1s);
+    CHECK(scene.order.next_deadline() == kStart + PublisherOrder::kPatience);
+    scene.order.handle_timeout(kStart + PublisherOrder::kPatience - 1ns);
+    CHECK(scene.passed(1) == Seqs{1});
+    scene.order.handle_timeout(kStart + PublisherOrder::kPatience);
+    CHECK(scene.passed(1) == Seqs{1, 3});
+    CHECK(scene.given_up() == 1);
+    scene.deliver(1, 2, 5500ms);
+    CHECK(scene.passed(1) == Seqs{1, 3, 2});
+    scene.deliver(1, 4, 5600ms);
+    CHECK(scene.passed(1) == Seqs{1, 3, 2, 4, 5});
+    scene.deliver(1, 6, 5700ms);  // what was given up once delays nothing any more
+    CHECK(scene.passed(1) == Seqs{1, 3, 2, 4, 5, 6});
+}
+
+TEST_CASE("of a stream first heard of in its middle only those just overtaken are waited for",
+          "[in_order]") {
+    Scene scene;
+    scene.deliver(1, 1001);
+    scene.deliver(1, 1000, 10ms);
+    CHECK(scene.passed(1).empty());
+    scene.order.handle_timeout(kStart + PublisherOrder::kFirstPatience);
+    CHECK(scene.passed(1) == Seqs{1000, 1001});
+    CHECK(scene.given_up() == 0);
+    scene.deliver(1, 1002, 300ms);
+    CHECK(scene.passed(1).back() == 1002);
+}
+
+TEST_CASE("a publisher that leaves gaps fills no table, and disorders only its own", "[in_order]") {
+    Scene scene;
+    for (unsigned publisher = 1; publisher <= 20; ++publisher) scene.deliver(publisher, 1);
+    scene.deliver(20, 3);
+    for (std::uint64_t i = 1; i <= 2 * PublisherOrder::kHeldMax; ++i) scene.deliver(1, 2 * i + 1);
+    CHECK(scene.order.size() == PublisherOrder::kHeldMax + 1);
+    CHECK(scene.given_up() == PublisherOrder::kHeldMax);
+    for (unsigned publisher = 2; publisher < 20; ++publisher)
+        for (std::uint64_t i = 1; i <= PublisherOrder::kHeldMax; ++i)
+            scene.deliver(publisher, 2 * i + 1);
+    CHECK(scene.order.size() == PublisherOrder::kHeldInAllMax);
+    scene.deliver(20, 2);
+    CHECK(scene.passed(20) == Seqs{1, 2, 3});
+}
+
+TEST_CASE("a stream that is forgotten keeps nothing back", "[in_order]") {
+    Scene scene;
+    scene.deliver(1, 1);
+    scene.deliver(1, 3);
+    scene.streams.expire(kStart + 24h);
+    REQUIRE(scene.streams.size() == 0);
+    scene.order.handle_timeout(kStart + 24h);
+    CHECK(scene.passed(1) == Seqs{1, 3});
+    scene.order.check_invariants();
+}
+
+// Goal: whatever the order of arrival, each comes out once, and in order as long as nothing was
+// missing for longer than the patience. Method: numbers are shuffled within a window of time.
+TEST_CASE("shuffled within its patience every stream comes out in order", "[in_order]") {
+    const auto seed = GENERATE(take(3, random(1, 1'000'000)));
+    CAPTURE(seed);
+    std::mt19937 random_bits(static_cast<unsigned>(seed));
+    Scene scene;
+    constexpr std::uint64_t kCount = 300;
+    std::vector<std::tuple<Duration, unsigned, std::uint64_t>> arrivals;
+    for (unsigned publisher = 1; publisher <= 3; ++publisher)
+        for (std::uint64_t seq = 1; seq <= kCount; ++seq) {
+            // The first is not overtaken by more than the patience for first ones.
+            const auto late = 1ms * (random_bits() % (seq <= 50 ? 200 : 4'000));
+            arrivals.emplace_back(20ms * seq + late, publisher, seq);
+        }
+    std::sort(arrivals.begin(), arrivals.end());
+    for (const auto& [at, publisher, seq] : arrivals) {
+        scene.order.handle_timeout(kStart + at);
+        scene.deliver(publisher, seq, at);
+    }
+    for (unsigned publisher = 1; publisher <= 3; ++publisher) {
+        const Seqs seqs = scene.passed(publisher);
+        CHECK(seqs.size() == kCount);
+        CHECK(std::is_sorted(seqs.begin(), seqs.end()));
+    }
+    CHECK(scene.given_up() == 0);
+}
+
+}  // namespace hearsay::gossip

@@ -1,0 +1,444 @@
+#include "daemon/gossip/told/sealed.h"
+
+#include "crypto/ed25519.h"
+#include "daemon/gossip/told/user_name.h"
+#include "daemon/node/sealing.h"
+#include "tests/catch.h"
+#include "tests/unit/daemon/gossip/lan.h"
+#include "tests/unit/daemon/gossip/stage.h"
+
+// Sealed messages between whole engines, with real keys and ciphers.
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+using Texts = std::vector<std::string>;
+
+// A real key, whose signatures are the cheap ones that ground::Lan checks.
+class OpeningSigner final : public crypto::Signer {
+public:
+    explicit OpeningSigner(unsigned number)
+        : key_(ground::secret_of(static_cast<std::uint8_t>(number))),
+          cheap_(ground::kCryptoSecret, key_.id()) {}
+    crypto::NodeId id() const override { return key_.id(); }
+    crypto::Signature sign(ByteView message) const override { return cheap_.sign(message); }
+    std::optional<crypto::Secret> unwrap_key(ByteView slot) const override {
+        ++unwrapped;
+        return key_.unwrap_key(slot);
+    }
+
+    mutable std::size_t unwrapped = 0;
+
+private:
+    crypto::Ed25519Signer key_;
+    sim::CheapSigner cheap_;
+};
+
+const OpeningSigner& opener(unsigned number) {
+    static std::map<unsigned, OpeningSigner> signers;
+    REQUIRE(crypto::initialise());
+    return signers.try_emplace(number, number).first->second;
+}
+
+host::Sealing sealing_for(std::initializer_list<unsigned> recipients, const Letter& letter = {}) {
+    host::Sealing sealing{ground::make_network().id, opener(1).id(), "news", letter, {}};
+    for (const unsigned number : recipients) sealing.recipients.push_back(opener(number).id());
+    return sealing;
+}
+
+host::SealedLetter sealed_by(const host::Sealing& sealing, std::string_view text) {
+    auto sealed = host::seal_letter(sealing, bytes_of(text));
+    REQUIRE(sealed);
+    return std::move(*sealed);
+}
+
+// Valid public keys with the first 8 bytes of `key`. Nobody has their secret halves.
+std::vector<crypto::NodeId> keys_like(crypto::NodeId key, std::size_t count) {
+    std::vector<crypto::NodeId> keys;
+    for (unsigned i = 1; keys.size() < count; ++i) {
+        key.bytes[8] = static_cast<std::uint8_t>(i);
+        key.bytes[9] = static_cast<std::uint8_t>(i >> 8);
+        if (crypto::seal_text({&key, 1}, {}, {})) keys.push_back(key);
+    }
+    return keys;
+}
+
+Letter answer_letter(unsigned asker, const MessageId& question) {
+    Letter letter;
+    letter.kind = Letter::Kind::answer;
+    letter.asker = opener(asker).id();
+    letter.question = question;
+    return letter;
+}
+
+struct SealedLan : ground::Lan {
+    explicit SealedLan(unsigned count) {
+        for (unsigned i = 1; i <= count; ++i) join(i);
+        REQUIRE(run_until([&] { return is_complete(); }));
+        run_for(1s);
+    }
+    void join(unsigned number, const Change& change = {}, bool with_seed = true) {
+        const Change with_key = [&](EngineSetup& setup) {
+            setup.signer = &opener(number);
+            if (change) change(setup);
+        };
+        add(number, with_key, with_seed);
+    }
+    Result<PublishTicket, Refusal> try_send(const host::SealedLetter& sealed,
+                                            std::optional<Duration> lifetime = {},
+                                            unsigned from = 1, std::string_view topic = "news") {
+        return engine(from).publish(topic, sealed.payload, {lifetime, sealed.letter}, now());
+    }
+    void send(const host::SealedLetter& sealed, std::optional<Duration> lifetime = {},
+              unsigned from = 1, std::string_view topic = "news") {
+        REQUIRE(try_send(sealed, lifetime, from, topic));
+        run_for(300ms);
+    }
+    // Each payload, with a mark if it was sealed.
+    Texts replayed(unsigned number) {
+        Texts texts;
+        ReplayPlace place = engine(number).begin_replay({std::nullopt, 1h}, now());
+        for (std::size_t looks = 100; looks > 0 && engine(number).has_more(place);) {
+            const auto wants = [](const ReplayBatch&) { return true; };
+            for (const Delivery& message : engine(number).replay(place, wants, looks).messages) {
+                const bool is_sealed = message.letter != nullptr && message.letter->is_sealed;
+                texts.push_back((is_sealed ? "sealed " : "") +
+                                std::string(text_of(message.payload)));
+                ++place.index;
+            }
+        }
+        return texts;
+    }
+    bool has_on_disk(unsigned number, std::string_view text) {
+        return std::ranges::any_of(engine(number).kept_records(), [&](const Bytes& record) {
+            return text_of(record).find(text) != std::string_view::npos;
+        });
+    }
+};
+
+TEST_CASE("a sealed message is delivered and replayed on its recipients alone", "[sealed]") {
+    const auto lifetime = GENERATE(Duration(1min), Duration(2h));
+    const std::string text = GENERATE(std::string(), std::string(40'000, 'm'));
+    SealedLan lan(4);
+    Letter letter;
+    letter.user = "ann";
+    letter.to = {"ignored=yes"};
+    lan.send(sealed_by(sealing_for({3, 2}, letter), text), lifetime);
+    lan.run_for(3s);
+    for (const unsigned number : {2U, 3U}) {
+        REQUIRE(lan.payloads(number) == Texts{text});
+        const Letter& got = lan.put(number).deliveries[0].letter.value();
+        CHECK(got.is_sealed);
+        CHECK(got.user == "ann");
+        CHECK(got.to == Texts{crypto::to_text(opener(number).id())});
+        CHECK(lan.replayed(number) == Texts{"sealed " + text});
+    }
+    for (const unsigned number : {1U, 4U}) {
+        CHECK(lan.payloads(number).empty());
+        CHECK(lan.replayed(number).empty());
+        CHECK(lan.counted(number, Counter::refused_sealed) == 0);
+    }
+}
+
+TEST_CASE("a sealed question gets a sealed answer, by the short way and the long one", "[sealed]") {
+    SealedLan lan(3);
+    Letter question;
+    question.kind = Letter::Kind::question;
+    question.patience_ms = 5'000;
+    lan.send(sealed_by(sealing_for({2}, question), "who?"));
+    REQUIRE(lan.payloads(2) == Texts{"who?"});
+    CHECK(lan.put(2).deliveries[0].letter.value().patience_ms == 5'000);
+
+    host::Sealing sealing = sealing_for({1}, answer_letter(1, lan.put(2).deliveries[0].facts.id));
+    sealing.publisher = opener(2).id();
+    sealing.topic = "";
+    host::SealedLetter answer = sealed_by(sealing, "me");
+    lan.send(answer, {}, 2, "");
+    answer.letter.is_again = true;
+    lan.send(answer, {}, 2, "");
+    REQUIRE(lan.payloads(1) == Texts{"me", "me"});
+    for (const auto& delivery : lan.put(1).deliveries) CHECK(delivery.letter.value().is_sealed);
+    CHECK(lan.payloads(3).empty());
+
+    for (const bool is_again : {false, true}) {
+        host::SealedLetter moved = answer;
+        moved.letter.is_again = is_again;
+        if (is_again) ++moved.letter.question.uid.bytes[0];
+        if (!is_again) ++moved.letter.question.index;
+        lan.send(moved, {}, 2, "");
+    }
+    CHECK(lan.payloads(1).size() == 2);
+    CHECK(lan.counted(1, Counter::refused_sealed) == 2);
+}
+
+TEST_CASE("a sealed message with any field changed is refused and counted", "[sealed]") {
+    const auto lifetime = GENERATE(Duration(1min), Duration(2h));
+    SealedLan lan(3);
+    const host::SealedLetter genuine = sealed_by(sealing_for({2, 3}), "secret");
+    std::uint64_t refused = 0;
+    const auto is_refused = [&](const host::SealedLetter& sealed, unsigned from = 1,
+                                std::string_view topic = "news") {
+        lan.send(sealed, lifetime, from, topic);
+        return lan.payloads(2).empty() && lan.counted(2, Counter::refused_sealed) == ++refused;
+    };
+    CHECK(is_refused(genuine, 3));  // another member signs it as its own
+    CHECK(is_refused(genuine, 1, "other"));
+
+    host::Sealing elsewhere = sealing_for({2, 3});
+    elsewhere.network = ground::make_network({1}, 2).id;
+    CHECK(is_refused(sealed_by(elsewhere, "secret")));
+
+    Letter question;
+    question.kind = Letter::Kind::question;
+    host::SealedLetter changed = sealed_by(sealing_for({2, 3}, question), "secret");
+    changed.letter.kind = Letter::Kind::message;
+    CHECK(is_refused(changed));
+
+    changed = genuine;
+    ++changed.letter.recipients[1];
+    CHECK(is_refused(changed));
+    changed.letter.recipients.pop_back();
+    CHECK(is_refused(changed));
+
+    // The check, its own slot, the other's slot, the ciphertext and the tag.
+    for (const std::size_t at : {1U, 33U, 112U, 113U, 193U, 214U}) {
+        changed = genuine;
+        changed.payload.at(at) ^= 1U;
+        CHECK(is_refused(changed));
+    }
+    lan.engine(2).set_tags({{"judge", "again"}});
+    lan.run_for(3s);
+    CHECK(lan.counted(2, Counter::refused_sealed) == refused);
+    for (const ListedKept& listed : lan.engine(1).kept(lan.now()))
+        CHECK_FALSE(lan.engine(1).receipt_of(opener(2).id())(*listed.message));
+
+    lan.send(genuine, lifetime);
+    CHECK(lan.replayed(2) == Texts{"sealed secret"});
+}
+
+TEST_CASE("no byte of a sealed payload can be changed, cut or added", "[sealed]") {
+    const host::Sealing sealing = sealing_for({2, 3});
+    const host::SealedLetter sealed = sealed_by(sealing, "secret");
+    const SealedContext context{sealing.network, sealing.publisher, "news", sealed.letter};
+    REQUIRE(open_sealed(context, sealed.payload, opener(3)));
+    CHECK_FALSE(open_sealed(context, sealed.payload, opener(4)));
+    for (std::size_t at = 0; at < sealed.payload.size(); ++at) {
+        Bytes changed = sealed.payload;
+        changed[at] ^= 0x80U;
+        CHECK_FALSE(open_sealed(context, changed, opener(3)));
+        CHECK_FALSE(open_sealed(context, ByteView(sealed.payload).first(at), opener(3)));
+    }
+    Bytes longer = sealed.payload;
+    longer.push_back(0);
+    CHECK_FALSE(open_sealed(context, longer, opener(3)));
+    CHECK(sealed_by(sealing, "secret").payload != sealed.payload);
+}
+
+TEST_CASE("a kept message stays sealed on disk until a late recipient opens it", "[sealed]") {
+    SealedLan lan(2);
+    lan.send(sealed_by(sealing_for({3, 4}), "the marker"), 24h);
+    lan.publish(1, "for all to see", {24h});
+    lan.run_for(3s);
+    const auto first_kept = [&](unsigned at) -> const KeptMessage& {
+        return *lan.engine(at).kept(lan.now()).at(0).message;
+    };
+    CHECK(is_for({opener(3).id(), {}, {}}, first_kept(2).letter));
+    CHECK_FALSE(is_for({opener(2).id(), {}, {}}, first_kept(2).letter));
+    CHECK_FALSE(lan.engine(2).open_kept(first_kept(2)));
+    CHECK_FALSE(lan.engine(1).receipt_of(opener(3).id())(first_kept(1)));
+
+    lan.join(3);
+    lan.run_for(5s);
+    CHECK(lan.payloads(3) == Texts{"the marker", "for all to see"});
+    CHECK(text_of(lan.engine(3).open_kept(first_kept(3)).value()) == "the marker");
+    CHECK(lan.engine(1).receipt_of(opener(3).id())(first_kept(1)));
+    for (const unsigned number : {1U, 2U, 3U}) {
+        CHECK(lan.has_on_disk(number, "for all to see"));
+        CHECK_FALSE(lan.has_on_disk(number, "the marker"));
+    }
+
+    SECTION("also from records that it stored without delivering, as an older release does") {
+        const KeptRecords records = lan.engine(2).kept_records();
+        lan.join(
+            4, [&](EngineSetup& setup) { setup.kept = records; }, false);
+        lan.run_for(10s);
+        CHECK(lan.payloads(4) == Texts{"the marker"});
+    }
+    SECTION("and is replayed after a restart, unless the identity is another") {
+        const KeptRecords records = lan.engine(3).kept_records();
+        lan.remove(3);
+        for (const unsigned number : {3U, 5U})
+            lan.join(
+                number, [&](EngineSetup& setup) { setup.kept = records; }, false);
+        lan.run_for(10s);
+        CHECK(lan.payloads(3).empty());
+        CHECK(lan.replayed(3) == Texts{"sealed the marker", "for all to see"});
+        CHECK(lan.replayed(5) == Texts{"for all to see"});
+    }
+}
+
+TEST_CASE("messages published together reach only their own recipients", "[sealed]") {
+    SealedLan lan(3);
+    Letter plain;
+    plain.to = {crypto::to_text(opener(2).id())};
+    for (const char* text : {"a", "b", "c"}) {
+        REQUIRE(lan.try_send(sealed_by(sealing_for({2}), text)));
+        REQUIRE(lan.try_send(sealed_by(sealing_for({3}), std::string(text) + "3")));
+    }
+    lan.publish(1, "plain", {1min, plain});
+    lan.run_for(1s);
+    CHECK(lan.replayed(2) == Texts{"sealed a", "sealed b", "sealed c", "plain"});
+    CHECK(lan.payloads(3) == Texts{"a3", "b3", "c3"});
+}
+
+TEST_CASE("a delivery keeps its own letter while others are opened", "[sealed]") {
+    SealedLan lan(1);
+    Letter plain;
+    plain.to = {crypto::to_text(opener(1).id())};
+    lan.send(sealed_by(sealing_for({1}), "secret"));
+    lan.publish(1, "plain", {1min, plain});
+    const Outputs outputs = lan.engine(1).handle_timeout(lan.now());
+    REQUIRE(outputs.deliveries.size() == 1);
+
+    ReplayPlace place = lan.engine(1).begin_replay({std::nullopt, 1h}, lan.now());
+    std::size_t looks = 10;
+    const auto step = lan.engine(1).replay(
+        place, [](const ReplayBatch&) { return true; }, looks);
+    REQUIRE(step.messages.size() == 1);
+    CHECK(step.messages[0].letter->is_sealed);
+    CHECK(*outputs.deliveries[0].letter == plain);
+}
+
+TEST_CASE("a leaf is sent the sealed messages that are for it, and no others", "[sealed]") {
+    SealedLan lan(2);
+    lan.join(3, [](EngineSetup& setup) { setup.config.flood.leaf = true; });
+    lan.run_for(5s);
+    const std::string text(20'000, 'x');
+    const std::uint64_t before = lan.counted(3, Counter::bytes_received);
+    lan.send(sealed_by(sealing_for({2}), text));
+    lan.run_for(3s);
+    CHECK(lan.payloads(2) == Texts{text});
+    CHECK(lan.counted(3, Counter::bytes_received) - before < text.size() / 4);
+    lan.send(sealed_by(sealing_for({2, 3}), text));
+    lan.send(sealed_by(sealing_for({3}), "short"));
+    lan.run_for(3s);
+    CHECK(lan.payloads(3) == Texts{text, "short"});
+    CHECK(lan.counted(3, Counter::batches_missed) == 0);
+}
+
+TEST_CASE("keys that begin alike cost no recipient its message", "[sealed]") {
+    SealedLan lan(2);
+    host::Sealing sealing = sealing_for({});
+    sealing.recipients = keys_like(opener(2).id(), kSealedTriesMax - 1);
+    sealing.recipients.push_back(opener(2).id());
+    host::SealedLetter sealed = sealed_by(sealing, "last slot");
+    lan.send(sealed);
+    CHECK(lan.payloads(2) == Texts{"last slot"});
+
+    sealing.recipients = keys_like(opener(2).id(), kSealedTriesMax + 1);
+    CHECK(host::seal_letter(sealing, {}).error() == refusals::kRecipientsAlike);
+
+    sealed.letter.recipients.assign(100, first_bytes_of(opener(2).id()));
+    sealed.payload.resize(crypto::sealed_size(0, 100));
+    opener(2).unwrapped = 0;
+    lan.send(sealed);
+    CHECK(opener(2).unwrapped == kSealedTriesMax);
+    CHECK(lan.counted(2, Counter::refused_sealed) == 1);
+}
+
+TEST_CASE("the limits of a sealed message include what sealing adds", "[sealed]") {
+    SealedLan lan(2);
+    lan.checks_invariants = false;
+    host::Sealing sealing = sealing_for({2});
+    REQUIRE(sealed_overhead(1) == 49 + 88);  // as the refusals say
+    std::string text(wire::kPayloadSizeMax - sealed_overhead(1), 'x');
+    lan.send(sealed_by(sealing, text));
+    CHECK(lan.run_until([&] { return lan.put(2).deliveries.size() == 1; }));
+    CHECK(host::seal_letter(sealing, bytes_of(text + "x")).error() == refusals::kSealedTooLarge);
+
+    for (unsigned i = 1; i < kSealedRecipientsMax; ++i)
+        sealing.recipients.push_back(crypto::Ed25519Signer(crypto::random_secret()).id());
+    sealing.topic = std::string(255, 't');
+    sealing.letter.user = std::string(kUserSizeMax, 'u');
+    text.resize(KeptMessage::kPayloadSizeMax - sealed_overhead(kSealedRecipientsMax));
+    CHECK(text.size() == 3'887);
+    host::SealedLetter sealed = sealed_by(sealing, text);
+    lan.send(sealed, 2h, 1, sealing.topic);
+    lan.send(sealed, 1min, 1, sealing.topic);
+    CHECK(lan.run_until([&] { return lan.put(2).deliveries.size() == 3; }));
+    CHECK(lan.payloads(2).back() == text);
+    sealed.payload.push_back(0);
+    CHECK(lan.try_send(sealed, 2h).error() == refusals::kSealedKeptTooLarge);
+
+    sealing.recipients.push_back(opener(3).id());
+    CHECK(host::seal_letter(sealing, {}).error() == refusals::kBadRecipientCount);
+    CHECK(host::seal_letter(sealing_for({}), {}).error() == refusals::kBadRecipientCount);
+}
+
+TEST_CASE("nothing is sent for a key that is no point, or in plain text as sealed", "[sealed]") {
+    host::Sealing sealing = sealing_for({2});
+    sealing.recipients.emplace_back();  // all zeros: of small order
+    CHECK(host::seal_letter(sealing, {}).error() == refusals::kBadRecipientKey);
+
+    SealedLan lan(1);
+    host::SealedLetter plain = sealed_by(sealing_for({1}), "");
+    plain.payload.assign(500, 'x');
+    CHECK(lan.try_send(plain).error() == refusals::kNotSealed);
+}
+
+TEST_CASE("only the flag together with the one word makes a letter sealed", "[sealed]") {
+    Letter letter = sealed_by(sealing_for({2}), "").letter;
+    Bytes bytes = encode_letter(letter);
+    CHECK(decode_letter(bytes) == letter);
+    // What a release without sealing reads.
+    const Letter older = decode_letter(ByteView(bytes).first(6 + 8)).value();
+    CHECK(older.to == Texts{"!sealed"});
+    CHECK_FALSE(older.is_sealed);
+    CHECK_FALSE(is_for({opener(2).id(), {}, {}}, older));
+    for (std::size_t size = 6 + 8; size < bytes.size(); ++size)
+        CHECK_FALSE(
+            is_for({opener(2).id(), {}, {}}, decode_letter(ByteView(bytes).first(size)).value()));
+    bytes[7] = '@';
+    CHECK_FALSE(decode_letter(bytes).value().is_sealed);
+}
+
+TEST_CASE("a letter names its user within bounds, and stands if the name is bad", "[letter]") {
+    const auto arrives_as = [](const std::string& user) {
+        Letter letter;
+        letter.user = user;
+        return decode_letter(encode_letter(letter)).value().user;
+    };
+    CHECK(arrives_as("j\xc3\xbcrgen@example.org") == "j\xc3\xbcrgen@example.org");
+    CHECK(arrives_as("a\nb\xff") == "a?b?");
+    CHECK(arrives_as(std::string(300, 'u')) == std::string(kUserSizeMax, 'u'));
+    Letter letter;
+    letter.user = "ann";
+    Bytes bytes = encode_letter(letter);
+    bytes.back() = '\n';
+    CHECK(decode_letter(bytes) == Letter{});
+}
+
+TEST_CASE("a presence says whether its host opens sealed messages", "[sealed]") {
+    SealedLan lan(2);
+    for (const MemberSnapshot& member : lan.engine(1).snapshot(lan.now()).members) {
+        CHECK(member.opens_sealed);
+        CHECK(member.addresses.size() == 1);
+    }
+    Presence presence;
+    presence.addresses.assign(kAddressesMax, ground::place(1));
+    CHECK(decode_presence(encode_presence(presence)).value().features == 0);
+    presence.features = kFeatureOpensSealed;
+    const Bytes body = encode_presence(presence);
+    presence.addresses.pop_back();
+    CHECK(decode_presence(body) == presence);
+
+    ground::Stage stage;
+    const ground::Batch older = ground::Author(2).presence(ground::kEpoch, 1);
+    REQUIRE(stage.membership.accept(
+        {older.header, older.uid, older.signature, older.built.root, older.built.body},
+        ground::after(0s)));
+    CHECK_FALSE(stage.membership.find(ground::node_of(2))->opens_sealed());
+}
+
+}  // namespace
+}  // namespace hearsay::gossip

@@ -1,0 +1,130 @@
+#include "daemon/gossip/statements/kept_summary.h"
+
+#include <random>
+
+#include "daemon/gossip/statements/kept.h"
+#include "tests/catch.h"
+#include "tests/unit/daemon/gossip/lan.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Returns its place.
+crypto::Uid publish_for_a_month(ground::Lan& lan, unsigned host, std::string_view payload) {
+    lan.publish(host, payload, {30 * 24h});
+    const auto statement = KeptStatement::parse(lan.engine(host).take_kept_records().back());
+    return statement ? statement->says.uid : crypto::Uid{};
+}
+
+// How many succeed.
+std::size_t publish_and_withdraw(ground::Lan& lan, unsigned host, std::size_t count) {
+    for (std::size_t done = 0; done < count; ++done) {
+        Engine& engine = lan.engine(host);
+        if (!engine.publish("news", bytes_of("brief"), {30 * 24h}, lan.now())) return done;
+        const auto statement = KeptStatement::parse(engine.take_kept_records().back());
+        if (!statement || engine.withdraw(statement->says.uid, lan.now())) return done;
+        if (done % 100 == 99) lan.run_for(10ms);
+    }
+    return count;
+}
+
+std::vector<std::string> standing_payloads(ground::Lan& lan, unsigned host) {
+    std::vector<std::string> payloads;
+    for (const ListedKept& kept : lan.engine(host).kept(lan.now()))
+        if (!kept.is_withdrawn) payloads.emplace_back(text_of(kept.message->payload));
+    return payloads;
+}
+
+TEST_CASE("withdrawals never exhaust a host's share", "[kept]") {
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    lan.add(1);
+    publish_for_a_month(lan, 1, "stays");
+    CHECK(publish_and_withdraw(lan, 1, 19'000) == 19'000);
+    CHECK(standing_payloads(lan, 1) == std::vector<std::string>{"stays"});
+}
+
+TEST_CASE("for an older host withdrawals stay, up to what it takes of one publisher", "[kept]") {
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    Shelf before;
+    before.note_older_host(ground::node_of(9), lan.now().wall.ms + KeptMessage::kLifetimeMsMax);
+    lan.add(1, [&](EngineSetup& setup) { setup.kept = before.records(); });
+    const std::size_t pairs = publish_and_withdraw(lan, 1, 19'000);
+    CHECK(pairs > 18'000);
+    CHECK(lan.engine(1).kept(lan.now()).size() == pairs);
+    const auto refused = lan.try_publish(1, "brief", "news", {2h});
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().code == refusals::kKeptShareFull.code);
+}
+
+TEST_CASE("a summary frees room everywhere, and what it stands for never comes back", "[kept]") {
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    const auto add = [&](unsigned number, KeptRecords saved = {}) {
+        lan.add(number, [&](EngineSetup& setup) {
+            setup.config.limits.store = std::uint64_t{4} << 20;
+            setup.kept = std::move(saved);
+        });
+    };
+    for (const unsigned number : {1U, 2U, 3U}) add(number);
+    REQUIRE(lan.run_until([&] { return lan.is_complete(); }));
+    const crypto::Uid doomed = publish_for_a_month(lan, 1, "doomed");
+    publish_for_a_month(lan, 1, "stays");
+    REQUIRE(lan.run_until([&] { return standing_payloads(lan, 3).size() == 2; }));
+    const KeptRecords backup = lan.engine(3).kept_records();
+    lan.remove(3);
+
+    REQUIRE_FALSE(lan.engine(1).withdraw(doomed, lan.now()));
+    const std::size_t until_summary = (std::size_t{4} << 20) / 16 / Shelf::kOverhead - 1;
+    REQUIRE(publish_and_withdraw(lan, 1, until_summary) == until_summary);
+    REQUIRE(lan.run_until([&] { return lan.engine(2).kept(lan.now()).size() == 1; }));
+    CHECK(lan.counted(2, Counter::refused_kept) == 0);
+
+    // The publisher is gone, and the host with the summary has been restarted from its whole log.
+    KeptRecords log = lan.engine(2).kept_records();
+    log.insert(log.end(), backup.begin(), backup.end());
+    lan.remove(1);
+    lan.remove(2);
+    add(1, log);
+    add(4, backup);
+    const std::vector<std::string> only{"stays"};
+    CHECK(standing_payloads(lan, 1) == only);
+    CHECK(lan.run_until([&] { return standing_payloads(lan, 4) == only; }));
+    lan.run_for(5s);
+    CHECK(standing_payloads(lan, 1) == only);
+    for (const unsigned host : {1U, 4U})
+        CHECK(std::ranges::count(lan.payloads(host), "doomed") == 0);
+}
+
+TEST_CASE("summaries cover exactly the withdrawals that they were made from", "[kept]") {
+    const sim::CheapSigner signer(ground::kCryptoSecret, 7);
+    std::mt19937 random(1);
+    std::vector<KeptStatement> all(12'000);
+    std::vector<const KeptMessage*> withdrawn;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        all[i].kind = KeptStatement::Kind::message;
+        all[i].says.publisher = signer.id();
+        all[i].says.epoch = 1 + i % 3;
+        all[i].says.seq = 1 + i / 3;
+        if (random() % 2 == 0) withdrawn.push_back(&all[i].says);
+    }
+    KeptMessage head = all[0].says;
+    head.lifetime_ms = KeptMessage::kLifetimeMsMax;
+    Shelf shelf;
+    for (const SummaryDraft& draft : draft_summaries(withdrawn))
+        shelf.put(sign_summary(head, draft, signer, ground::make_network().id));
+    CHECK(shelf.all().size() == 2);
+    CHECK(shelf.messages().empty());
+    std::vector<const KeptMessage*> covered;
+    for (const KeptStatement& statement : all)
+        if (shelf.is_summarised(statement)) covered.push_back(&statement.says);
+    CHECK((covered == withdrawn));
+    for (KeptStatement& statement : all) statement.says.publisher = ground::node_of(8);
+    CHECK(std::ranges::none_of(all, [&](const auto& one) { return shelf.is_summarised(one); }));
+}
+
+}  // namespace
+}  // namespace hearsay::gossip

@@ -1,3 +1,0 @@
-# os, platform and duties
-hearsay_test(shared_tests LABEL unit LINK hearsay_platform hearsay_process hearsay_duties)
-set_property(TEST shared_tests APPEND PROPERTY LABELS clock)
