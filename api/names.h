@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 // The topics and keys that hearsay's own programs use (docs/API.md). No other source spells them.
@@ -29,6 +30,14 @@ inline constexpr const char* kDutyKeys = "duty/*";
 // Questions that start privileged work on every selected host, or follow it.
 constexpr bool is_service_topic(std::string_view topic) {
     return topic == kRunTopic || topic == kOffersTopic;
+}
+
+// The id of the queued run that a message on this topic cancels.
+constexpr std::optional<std::string_view> run_cancelled_by(std::string_view topic) {
+    if (!topic.starts_with(kReportPrefix)) return std::nullopt;
+    topic.remove_prefix(std::string_view(kReportPrefix).size());
+    if (!topic.ends_with(kCancelSuffix)) return std::nullopt;
+    return topic.substr(0, topic.size() - std::string_view(kCancelSuffix).size());
 }
 
 // Keys that a service sets again whenever they change.

@@ -9,6 +9,7 @@
 #include "api/selection.h"
 #include "api/service_record.h"
 #include "api/status.h"
+#include "api/topics.h"
 #include "api/values.h"
 
 namespace hearsay::api {
@@ -41,6 +42,7 @@ HEARSAY_API_STRUCT(Kept);
 HEARSAY_API_STRUCT(Links);
 HEARSAY_API_STRUCT(Members);
 HEARSAY_API_STRUCT(Network);
+HEARSAY_API_STRUCT(NetworkState);
 HEARSAY_API_STRUCT(Rates);
 HEARSAY_API_STRUCT(Recipients);
 HEARSAY_API_STRUCT(Rules);
@@ -49,6 +51,7 @@ HEARSAY_API_STRUCT(Scan);
 HEARSAY_API_STRUCT(Selection);
 HEARSAY_API_STRUCT(ServiceRecord);
 HEARSAY_API_STRUCT(Status);
+HEARSAY_API_STRUCT(Topics);
 HEARSAY_API_STRUCT(Value);
 HEARSAY_API_STRUCT(Values);
 #undef HEARSAY_API_STRUCT

@@ -41,6 +41,20 @@ struct Network {
     }
 };
 
+struct NetworkState {
+    static constexpr const char* kOperation = "network.show";
+
+    std::optional<Network> network;
+    bool is_leaving = false;
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("network", self.network);
+        field.required("leaving", self.is_leaving);
+        field.source(self.json);
+    }
+};
+
 struct MemberCounts {
     std::uint64_t alive = 0;
     std::uint64_t suspect = 0;

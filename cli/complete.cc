@@ -7,6 +7,7 @@
 #include "api/links.h"
 #include "api/members.h"
 #include "api/rules.h"
+#include "api/topics.h"
 #include "api/values.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
@@ -44,10 +45,8 @@ void complete(const Globals& globals, const CompleteOptions& options) {
     try {
         Visit visit(globals);
         visit.client().set_timeout(kCompleteTimeoutMs);
-        if (options.what == "topics") {
-            const Json topics = visit.ask("topics")["topics"];
-            for (const Json& topic : topics) print_word(topic["topic"]);
-        }
+        if (options.what == "topics")
+            for (const auto& topic : visit.ask<api::Topics>().topics) print_word(topic.name);
         if (options.what == "members")
             for (const auto& host : visit.ask<api::Members>().members) print_word(label_of(host));
         if (options.what == "recipients") print_recipients(visit.ask<api::Members>());

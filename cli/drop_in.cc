@@ -23,7 +23,9 @@ DropIn::DropIn(std::string path) : path_(std::move(path)) {
 void DropIn::write(const std::string& text) const {
     umask(022);  // the daemon is not root, and has to read it
     std::error_code error;
-    std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), error);
+    std::filesystem::path folder;
+    for (const std::filesystem::path& part : std::filesystem::path(path_).parent_path())
+        if (!error) error = os::make_folder(folder /= part, 0777);
     if (!error) error = os::replace_file(path_, text, 0644, os::Durability::synced);
     if (error)
         throw Stop{kExitRefused, "cannot write " + printable(path_) + ": " + error.message() +
@@ -35,7 +37,7 @@ std::string DropIn::take_back() const {
     if (old_text_)
         error = os::replace_file(path_, *old_text_, 0644, os::Durability::synced);
     else
-        std::filesystem::remove(path_, error);
+        error = os::remove_file(path_);
     return error ? "Cannot undo the change of " + printable(path_) + ": " + error.message() : "";
 }
 

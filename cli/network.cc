@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "api/rules.h"
+#include "api/status.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
@@ -67,23 +68,20 @@ void join(const Globals& globals, const NetworkOptions& options) {
 }
 
 void show_network(const Globals& globals, const NetworkOptions& options) {
-    const Json reply = Visit(globals).ask("network.show");
-    if (options.is_json) return print_json(reply);
-    const Json& network = reply["network"];
-    if (network.is_null()) {
+    const auto reply = Visit(globals).ask<api::NetworkState>();
+    if (options.is_json) return print_json(Json::parse(reply.json));
+    const std::optional<api::Network>& network = reply.network;
+    if (!network) {
         std::puts(("no network yet: " + config::hint::sudo() + "hearsay network create NAME, or " +
                    config::hint::sudo() + "hearsay network join")
                       .c_str());
         return;
     }
-    std::printf(
-        "name     %s\njoining  %s\nsecrets  %d\n",
-        printable(network["name"].get<std::string>()).c_str(),
-        network["open"].get<bool>() ? "open to anyone who can reach this host" : "with the token",
-        network["secrets"].get<int>());
+    std::printf("name     %s\njoining  %s\nsecrets  %s\n", printable(network->name).c_str(),
+                network->is_open ? "open to anyone who can reach this host" : "with the token",
+                std::to_string(network->secrets).c_str());
     // Of two networks of one name. Daemons of the first releases do not tell it.
-    if (network.contains("id"))
-        std::printf("id       %s\n", printable(network["id"].get<std::string>()).c_str());
+    if (!network->id.empty()) std::printf("id       %s\n", printable(network->id).c_str());
 }
 
 using Run = void (*)(const Globals&, const NetworkOptions&);
@@ -135,20 +133,20 @@ void token(const Globals& globals, const NetworkOptions& options) {
 void trust_network(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     visit.ask("network.trust");
-    const Json network = visit.ask("network.show")["network"];
-    const api::Keeper keeper = network.is_null() ? api::Keeper{} : visit.ask<api::Rules>().keeper;
+    const auto network = visit.ask<api::NetworkState>().network;
+    const api::Keeper keeper = network ? visit.ask<api::Rules>().keeper : api::Keeper{};
     if (options.is_json)
-        return print_json({{"network", network},
+        return print_json({{"network", network ? Json::parse(api::to_json(*network)) : Json()},
                            {"keeper", keeper.key ? Json(*keeper.key) : Json()},
                            {"is_keeper", keeper.is_here}});
-    if (network.is_null()) {
+    if (!network) {
         std::puts(
             "This host is in no network. The next one is trusted if root joins or creates it.");
         return;
     }
     std::printf("Handlers, runs and files now trust the roles of the network \"%s\".\n",
-                printable(network["name"].get<std::string>()).c_str());
-    std::printf("id      %s\nkeeper  %s%s\n", printable(network.value("id", "")).c_str(),
+                printable(network->name).c_str());
+    std::printf("id      %s\nkeeper  %s%s\n", printable(network->id).c_str(),
                 printable(keeper.key.value_or("none")).c_str(),
                 keeper.is_here ? " (this host has its key)" : "");
 }
@@ -158,8 +156,7 @@ void leave(const Globals& globals, const NetworkOptions&) {
     Visit visit(globals);
     visit.ask("network.leave");
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;
-    while (visit.ask("network.show").value("leaving", false) &&
-           std::chrono::steady_clock::now() < end)
+    while (visit.ask<api::NetworkState>().is_leaving && std::chrono::steady_clock::now() < end)
         std::this_thread::sleep_for(kLeavingPause);
 }
 

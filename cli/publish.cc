@@ -19,6 +19,7 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/reconnect.h"
 #include "client/requests.h"
 
 namespace hearsay::client {
@@ -29,7 +30,6 @@ using Clock = std::chrono::steady_clock;
 constexpr std::size_t kLinesPerRequest = 1024;
 // How long lines wait for a daemon that is restarted: longer than an upgrade takes.
 constexpr auto kAwayMax = std::chrono::minutes(1);
-constexpr auto kAwayPause = std::chrono::milliseconds(100);
 
 struct PublishOptions {
     std::string topic;
@@ -217,7 +217,7 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
             stop.text = std::to_string(left.size()) + " lines were not published: " + stop.text;
             throw stop;
         }
-        std::this_thread::sleep_for(kAwayPause);
+        std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs));
     }
 }
 

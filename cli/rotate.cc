@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "api/rules.h"
+#include "api/status.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/visit.h"
@@ -120,9 +121,9 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
 
 // Who may be cut off by `finish`; stops if a living host is known to be.
 ListedHosts look_before_finish(Visit& visit, const RotateOptions& options) {
-    const Json network = visit.ask("network.show").value("network", Json());
+    const auto network = visit.ask<api::NetworkState>().network;
     // A daemon that tells no id knows no network.rules either.
-    if (!network.contains("id") || network["secrets"] == 1) return ListedHosts();
+    if (!network || network->id.empty() || network->secrets == 1) return ListedHosts();
     const ListedHosts living = options.is_forced
                                    ? ListedHosts()
                                    : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);

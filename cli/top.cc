@@ -8,6 +8,7 @@
 
 #include "api/links.h"
 #include "api/status.h"
+#include "api/topics.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/refusals.h"
 #include "cli/shared/screen.h"
@@ -33,13 +34,13 @@ struct TopOptions {
 struct Sample {
     api::Status status;
     std::vector<api::Link> links;
-    Json topics;
+    std::vector<api::Topic> topics;
     Clock::time_point at;
 };
 
 Sample take(Visit& visit) {
-    return {visit.ask<api::Status>(), visit.ask<api::Links>().links, visit.ask("topics")["topics"],
-            Clock::now()};
+    return {visit.ask<api::Status>(), visit.ask<api::Links>().links,
+            visit.ask<api::Topics>().topics, Clock::now()};
 }
 
 // How fast numbers rose from one sample to the next. What was not there before, or has begun anew,
@@ -49,17 +50,16 @@ public:
     Rates(const Sample& before, const Sample& now)
         : seconds_(std::max(std::chrono::duration<double>(now.at - before.at).count(), 1e-3)) {
         for (const api::Link& link : before.links) links_[link.id] = link;
-        for (const Json& topic : before.topics) topics_[topic["topic"].get<std::string>()] = topic;
+        for (const api::Topic& topic : before.topics) topics_[topic.name] = topic;
         counters_ = before.status.counters;
     }
     double of_link(const api::Link& link, std::uint64_t api::Link::*figure) const {
         const auto before = links_.find(link.id);
         return rate(before == links_.end() ? 0 : before->second.*figure, link.*figure);
     }
-    double of_topic(const Json& topic, const char* key) const {
-        const auto before = topics_.find(topic["topic"].get<std::string>());
-        return rate(before == topics_.end() ? 0 : before->second[key].get<std::uint64_t>(),
-                    topic[key]);
+    double of_topic(const api::Topic& topic, std::uint64_t api::Topic::*figure) const {
+        const auto before = topics_.find(topic.name);
+        return rate(before == topics_.end() ? 0 : before->second.*figure, topic.*figure);
     }
     double of_counter(const std::string& name, std::uint64_t now) const {
         return rate(api::count_of(counters_, name), now);
@@ -73,7 +73,7 @@ private:
 
     double seconds_;
     std::map<std::string, api::Link> links_;
-    std::map<std::string, Json> topics_;
+    std::map<std::string, api::Topic> topics_;
     api::Entries<std::uint64_t> counters_;
 };
 
@@ -117,13 +117,13 @@ std::string topics_text(const Sample& now, const Rates& rates, const Painter& pa
     Table table({"TOPIC", "MESSAGES", "PAYLOAD", "TOTAL", "LAST"});
     for (std::size_t column = 1; column <= 4; ++column) table.right_align(column);
     std::vector<Row> rows;
-    for (const Json& topic : now.topics) {
-        const double rate = rates.of_topic(topic, "messages");
-        rows.push_back(
-            {rate,
-             {printable(topic["topic"].get<std::string>()), per_second(rate),
-              bytes_per_second(rates.of_topic(topic, "bytes")),
-              count_text(topic["messages"].get<double>()), age_text(topic["age"].get<double>())}});
+    rows.reserve(now.topics.size());
+    for (const api::Topic& topic : now.topics) {
+        const double rate = rates.of_topic(topic, &api::Topic::messages);
+        rows.push_back({rate,
+                        {printable(topic.name), per_second(rate),
+                         bytes_per_second(rates.of_topic(topic, &api::Topic::bytes)),
+                         total_text(topic.messages), age_text(topic.age)}});
     }
     if (rows.empty()) return "\nNo messages yet.\n";
     add_rows(table, std::move(rows), most);
@@ -168,10 +168,10 @@ std::string refusals_text(const Sample& now, const Rates& rates, const Painter& 
 
 Json rates_json(const Sample& now, const Rates& rates) {
     Json topics = Json::array();
-    for (const Json& topic : now.topics)
-        topics.push_back({{"topic", topic["topic"]},
-                          {"messages", rates.of_topic(topic, "messages")},
-                          {"bytes", rates.of_topic(topic, "bytes")}});
+    for (const api::Topic& topic : now.topics)
+        topics.push_back({{"topic", topic.name},
+                          {"messages", rates.of_topic(topic, &api::Topic::messages)},
+                          {"bytes", rates.of_topic(topic, &api::Topic::bytes)}});
     Json links = Json::array();
     for (const api::Link& link : now.links)
         links.push_back({{"id", link.id},

@@ -33,6 +33,28 @@ std::error_code replace_file(const std::string& path, std::string_view content, 
     return error || durability == Durability::lazy ? error : sync_folder_of(path);
 }
 
+std::error_code remove_file(const std::string& path) {
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) return last_error();
+    return sync_folder_of(path);
+}
+
+std::error_code make_folder(const std::string& path, mode_t mode) {
+    if (mkdir(path.c_str(), mode) != 0) return errno == EEXIST ? std::error_code() : last_error();
+    return sync_folder_of(path + "/../");
+}
+
+std::error_code probe_file(const std::string& path, std::size_t size) {
+    struct stat status {};
+    for (const std::string& name : {path, draft_of(path)})
+        if (stat(name.c_str(), &status) == 0 && S_ISDIR(status.st_mode))
+            return std::make_error_code(std::errc::is_a_directory);
+    const std::string probe = path + ".probe";
+    const std::error_code error =
+        write_draft(probe, std::string(size, ' '), 0600, Durability::lazy);
+    discard_draft(probe);
+    return error;
+}
+
 FileDescriptor open_draft(const std::string& path, mode_t mode) {
     discard_draft(path);  // what a crash may have left
     FileDescriptor draft(

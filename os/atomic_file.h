@@ -21,6 +21,12 @@ enum class Durability {
 [[nodiscard]] std::error_code replace_file(const std::string& path, std::string_view content,
                                            mode_t mode, Durability durability);
 
+// Both are on disk when they return. A file that is not there, and a folder that is, are no error.
+[[nodiscard]] std::error_code remove_file(const std::string& path);
+[[nodiscard]] std::error_code make_folder(const std::string& path, mode_t mode);
+// Whether a file of this size could be replaced now. Does not wait for the disk.
+[[nodiscard]] std::error_code probe_file(const std::string& path, std::size_t size);
+
 // The single steps, for content that is written in parts. The draft has `mode` from the start,
 // whatever the umask. If it is not open, errno says why.
 FileDescriptor open_draft(const std::string& path, mode_t mode);

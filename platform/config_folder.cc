@@ -42,8 +42,8 @@ ConfigFolder::ConfigFolder(std::string path, const std::string& state, Parser pa
       watch_(inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) {
     if (state.empty()) return;
     copies_ = state + "/good/";
-    mkdir(state.c_str(), 0700);  // save() reports a folder that is missing
-    is_first_use_ = mkdir(copies_.c_str(), 0700) == 0;
+    (void)os::make_folder(state, 0700);  // save() reports a folder that is missing
+    is_first_use_ = access(copies_.c_str(), F_OK) != 0 && !os::make_folder(copies_, 0700);
     for (const File& copy : parser_(copies_)) {
         if (copy.path == copies_) continue;  // it cannot be listed
         // Also one that is of no use, so that it is removed with its file.

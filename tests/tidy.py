@@ -118,8 +118,9 @@ BANNED_IN_CORE = re.compile(
 )
 # What api/ alone spells: reserved topics and keys, and requests for the replies that it has structs for.
 # The topic of a summary of withdrawals belongs to the wire format, and no program sees it.
-RESERVED_NAME = re.compile(r'"(hearsay/(?!v1/|withdrawn")|duty/|service/)[a-z/*]*"')
-SHARED_REPLY = re.compile(r'(\bask\(|"op"[:,] ?)"(status|members|links|get|kept|select|recipients|runs|network\.rules)"')
+RESERVED_NAME = re.compile(r'"(hearsay/(?!v1/|withdrawn")|duty/|service[/*])[a-z/*]*"')
+SHARED_REPLY = re.compile(r'(\bask\(|"op"[:,] ?)'
+                          r'"(status|members|links|get|kept|select|recipients|runs|topics|network\.(rules|show))"')
 TESTS = "tests/"
 COLUMNS_MAX = 100
 METHOD = re.compile(r"^(?=\S)(?:[^(=/\n]*[ &*>])?((?:[A-Z]|hearsay_)\w*(?:::[A-Z]\w*)*)::~?\w+\(", re.MULTILINE)

@@ -114,9 +114,13 @@ void Journal::begin_surely(const std::string& id, const std::string& handler, st
     sync();
 }
 
+// After a failed sync the kernel takes the pages for clean, so only writing anew helps: fsync(2).
 void Journal::sync() {
-    if (problem_.empty() && fdatasync(fd_) != 0)
-        problem_ = "cannot write " + file_ + ": " + std::strerror(errno);
+    if (problem_.empty() && fdatasync(fd_) != 0) write_anew();
+}
+
+void Journal::retry() {
+    if (!problem_.empty()) write_anew();
 }
 
 void Journal::end(const std::string& id, const std::string& handler, const std::string& outcome) {

@@ -56,6 +56,8 @@ public:
     void inherit(const std::string& handler);
     // Puts all on disk, unless problem() says why not.
     void sync();
+    // Every few seconds: writes what could not be written.
+    void retry();
     // "ID HANDLER" of each run that was cut off, and whose message will not come again. Once.
     std::vector<std::string> take_lost(std::uint64_t now_ms);
     // Why it could not be written, the last time; empty: it could.

@@ -134,6 +134,7 @@ void Service::look_around() {
         runner_.take_missed_files(places_.handlers);
     }
     if (!runner_.owes_missed()) folder_.settle();
+    journal_.retry();
     health_.set_problems(health_problems(runner_, folder_, journal_));
     if (!journal_.problem().empty())
         os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");

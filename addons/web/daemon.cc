@@ -12,6 +12,7 @@
 #include "api/kept.h"
 #include "api/names.h"
 #include "api/runs.h"
+#include "api/topics.h"
 #include "client/hearsay.hpp"
 #include "client/replies.h"
 #include "config/text/hint.h"
@@ -133,6 +134,13 @@ Json runs_of(client::Client& client) {
     }
 }
 
+Json topics_of(client::Client& client) {
+    Json topics = Json::array();
+    for (const api::Topic& topic : client::ask_for<api::Topics>(client).topics)
+        topics.push_back(Json::parse(topic.json));
+    return topics;
+}
+
 Json kept_of(client::Client& client, const api::Status& status) {
     if (!status.kept || status.kept->messages == 0) return nullptr;
     return Json::parse(client::ask_for<api::Kept>(client, R"("brief":true)").json);
@@ -157,7 +165,7 @@ Json state_of(client::Client& client, Links& links) {
             {"runs", runs_of(client)},
             {"findings", std::move(findings)},
             {"members", std::move(members)},
-            {"topics", Json::parse(client.request(R"({"op":"topics"})")).at("topics")},
+            {"topics", topics_of(client)},
             {"kept", kept_of(client, status)},
             {"links", links_of(known.members, links.look())}};
 }

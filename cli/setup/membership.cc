@@ -5,6 +5,7 @@
 #include <set>
 
 #include "api/rules.h"
+#include "api/status.h"
 #include "cli/shared/token_input.h"
 #include "config/text/hint.h"
 #include "config/text/problem.h"
@@ -53,7 +54,7 @@ Membership::Membership(const Options& options)
 
 void Membership::inspect(Visit& visit) {
     if (!is_asked()) return;
-    if (const Json network = visit.ask("network.show")["network"]; !network.is_null()) {
+    if (const auto network = visit.ask<api::NetworkState>().network) {
         current_ = config::digest_of_token(own_token(visit));
         if (!current_) throw Stop{kExitRefused, "hearsayd is newer than this command"};
         is_waiting_ = visit.ask<api::Rules>().own == api::Standing::waiting;
@@ -62,7 +63,7 @@ void Membership::inspect(Visit& visit) {
         if (!is_same)
             throw Stop{kExitRefused, "this host is in another network, \"" + current_->name +
                                          "\"; " + network_command("leave") + " leaves it"};
-        if (creates_ && network.value("open", false))
+        if (creates_ && network->is_open)
             throw Stop{kExitRefused, "this host is in the open network \"" + name_ +
                                          "\", which anybody can join; " + network_command("leave") +
                                          " leaves it"};
@@ -114,8 +115,8 @@ void Membership::join(const Globals& globals, Report& report) const {
 }
 
 void check_grants(Visit& visit, const Request& request, Report& report) {
-    const Json network = visit.ask("network.show")["network"];
-    if (network.is_null())
+    const auto network = visit.ask<api::NetworkState>().network;
+    if (!network)
         return report.add_note("This host is in no network yet: add --create NAME or --join.");
     const auto rules = visit.ask<api::Rules>();
     if (rules.own == api::Standing::waiting)
@@ -130,7 +131,7 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
             if (word.starts_with('@')) roles.insert(word.substr(1));
     if (roles.empty()) return;
     if (!rules.untrusted.empty()) throw Stop{kExitRefused, printable(rules.untrusted)};
-    if (network.value("open", false) && !rules.keeper.key)
+    if (network->is_open && !rules.keeper.key)
         return report.add_note("This network has no keeper, so no host has a role.");
     // A host that has just joined does not know the roles yet.
     if (!rules.keeper.is_here && !rules.has_compared.value_or(false)) return;

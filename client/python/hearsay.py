@@ -1884,6 +1884,7 @@ class Run(Iterator[Result]):
         self._line = _RunLine(self._plan, self._promise, path)
         self._rollout: _Rollout | None = None
         self._has_begun = self._is_stopped = self._has_moved = False
+        self._unsaved_stop: Refused | None = None  # raised when all hosts have been told
         self._ended: dict[str, None] = {}  # hosts whose Result has yet to be given, in order
         self._results = self._course()
 
@@ -1896,7 +1897,12 @@ class Run(Iterator[Result]):
         Of run_results() with a `to` that is narrower than the run's, only on those hosts.
         """
         if not self._is_stopped and self._promise.order is not None:
-            self._cancel_order(self._promise.order)
+            try:
+                self._cancel_order(self._promise.order)
+            except Refused as error:  # a full disk must not keep the running commands from being stopped
+                if error.code != "not_saved":
+                    raise
+                self._unsaved_stop = error
         self._is_stopped = True
 
     # ---- beginning and stopping
@@ -1986,6 +1992,8 @@ class Run(Iterator[Result]):
                         del self._ended[key]
                         yield self._hosts[key].state
             self._write_record(True)
+            if self._unsaved_stop is not None:
+                raise self._unsaved_stop
         finally:
             self._line.close()
 

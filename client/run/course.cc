@@ -159,7 +159,13 @@ void RunCourse::queue_for_offline_hosts() {
 
 void RunCourse::stop() {
     if (is_stopped_) return;
-    cancel_order();
+    try {
+        cancel_order();
+    } catch (const Error& error) {
+        // A full disk must not keep the running commands from being stopped.
+        if (error.name() != "not_saved") throw;
+        unsaved_stop_ = error;
+    }
     is_stopped_ = true;
     for (auto& [id, host] : hosts_) cancel(host);
     next_turn_ = {};
@@ -236,6 +242,7 @@ bool RunCourse::next(hearsay_run_host& out, int wait_ms) {
         if (!changed_.empty()) break;
         if (is_over()) {
             write_record(true);
+            if (const auto error = std::exchange(unsaved_stop_, std::nullopt)) throw Error(*error);
             out = {};
             return true;
         }

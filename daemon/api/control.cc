@@ -29,8 +29,6 @@ constexpr int kAcceptsPerTurn = 16;
 constexpr Duration kRatesInterval = std::chrono::seconds(10);
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
-// Of readers' places while somebody is held up by it: room for 100,000 confirmations a second.
-constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
 
 // Of a socket that does not block: nothing is wrong, there is only nothing to do.
 bool would_block(int error) {
@@ -126,8 +124,7 @@ struct Control::Parts {
 
     void listen();
     void keep_file();
-    void load_readers();
-    void save_readers();
+    std::string disk_problem() const;
     void accept_some();
     bool accept_one();
     void admit(os::FileDescriptor accepted, Peer peer);
@@ -159,10 +156,8 @@ struct Control::Parts {
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     RunsFile runs_file;
     ReadersFile readers_file;
-    Instant readers_saved_at{};
     std::optional<Poll> listening;
     Timer file_timer;
-    Timer readers_timer;
     Timer rates_timer;
     Timer letters_timer;
     Timer retry_timer;  // for room that nobody told of, and for accepting again
@@ -179,12 +174,11 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       hub(node, {Loop::both, geteuid(), AccountNames::of_system(), [this] { return crowd(); },
                  std::move(audit), [this](uid_t user) { return user_names.name_of(user); },
                  [this](auto work) { return sealer.run(std::move(work)); },
-                 SetupPlaces::of(config_file)}),
+                 SetupPlaces::of(config_file), [this] { return disk_problem(); }}),
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
-      readers_file(loop, config.node.state_dir + "/readers"),
+      readers_file(loop, hub.feed(), config.node.state_dir + "/readers", warn),
       file_timer(loop, [this] { keep_file(); }),
-      readers_timer(loop, [this] { save_readers(); }),
       rates_timer(loop,
                   [this] {
                       hub.sample_rates();
@@ -202,7 +196,6 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
     for (const std::string& problem : hub.access().rights().problems())
         problems += (problems.empty() ? "" : "; ") + problem;
     if (!problems.empty()) warn(problems);
-    load_readers();
     listen();
     file_timer.start_in(kFileInterval);
     hub.sample_rates();
@@ -230,34 +223,8 @@ void Control::Parts::keep_file() {
     }
 }
 
-void Control::Parts::load_readers() {
-    const auto content = readers_file.read();
-    if (content ? hub.feed().readers().decode(*content, Loop::wall())
-                : content.error() == StateFileError::not_there)
-        return;
-    warn(readers_file.path() + " " +
-         std::string(explain(content ? StateFileError::damaged : content.error())) +
-         ": programs that read under a name begin with what comes now");
-}
-
-// If somebody waits for it, and not too often.
-void Control::Parts::save_readers() {
-    const bool is_urgent = hub.feed().confirmations().is_saving_urgent();
-    if (!(is_urgent || !hub.feed().confirmations().empty()) || readers_file.is_writing()) return;
-    const Instant due =
-        readers_saved_at + (is_urgent ? kUrgentSaveInterval : NamedReaders::kSaveInterval);
-    if (Loop::now() < due) {
-        if (readers_timer.due() != due) readers_timer.start_at(due);
-        return;
-    }
-    readers_saved_at = Loop::now();
-    hub.feed().confirmations().begin_saving();
-    readers_file.write(hub.feed().readers().encode(Loop::wall()),
-                       [this](const std::string& problem) {
-                           if (!problem.empty())
-                               warn_once("cannot write " + readers_file.path() + ": " + problem);
-                           hub.feed().confirmations().answer(problem.empty());
-                       });
+std::string Control::Parts::disk_problem() const {
+    return runs_file.problem().empty() ? readers_file.problem() : runs_file.problem();
 }
 
 void Control::Parts::warn_once(const std::string& problem) {
@@ -330,7 +297,7 @@ void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer)
 }
 
 void Control::Parts::end_turn() {
-    save_readers();
+    readers_file.save_if_due();
     serve_letters_soon();
     hub.wake_followers();
     if (dirty.empty()) return;
@@ -434,12 +401,7 @@ void Control::take_no_more() {
 void Control::stop() {
     if (!parts_) return;
     parts_->hub.access().audit().end_interval();
-    if (parts_->hub.feed().readers().size() > 0) {
-        ReadersFile& file = parts_->readers_file;
-        const std::string problem =
-            file.write_now(parts_->hub.feed().readers().encode(Loop::wall()));
-        if (!problem.empty()) parts_->warn("cannot write " + file.path() + ": " + problem);
-    }
+    parts_->readers_file.save_now();
     for (const auto& connection : parts_->connections) connection->write_some();
     parts_.reset();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/json/reader.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {
@@ -27,6 +28,13 @@ ApiRight right_for(const ApiRequest& request) {
 bool is_audited(const ApiRequest& request) {
     const ApiRight right = right_for(request);
     return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust;
+}
+
+// Whether the request promises anything that outlasts a restart.
+bool promises_to_save(const ApiRequest& request) {
+    if (request.op->name == "tags.set") return request.persist;
+    return !request.while_connected &&
+           (request.op->name == "withdraw" || right_for(request) != ApiRight::inspect);
 }
 
 bool may_change_network(const ApiRequest& request) {
@@ -94,7 +102,8 @@ void Conversation::resume() {
 }
 
 bool Conversation::is_blocked() const {
-    return publisher_.is_blocked() || is_out_of_turn_ || output_.is_full();
+    return publisher_.is_blocked() || is_out_of_turn_ || output_.is_full() ||
+           subscriber_.follower().is_unsaved() || (parked_ && saving_count_ > 0);
 }
 
 bool Conversation::is_finished() const {
@@ -109,7 +118,13 @@ void Conversation::advance() {
             has_stopped_ = true;
             return;
         }
-        switch (reader_.next()) {
+        const ApiReader::Step step =
+            parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
+        if (must_wait_for_disk(step)) {
+            parked_ = step;
+            continue;
+        }
+        switch (step) {
             case ApiReader::Step::nothing:
                 turns_left_ = kRequestsPerTurn;
                 return;
@@ -126,6 +141,13 @@ void Conversation::advance() {
     }
 }
 
+// Replies keep the order of their requests, so one that waits for the disk holds up the next. But
+// requests for the same file go on, and share a sync.
+bool Conversation::must_wait_for_disk(ApiReader::Step step) const {
+    if (saving_count_ == 0 || step == ApiReader::Step::nothing) return false;
+    return step != ApiReader::Step::request || reader_.request().op->saves != saving_;
+}
+
 void Conversation::handle_problem() {
     const ApiProblem& problem = reader_.problem();
     scratch_.clear();
@@ -140,6 +162,37 @@ void Conversation::handle_request() {
     if (request.op->payloads != ApiOperation::Payloads::none)
         return std::get<ApiOperation::ByConnection>(request.op->serve)(*this, request);
     is_out_of_turn_ = --turns_left_ <= 0;
+    if (request.op->saves.empty()) return serve_if_allowed(request);
+    reply_when_saved(request, output_.divert([&] { serve_if_allowed(request); }));
+}
+
+void Conversation::reply_when_saved(const ApiRequest& request, std::string reply) {
+    const bool is_promise = promises_to_save(request) && flag_at(reply, "ok");
+    if (!is_promise && saving_count_ == 0) return output_.reply(reply);
+    saving_ = request.op->saves;
+    ++saving_count_;
+    const auto on_saved = [this, alive = output_.lifetime(), send = output_.defer(),
+                           id = request.id, is_promise,
+                           reply = std::move(reply)](const std::string& problem) {
+        if (alive.expired()) return;
+        --saving_count_;
+        std::string line = reply;
+        if (is_promise && !problem.empty()) {
+            const ApiError error = unsaved_error(problem);
+            // Failover depends on values, so they are set whatever the disk does.
+            if (saving_ == "values") {
+                add_warning(line, error.message);
+            } else {
+                line.clear();
+                append_error(line, id, error);
+            }
+        }
+        send(line);
+    };
+    hub_.target().when_saved(saving_, on_saved);
+}
+
+void Conversation::serve_if_allowed(const ApiRequest& request) {
     for (const std::string& subject : subjects_of(request))
         if (const auto why = caller_.refuse(request, right_for(request), subject))
             return output_.reply_error(request, {"forbidden", *why});

@@ -58,7 +58,10 @@ private:
     bool is_blocked() const;
     void advance();
     void stop_listening();
+    bool must_wait_for_disk(ApiReader::Step step) const;
     void handle_request();
+    void reply_when_saved(const ApiRequest& request, std::string reply);
+    void serve_if_allowed(const ApiRequest& request);
     void serve(const ApiRequest& request, AuditEntry& audit);
     // Into scratch_.
     void write_answer(const ApiRequest& request, AuditEntry& audit);
@@ -73,6 +76,9 @@ private:
     Publisher publisher_;
     Subscriber subscriber_;
     std::string scratch_;
+    std::string_view saving_;  // the file that so many replies wait for
+    std::size_t saving_count_ = 0;
+    std::optional<ApiReader::Step> parked_;  // in the reader, until they are sent
     int turns_left_ = kRequestsPerTurn;
     bool is_ended_ = false;
     bool is_closing_ = false;

@@ -68,6 +68,7 @@ void ApiHub::sample_rates() { rates_.sample(target_.snapshot().counters, now().m
 
 ApiContext ApiHub::context() {
     ApiUse use{{clients_.size(), 0, lagged_before_, missed_before_}};
+    if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         Subscriber& subscriber = *client.subscriber;

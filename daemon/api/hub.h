@@ -25,6 +25,8 @@ public:
         AuditTrail::NameOf user_name = nullptr;
         Publishing::RunAside run_aside = nullptr;
         SetupPlaces places = {};
+        // Why the files of the API are not on disk; empty: they are.
+        std::function<std::string()> disk_problem = nullptr;
     };
 
     ApiHub(NodeCommands& target, Environment environment);

@@ -16,6 +16,7 @@
 #include "daemon/gossip/told/value.h"
 #include "daemon/node/facts.h"
 #include "daemon/node/roll.h"
+#include "daemon/state/state_writer.h"
 
 namespace hearsay::host {
 
@@ -44,6 +45,9 @@ public:
     virtual gossip::Snapshot snapshot() const = 0;
     virtual NodeFacts facts() const = 0;
     virtual const config::Config& config() const = 0;
+    // When all that has changed so far in this file of StateFolder is on disk, or has failed. Now
+    // or in a later turn, and in the order of the calls for one file.
+    virtual void when_saved(std::string_view file, OnSaved on_saved) = 0;
     // Who keeps the network, who belongs to it and who may say what; empty without a network.
     virtual gossip::KeepingSnapshot keeping() const = 0;
     // By name: the living members, and as failed or left those that are expected back.

@@ -303,11 +303,12 @@ private:
                      " late in the last minute: the host is overloaded or was suspended",
                  {"top"});
         if (!facts_.disk_problem.empty())
-            error("disk",
-                  facts_.disk_problem +
-                      "; gossip goes on, but after a restart this host may "
-                      "repeat messages or have forgotten members",
-                  {"df " + config_.node.state_dir, "ls -ld " + config_.node.state_dir});
+            error(
+                "disk",
+                facts_.disk_problem +
+                    "; hearsayd goes on and tries again, but a restart would lose what it has not "
+                    "saved",
+                {"df " + config_.node.state_dir, "ls -ld " + config_.node.state_dir});
     }
 
     const NodeFacts& facts_;

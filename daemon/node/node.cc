@@ -137,6 +137,13 @@ std::optional<Refusal> Node::withdraw(const crypto::Uid& kept) {
     return refusal;
 }
 
+void Node::when_saved(std::string_view file, OnSaved on_saved) {
+    Parts& p = *parts_;
+    if (p.engine) p.save_changes(file);
+    if (file == "kept" && p.kept_file) return p.kept_file->sync_now(std::move(on_saved));
+    p.state.when_saved(file, std::move(on_saved));
+}
+
 gossip::Snapshot Node::expected_hosts() const {
     return parts_->engine ? parts_->call_roll() : snapshot();
 }
@@ -219,8 +226,8 @@ std::optional<Refusal> Node::join_network(std::string_view token,
     crypto::Network& network = joined.network;
     const bool is_known = p.network && p.network->id == network.id;
     if (p.network && !is_known) return refusals::kAlreadyInNetwork;
-    if (joined.invitation && !p.use_invitation(*joined.invitation, network.id))
-        return refusals::kCannotWriteState;
+    const Bytes pass = joined.invitation ? p.pass_by(*joined.invitation, network.id) : Bytes();
+    if (joined.invitation && !p.state.save_pass(pass)) return refusals::kCannotWriteState;
     // The token of the network it is in: how a rotated secret is brought to the other hosts.
     if (is_known && p.leaving == Parts::Leaving::no) {
         // A playbook still has the token from before `network rotate`.
@@ -231,7 +238,7 @@ std::optional<Refusal> Node::join_network(std::string_view token,
     }
     if (joined.invitation) {
         p.engine->follow_keeper(joined.invitation->keeper, Loop::both());
-        p.engine->set_pass(p.state.pass(), Loop::both());
+        p.engine->set_pass(pass, Loop::both());
     }
     if (!seeds.empty()) {
         p.joined_seeds = seeds;

@@ -22,6 +22,7 @@ public:
                                    const gossip::PublishOptions& options,
                                    gossip::PublishTicket& ticket) override;
 
+    void when_saved(std::string_view file, OnSaved on_saved) override;
     NodeStatus status() const override;
     // In a few words, for the service manager: members and links.
     std::string summary() const;

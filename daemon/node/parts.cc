@@ -77,7 +77,7 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
       config(initial),
       config_file(std::move(file)),
       log(config.log.level),
-      state(config, log),
+      state(loop, config, log),
       random(crypto::random_secret()),
       signer(state.identity()),
       codecs(make_codecs(config.wire, log)),
@@ -168,12 +168,8 @@ void Node::Parts::run_engine() {
             if (!is_alive.expired() && node.on_room) node.on_room();
         });
     }
-    if (engine->take_decisions_changed() && network)
-        state.save_decisions(engine->save_decisions(),
-                             keeper ? os::Durability::synced : os::Durability::lazy);
-    write_kept();
+    save_changes();
     if (engine->take_forgotten_changed()) note_names();
-    if (engine->take_values_changed() && network) state.save_values(engine->save_values());
     if (leaving != Leaving::no && engine->has_left()) leave_timer.start_at(Instant{});
 }
 
@@ -216,9 +212,11 @@ void Node::Parts::start_engine() {
                      state.decisions()};
     setup.values = state.values();
     kept_file = std::make_unique<KeptFile>(loop, log, state.kept_file(), network->id);
+    kept_file->needed = [this] { return engine->kept_records(); };
     KeptFile::Found found = kept_file->read();
     setup.kept = std::move(found.records);
-    setup.has_lost_kept = found.is_damaged;
+    // A power cut can take the end of the file without a trace.
+    setup.has_lost_kept = found.is_damaged || saved.was_cut_off;
     saved_roll = state.hosts();
     roll = Roll(saved_roll);
     name = node_name(config);
@@ -235,6 +233,7 @@ void Node::Parts::start_engine() {
         loop, verifier, config.limits.workers,
         [this](std::span<const Verdict> verdicts) { handle_verdicts(verdicts); });
     engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
+    state.write_aside(true);
     alone_since = Loop::now();
     log.info("", "in the network " + network->name + " as " + name + " (" +
                      crypto::short_text(signer.id()) + ")");
@@ -258,6 +257,8 @@ void Node::Parts::begin_leaving(bool is_for_good) {
 void Node::Parts::finish_leaving() {
     sockets.flush();
     seeds.clear();
+    if (engine) save_changes();
+    state.write_aside(false);
     if (const std::string unsent = engine ? unsent_text(engine->unsent()) : ""; !unsent.empty())
         log.warning("", unsent);
     if (engine && network) {
@@ -268,7 +269,7 @@ void Node::Parts::finish_leaving() {
             state.save_progress(engine->save_progress(settled, now));
         }
         state.save_members(engine->save_members(now));
-        state.save_decisions(engine->save_decisions(), os::Durability::synced);
+        state.save_decisions(engine->save_decisions());
         state.save_values(engine->save_values());
         write_kept();
         save_roll();
@@ -291,6 +292,14 @@ void Node::Parts::save_members() {
     save_roll();
 }
 
+void Node::Parts::save_changes(std::string_view awaited_file) {
+    if (engine->take_decisions_changed(awaited_file == "decisions") && network)
+        state.save_decisions(engine->save_decisions());
+    write_kept();
+    if (engine->take_values_changed(awaited_file == "values") && network)
+        state.save_values(engine->save_values());
+}
+
 void Node::Parts::write_kept() {
     const gossip::KeptRecords records = engine->take_kept_records();
     if (!records.empty() && kept_file) kept_file->append(records);
@@ -308,7 +317,9 @@ void Node::Parts::save_roll() {
     roll_saved = Loop::now();
     call_roll();
     Bytes bytes = roll.encode();
-    if (bytes != saved_roll && state.save_hosts(bytes)) saved_roll = std::move(bytes);
+    if (bytes == saved_roll) return;
+    state.save_hosts(bytes);
+    saved_roll = std::move(bytes);
 }
 
 void Node::Parts::keep_house() {
@@ -321,7 +332,7 @@ void Node::Parts::keep_house() {
         now - members_saved >= kMembersSavedEvery)
         save_members();
     if (kept_file) {
-        kept_file->keep_house(engine->kept_record_bytes(), [&] { return engine->kept_records(); });
+        kept_file->keep_house(engine->kept_record_bytes());
         if (now - roll_saved >= kRollSavedEvery) save_roll();
     }
     if (engine) {
@@ -372,10 +383,10 @@ bool Node::Parts::follow_secrets() {
 
 // Signs this host's key with that of the invitation, which is then forgotten: who steals the disk
 // can invite nobody.
-bool Node::Parts::use_invitation(const crypto::Invitation& invitation,
-                                 const crypto::NetworkId& id) {
-    return state.save_pass(gossip::make_pass(crypto::Ed25519Signer(invitation.seed), id,
-                                             signer.id(), node_name(config), Loop::wall().ms));
+Bytes Node::Parts::pass_by(const crypto::Invitation& invitation,
+                           const crypto::NetworkId& id) const {
+    return gossip::make_pass(crypto::Ed25519Signer(invitation.seed), id, signer.id(),
+                             node_name(config), Loop::wall().ms);
 }
 
 // ---- who belongs --------------------------------------------------------------------------------

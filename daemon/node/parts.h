@@ -49,6 +49,7 @@ struct Node::Parts {
     void finish_leaving();
     void save_members();
     void keep_house();
+    void save_changes(std::string_view awaited_file = {});
     void write_kept();
     gossip::Snapshot call_roll();
     void save_roll();
@@ -58,7 +59,7 @@ struct Node::Parts {
     // Both false: they could not be stored, and nothing has changed.
     bool set_secrets(crypto::Network changed);
     bool follow_secrets();  // as the keeper has decided
-    bool use_invitation(const crypto::Invitation& invitation, const crypto::NetworkId& id);
+    Bytes pass_by(const crypto::Invitation& invitation, const crypto::NetworkId& id) const;
 
     // Who belongs.
     std::optional<Refusal> refuse_deciding() const;

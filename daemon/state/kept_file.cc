@@ -1,6 +1,7 @@
 #include "daemon/state/kept_file.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -86,7 +87,11 @@ KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::Net
 
 KeptFile::~KeptFile() {
     if (since_rewrite_) os::discard_draft(path_);
-    if (file_) fdatasync(file_->get());
+    struct stat status {};
+    if (file_ && fstat(file_->get(), &status) == 0 && status.st_nlink > 0)
+        note(fdatasync(file_->get()) == 0 ? os::sync_folder_of(path_).value() : errno);
+    answer(being_synced_, problem_);
+    answer(awaiting_sync_, problem_);
 }
 
 KeptFile::Found KeptFile::read() {
@@ -127,7 +132,7 @@ void KeptFile::append(const Records& records) {
 }
 
 bool KeptFile::try_append(const Records& records) {
-    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
+    write_again();
     if (!unwritten_.empty() || !write(records)) return false;
     if (since_rewrite_) std::ranges::copy(records, std::back_inserter(*since_rewrite_));
     return true;
@@ -151,62 +156,97 @@ bool KeptFile::write(const Records& records) {
         return false;
     }
     size_ = end;
+    is_unsynced_ = true;
     if (!sync_timer_.due()) sync_timer_.start_at(sync_at_);
     return true;
 }
 
 void KeptFile::note(int error) {
+    if (error == 0 && (has_sync_failed_ || is_recovering_ || !unwritten_.empty())) return;
     const std::string problem =
         error == 0 ? "" : "cannot write " + path_ + ": " + std::strerror(error);
     if (std::exchange(problem_, problem) != problem && error != 0) warn_("state", problem);
 }
 
-void KeptFile::sync_now(std::function<void(bool)> on_done) {
-    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
-    if (!unwritten_.empty() || !file_) return on_done(unwritten_.empty());
-    awaiting_sync_.push_back(std::move(on_done));
-    if (!is_syncing_) sync();
+void KeptFile::write_again() {
+    if (unwritten_.empty() || !write(unwritten_)) return;
+    unwritten_.clear();
+    note_recovery();
 }
 
+// The problem stands until what has been written again is on disk.
+void KeptFile::note_recovery() {
+    if (problem_.empty() || std::exchange(is_recovering_, true)) return;
+    awaiting_sync_.emplace_back([this](const std::string&) {
+        is_recovering_ = false;
+        note(0);
+    });
+    sync_timer_.start_at(Instant{});
+}
+
+void KeptFile::sync_now(OnSaved on_saved) {
+    write_again();
+    awaiting_sync_.push_back(std::move(on_saved));
+    sync_timer_.start_at(Instant{});  // after this turn, which may bring more
+}
+
+// While the file is being written anew, what the old one gets is not safe: it is not synced in the
+// new one before that takes its place.
 void KeptFile::sync() {
-    sync_at_ = Loop::now() + kSyncPause;
-    if (is_syncing_) return sync_timer_.start_at(sync_at_);
+    if (is_syncing_ || since_rewrite_) return;  // either calls this when it ends
+    if (has_sync_failed_ && !awaiting_sync_.empty()) rewrite();
+    if (since_rewrite_) return;
+    if (!unwritten_.empty() || has_sync_failed_ || !file_) answer(awaiting_sync_, problem_);
+    if (has_sync_failed_ || !file_) return;
     sync_timer_.stop();
-    const auto awaiting = std::exchange(awaiting_sync_, {});
-    is_syncing_ =
-        background_.run([this, awaiting, file = file_, path = path_]() -> Background::Finish {
-            const int error =
-                fdatasync(file->get()) == 0 ? os::sync_folder_of(path).value() : errno;
-            return [this, awaiting, error] {
-                is_syncing_ = false;
-                is_damaged_ |= error != 0;
-                if (error != 0) note(error);
-                for (const auto& on_done : awaiting) on_done(error == 0);
-                if (!awaiting_sync_.empty()) sync();
-            };
-        });
-    if (is_syncing_) return;
-    for (const auto& on_done : awaiting) on_done(false);
+    sync_at_ = Loop::now() + kSyncPause;
+    being_synced_ = std::exchange(awaiting_sync_, {});
+    is_unsynced_ = false;
+    const std::string name = is_name_synced_ ? "" : path_;
+    is_syncing_ = background_.run([this, file = file_, name]() -> Background::Finish {
+        int error = fdatasync(file->get()) == 0 ? 0 : errno;
+        if (error == 0 && !name.empty()) error = os::sync_folder_of(name).value();
+        return [this, file, error] { finish_sync(file, error); };
+    });
+    if (!is_syncing_) finish_sync(file_, EAGAIN);
 }
 
-void KeptFile::keep_house(std::size_t needed_bytes, const std::function<Records()>& needed) {
+void KeptFile::finish_sync(const File& file, int error) {
+    is_syncing_ = false;
+    if (file == file_) {
+        is_name_synced_ = error == 0;
+        has_sync_failed_ = error != 0;
+    }
+    if (error != 0) note(error);
+    answer(being_synced_, error == 0 ? "" : problem_);
+    if (!awaiting_sync_.empty())
+        sync();
+    else if (is_unsynced_)
+        sync_timer_.start_at(sync_at_);
+}
+
+void KeptFile::answer(std::vector<OnSaved>& awaiting, const std::string& problem) {
+    for (const OnSaved& on_saved : std::exchange(awaiting, {})) on_saved(problem);
+}
+
+void KeptFile::keep_house(std::size_t needed_bytes) {
     const std::size_t size_max =
         needed_bytes == 0 ? first_line_.size() : 2 * needed_bytes + kWasteMin;
     if (size_of_records(unwritten_) > size_max) unwritten_ = needed();
-    if (!unwritten_.empty() && write(unwritten_)) unwritten_.clear();
-    if (unwritten_.empty() && !is_damaged_) problem_.clear();
-    if ((is_damaged_ || size_ > size_max) && !since_rewrite_ && Loop::now() >= rewrite_at_)
-        rewrite(needed());
+    write_again();
+    if (!is_damaged_) note(0);
+    const bool is_due = (is_damaged_ || size_ > size_max) && Loop::now() >= rewrite_at_;
+    if ((is_due || has_sync_failed_) && !since_rewrite_) rewrite();
 }
 
 // The old file is appended to until the new one is on disk.
-void KeptFile::rewrite(Records records) {
+void KeptFile::rewrite() {
     rewrite_at_ = Loop::now() + kRewritePause;
     os::FileDescriptor opened = os::open_draft(path_, 0600);
     if (!opened.is_open()) return note(errno);
     const File file = std::make_shared<const os::FileDescriptor>(std::move(opened));
-    const bool has_begun = background_.run(
-        [this, file, line = first_line_, all = std::move(records)]() -> Background::Finish {
+    const bool has_begun =
+        background_.run([this, file, line = first_line_, all = needed()]() -> Background::Finish {
             std::size_t size = 0;
             int error = write_records(file->get(), size, line, all);
             if (error == 0 && fdatasync(file->get()) != 0) error = errno;
@@ -219,15 +259,18 @@ void KeptFile::replace_by(const File& file, std::size_t size, int error) {
     if (error == 0) error = write_records(file->get(), size, first_line_, *since_rewrite_);
     if (error == 0) error = os::commit_draft(path_).value();
     since_rewrite_.reset();
-    note(error);
-    if (error != 0) {
+    if (error == 0) {
+        file_ = file;
+        size_ = size;
+        is_damaged_ = has_sync_failed_ = is_name_synced_ = false;
+        is_unsynced_ = true;
+        unwritten_.clear();
+        note_recovery();
+    } else {
         os::discard_draft(path_);
-        return;
+        note(error);
     }
-    file_ = file;
-    size_ = size;
-    is_damaged_ = false;
-    unwritten_.clear();
+    if (has_sync_failed_) answer(awaiting_sync_, problem_);
     sync();
 }
 

@@ -6,6 +6,7 @@
 
 #include "crypto/ids.h"
 #include "daemon/loop/background.h"
+#include "daemon/state/state_writer.h"
 #include "os/file_descriptor.h"
 #include "os/log.h"
 
@@ -16,9 +17,10 @@ namespace hearsay::host {
 //     "hearsay-state-1 KIND\n" | (size u32 | first 8 bytes of H(record) | record)...
 //
 // What append() has taken survives a crash of the process at once, and one of the host within
-// kSyncPause. A record that is cut off or damaged takes no earlier one with it. When half of the
-// file is of no use any more it is written anew. Whatever waits for the disk runs on another
-// thread.
+// kSyncPause, or when sync_now() says so. A record that is cut off or damaged takes no earlier one
+// with it. When half of the file is of no use any more it is written anew. So it is after a failed
+// sync, since the kernel then takes the lost pages for clean (fsync(2)). Whatever waits for the
+// disk runs on another thread.
 class KeptFile {
 public:
     using Records = std::vector<Bytes>;
@@ -37,7 +39,11 @@ public:
     KeptFile(Loop& loop, Warn warn, std::string path, Kind kind);
     // Of kept messages: its kind is "kept NETWORK".
     KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network);
+    // Waits for the disk, unless the file has been removed.
     ~KeptFile();
+
+    // Gives all records that count, for writing anew.
+    std::function<Records()> needed;
 
     struct Found {
         Records records;
@@ -49,10 +55,11 @@ public:
     void append(const Records& records);
     // False: nothing of them is written, nor will be.
     bool try_append(const Records& records);
-    // Syncs now, and tells whether all that was appended so far is on disk.
-    void sync_now(std::function<void(bool is_synced)> on_done);
-    // Every few seconds. `needed` gives all records that count, `needed_bytes` of them.
-    void keep_house(std::size_t needed_bytes, const std::function<Records()>& needed);
+    // Tells when all that was appended so far is on disk. Calls that come during a sync share the
+    // next.
+    void sync_now(OnSaved on_saved);
+    // Every few seconds, with the size of what is `needed`.
+    void keep_house(std::size_t needed_bytes);
     // Why something is not on disk, in words; empty: all is.
     const std::string& problem() const { return problem_; }
 
@@ -60,9 +67,13 @@ private:
     using File = std::shared_ptr<const os::FileDescriptor>;  // a thread may hold it longer
 
     bool write(const Records& records);
+    void write_again();
     void note(int error);
+    void note_recovery();
     void sync();
-    void rewrite(Records records);
+    void finish_sync(const File& file, int error);
+    static void answer(std::vector<OnSaved>& awaiting, const std::string& problem);
+    void rewrite();
     void replace_by(const File& file, std::size_t size, int error);
 
     Warn warn_;
@@ -77,7 +88,12 @@ private:
     Instant rewrite_at_{};                  // not before
     Instant sync_at_{};
     bool is_syncing_ = false;
-    std::vector<std::function<void(bool)>> awaiting_sync_;  // the next one
+    bool is_unsynced_ = false;  // something was written since the last sync began
+    bool is_name_synced_ = false;
+    bool is_recovering_ = false;
+    bool has_sync_failed_ = false;        // until it has been written anew
+    std::vector<OnSaved> awaiting_sync_;  // the next one
+    std::vector<OnSaved> being_synced_;
     std::string problem_;
     Timer sync_timer_;
     Background background_;

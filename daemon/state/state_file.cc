@@ -6,8 +6,8 @@
 
 #include <cerrno>
 
+#include "base/byte_io.h"
 #include "crypto/hash.h"
-#include "os/atomic_file.h"
 #include "os/file_descriptor.h"
 
 namespace hearsay::host {
@@ -75,14 +75,14 @@ Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t siz
     }
 }
 
-std::string write_state(const std::string& path, std::string_view kind, ByteView content,
-                        os::Durability durability) {
+Bytes state_content(std::string_view kind, ByteView content) {
     const std::string line = first_line(kind, content);
-    const ByteView head = bytes_of(line);
-    Bytes whole(head.begin(), head.end());
-    whole.insert(whole.end(), content.begin(), content.end());
-    const std::error_code error = os::replace_file(path, text_of(whole), 0600, durability);
-    return error ? error.message() : "";
+    Bytes whole;
+    whole.reserve(line.size() + content.size());  // a key must not stay behind in a freed block
+    ByteWriter writer(whole);
+    writer.bytes(bytes_of(line));
+    writer.bytes(content);
+    return whole;
 }
 
 Result<Bytes, StateFileError> read_state(const std::string& path, std::string_view kind,

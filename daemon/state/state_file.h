@@ -6,7 +6,6 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "os/atomic_file.h"
 
 // Files that must be whole or not there. Each begins with one line,
 //     hearsay-state-1 KIND SIZE CHECKSUM
@@ -32,10 +31,8 @@ std::string_view explain(StateFileError error);
 
 Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t size_max);
 
-// Replaces the file (0600), with the first line in front. `kind` keeps one file from being taken
-// for another. Returns why not, in words ("No space left on device"); empty: done.
-std::string write_state(const std::string& path, std::string_view kind, ByteView content,
-                        os::Durability durability);
+// What such a file holds.
+Bytes state_content(std::string_view kind, ByteView content);
 Result<Bytes, StateFileError> read_state(const std::string& path, std::string_view kind,
                                          std::size_t size_max);
 

@@ -119,12 +119,13 @@ StartProblem start_problem_of(int error) {
 
 }  // namespace
 
-StateFolder::StateFolder(const config::Config& config, os::Log& log)
+StateFolder::StateFolder(Loop& loop, const config::Config& config, os::Log& log)
     : folder_(config.node.state_dir),
       network_file_(config.network.file.empty() ? path("network") : config.network.file),
-      log_(log) {
-    if (mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST)
-        refuse("cannot make the state folder " + folder_, errno);
+      log_(log),
+      writer_(loop, [this](std::string_view problem) { log_.warning("state", problem); }) {
+    if (const std::error_code error = os::make_folder(folder_, 0700))
+        refuse("cannot make the state folder " + folder_, error.value());
     lock();
     refuse_newer_state(folder_, network_file_);
     was_in_use_ = exists(path("epoch")) || exists(path("members")) || exists(path("settled"));
@@ -180,18 +181,26 @@ std::optional<crypto::Network> StateFolder::network() {
 
 bool StateFolder::save_network(const crypto::Network& network) {
     std::string line = crypto::encode_token(network) + "\n";
-    const auto error = os::replace_file(network_file_, line, 0600, os::Durability::synced);
-    const std::string failure = error ? error.message() : "";
+    Bytes whole(line.begin(), line.end());
     crypto::wipe({reinterpret_cast<std::uint8_t*>(line.data()), line.size()});
-    return note(network_file_, failure);
+    return replace_or_refuse(network_file_, std::move(whole));
 }
 
+// Each is removed once more behind whatever is being written now.
 bool StateFolder::forget_network() {
+    if (unlink(network_file_.c_str()) != 0 && errno != ENOENT)
+        return note("cannot write " + network_file_ + ": " + std::strerror(errno));
+    std::vector<std::string> files{network_file_};
     for (const char* name : {"members", "settled", "deliveries", "progress", "seeds", "decisions",
                              "pass", "values", "kept", "hosts"})
-        unlink(path(name).c_str());
-    if (unlink(network_file_.c_str()) == 0 || errno == ENOENT) return true;
-    return note(network_file_, std::strerror(errno));
+        files.push_back(path(name));
+    for (const std::string& file : files) {
+        unlink(file.c_str());
+        writer_.cancel(file);
+        writer_.add({file, std::nullopt, true});
+    }
+    if (!is_aside_) writer_.flush();
+    return true;
 }
 
 std::uint64_t StateFolder::next_epoch(WallTime wall) {
@@ -203,9 +212,7 @@ std::uint64_t StateFolder::next_epoch(WallTime wall) {
     last_epoch_ = stored;
     const std::uint64_t epoch = stored < UINT64_MAX ? std::max(stored + 1, wall.ms) : stored;
     const std::string text = std::to_string(epoch);
-    if (note(path("epoch"),
-             write_state(path("epoch"), "epoch", bytes_of(text), os::Durability::synced)))
-        return epoch;
+    if (write_or_refuse("epoch", bytes_of(text))) return epoch;
     log_.warning("",
                  "the epoch of this start could not be stored: messages may repeat after the "
                  "next one");
@@ -216,13 +223,14 @@ StateFolder::Saved StateFolder::take_saved() {
     Saved saved;
     saved.is_first_start =
         !exists(path("epoch")) && !exists(path("members")) && !exists(path("settled"));
+    saved.was_cut_off = exists(path("kept")) && !exists(path("settled"));
     if (exists(path("members")) && !exists(path("settled")))
         tell_loss("settled", "is missing, so the last stop was not a clean one");
     auto settled = read("settled", kSavedMax);
     auto members = read("members", kSavedMax);  // also when not needed: to tell of its damage
     if (unlink(path("settled").c_str()) != 0 && errno != ENOENT) {
         // Read again after a crash it would claim too little.
-        note(path("settled"), std::strerror(errno));
+        note("cannot write " + path("settled") + ": " + std::strerror(errno));
     }
     if (auto deliveries = read("deliveries", kSavedMax)) saved.deliveries = std::move(*deliveries);
     unlink(path("deliveries").c_str());  // of no use without that `settled`
@@ -235,25 +243,13 @@ StateFolder::Saved StateFolder::take_saved() {
     return saved;
 }
 
-bool StateFolder::save_settled(ByteView saved) {
-    return note(path("settled"),
-                write_state(path("settled"), "settled", saved, os::Durability::synced));
-}
+bool StateFolder::save_settled(ByteView saved) { return write_or_refuse("settled", saved); }
 
-bool StateFolder::save_deliveries(ByteView saved) {
-    return note(path("deliveries"),
-                write_state(path("deliveries"), "deliveries", saved, os::Durability::synced));
-}
+bool StateFolder::save_deliveries(ByteView saved) { return write_or_refuse("deliveries", saved); }
 
-bool StateFolder::save_progress(ByteView saved) {
-    return note(path("progress"),
-                write_state(path("progress"), "progress", saved, os::Durability::synced));
-}
+bool StateFolder::save_progress(ByteView saved) { return write_or_refuse("progress", saved); }
 
-bool StateFolder::save_members(ByteView saved) {
-    return note(path("members"),
-                write_state(path("members"), "members", saved, os::Durability::lazy));
-}
+void StateFolder::save_members(ByteView saved) { write("members", saved); }
 
 std::string StateFolder::keeper_file(const crypto::NetworkId& network) const {
     return path("keeper-" + crypto::to_hex(network.view().first(8)));
@@ -275,35 +271,24 @@ std::optional<crypto::Secret> StateFolder::keeper(const crypto::NetworkId& netwo
 }
 
 bool StateFolder::save_keeper(const crypto::NetworkId& network, const crypto::Secret& keeper) {
-    const std::string file = keeper_file(network);
-    return note(file, write_state(file, "keeper", keeper.view(), os::Durability::synced));
+    return replace_or_refuse(keeper_file(network), state_content("keeper", keeper.view()));
 }
 
 Bytes StateFolder::decisions() { return read("decisions", kSavedMax).value_or(Bytes{}); }
 
-bool StateFolder::save_decisions(ByteView saved, os::Durability durability) {
-    return note(path("decisions"),
-                write_state(path("decisions"), "decisions", saved, durability));
-}
+void StateFolder::save_decisions(ByteView saved) { write("decisions", saved); }
 
 Bytes StateFolder::values() { return read("values", kSavedMax).value_or(Bytes{}); }
 
-bool StateFolder::save_values(ByteView saved) {
-    return note(path("values"),
-                write_state(path("values"), "values", saved, os::Durability::synced));
-}
+void StateFolder::save_values(ByteView saved) { write("values", saved); }
 
 Bytes StateFolder::hosts() { return read("hosts", kSavedMax).value_or(Bytes{}); }
 
-bool StateFolder::save_hosts(ByteView saved) {
-    return note(path("hosts"), write_state(path("hosts"), "hosts", saved, os::Durability::lazy));
-}
+void StateFolder::save_hosts(ByteView saved) { write("hosts", saved); }
 
 Bytes StateFolder::pass() { return read("pass", kSmallFileMax).value_or(Bytes{}); }
 
-bool StateFolder::save_pass(ByteView pass) {
-    return note(path("pass"), write_state(path("pass"), "pass", pass, os::Durability::synced));
-}
+bool StateFolder::save_pass(ByteView pass) { return write_or_refuse("pass", pass); }
 
 NetworkTrust StateFolder::trust() {
     const auto content = read_state(path("trust"), "trust", kSmallFileMax);
@@ -314,8 +299,7 @@ NetworkTrust StateFolder::trust() {
 }
 
 bool StateFolder::save_trust(const NetworkTrust& trust) {
-    return note(path("trust"), write_state(path("trust"), "trust", bytes_of(trust.changed_by),
-                                           os::Durability::synced));
+    return write_or_refuse("trust", bytes_of(trust.changed_by));
 }
 
 std::vector<config::Tag> StateFolder::tags() {
@@ -334,8 +318,7 @@ std::vector<config::Tag> StateFolder::tags() {
 bool StateFolder::save_tags(const std::vector<config::Tag>& tags) {
     std::string text;
     for (const config::Tag& tag : tags) text += tag.key + "=" + tag.value + "\n";
-    return note(path("tags"),
-                write_state(path("tags"), "tags", bytes_of(text), os::Durability::synced));
+    return write_or_refuse("tags", bytes_of(text));
 }
 
 std::vector<config::HostPort> StateFolder::seeds() {
@@ -351,11 +334,10 @@ std::vector<config::HostPort> StateFolder::seeds() {
     return result;
 }
 
-bool StateFolder::save_seeds(const std::vector<config::HostPort>& seeds) {
+void StateFolder::save_seeds(const std::vector<config::HostPort>& seeds) {
     std::string text;
     for (const auto& seed : seeds) text += config::to_text(seed) + "\n";
-    return note(path("seeds"),
-                write_state(path("seeds"), "seeds", bytes_of(text), os::Durability::synced));
+    write("seeds", bytes_of(text));
 }
 
 bool StateFolder::is_network_exposed() const { return is_readable_by_others(network_file_); }
@@ -377,8 +359,42 @@ void StateFolder::tell_loss(std::string_view name, std::string_view what_is_wron
                          std::string(what_is_wrong) + ": " + std::string(loss->text));
 }
 
-bool StateFolder::note(const std::string& file, const std::string& failure) {
-    problem_ = failure.empty() ? "" : "cannot write " + file + ": " + failure;
+void StateFolder::write_aside(bool is_on) {
+    if (!is_on) writer_.flush();
+    is_aside_ = is_on;
+}
+
+void StateFolder::when_saved(std::string_view name, OnSaved on_saved) {
+    writer_.when_written(path(name), name == "decisions", std::move(on_saved));
+}
+
+void StateFolder::write(std::string_view name, ByteView content) {
+    problem_.clear();
+    writer_.add({path(name), state_content(name, content), name == "seeds"});
+    if (!is_aside_) writer_.flush();
+}
+
+bool StateFolder::write_or_refuse(std::string_view name, ByteView content) {
+    return replace_or_refuse(path(name), state_content(name, content));
+}
+
+bool StateFolder::replace_or_refuse(const std::string& file, Bytes whole) {
+    StateWriter::Change change{file, std::move(whole), true};
+    std::string failure;
+    if (!is_aside_) {
+        writer_.flush();
+        failure = writer_.has_ordered() ? writer_.problem() : StateWriter::apply(change);
+    } else if (const std::error_code error = os::probe_file(file, change.content->size())) {
+        failure = "cannot write " + file + ": " + error.message();
+    } else {
+        writer_.add(change);
+    }
+    crypto::wipe(*change.content);
+    return note(failure);
+}
+
+bool StateFolder::note(const std::string& failure) {
+    problem_ = failure;
     if (!failure.empty()) log_.warning("state", problem_);
     return failure.empty();
 }

@@ -8,6 +8,7 @@
 #include "crypto/network.h"
 #include "daemon/state/network_trust.h"
 #include "daemon/state/state_file.h"
+#include "daemon/state/state_writer.h"
 #include "os/file_descriptor.h"
 #include "os/log.h"
 
@@ -34,15 +35,21 @@ namespace hearsay::host {
 //     trust      NetworkTrust::changed_by, once it is pinned; it outlasts every network
 //     keeper-ID  the key of a network that this host keeps, by the start of the network's id; who
 //                leaves the network keeps it, and keeps the network again once it has joined
-// Writing may fail at any time (full disk): that is logged and told by problem(), and the daemon
-// goes on. A file that cannot be used takes with it only what it held, and a log line says what
-// that was. An unusable identity or network stops the start: a guess would make another host of
-// this one.
+// While the daemon has neighbours, files are written by a StateWriter: see write_aside(). Writing
+// may fail at any time (full disk), and the daemon goes on. A save_ function that returns false has
+// changed nothing. Any other failure is retried, and is a problem() until then. A file that cannot
+// be used takes with it only what it held, and a log line says what that was. An unusable identity
+// or network stops the start: a guess would make another host of this one.
 class StateFolder {
 public:
     // Makes the folder if need be and locks it: two daemons must not share an identity. Throws
     // StartupError, also for a folder with files of a newer version, which stays as it is.
-    StateFolder(const config::Config& config, os::Log& log);
+    StateFolder(Loop& loop, const config::Config& config, os::Log& log);
+
+    // Off, as at first: each call waits for the disk, and so does switching it off.
+    void write_aside(bool is_on);
+    // When that file is on disk, as of now. "decisions" stands for all that makes the network.
+    void when_saved(std::string_view name, OnSaved on_saved);
 
     // Loaded, or made at the first start. Throws crypto::IdentityError or StartupError.
     crypto::Secret identity();
@@ -63,25 +70,26 @@ public:
         Bytes deliveries;  // for EngineSetup::saved_deliveries
         Bytes progress;    // for EngineSetup::saved_progress
         bool is_first_start = false;
+        bool was_cut_off = false;  // the last run did not stop cleanly
     };
     // To be called before next_epoch().
     Saved take_saved();
     bool save_settled(ByteView saved);
     bool save_deliveries(ByteView saved);
     bool save_progress(ByteView saved);
-    bool save_members(ByteView saved);
+    void save_members(ByteView saved);
 
     // nullopt: this host does not keep that network.
     std::optional<crypto::Secret> keeper(const crypto::NetworkId& network);
     bool save_keeper(const crypto::NetworkId& network, const crypto::Secret& keeper);
     Bytes decisions();
     // Neighbours tell a host again what it has lost, but perhaps not its keeper.
-    bool save_decisions(ByteView saved, os::Durability durability);
+    void save_decisions(ByteView saved);
     Bytes values();
-    bool save_values(ByteView saved);
+    void save_values(ByteView saved);
     std::string kept_file() const { return path("kept"); }
     Bytes hosts();
-    bool save_hosts(ByteView saved);
+    void save_hosts(ByteView saved);
     // Of the invitation this host joined with; empty: none.
     Bytes pass();
     bool save_pass(ByteView pass);
@@ -95,10 +103,10 @@ public:
     bool save_tags(const std::vector<config::Tag>& tags);
 
     std::vector<config::HostPort> seeds();
-    bool save_seeds(const std::vector<config::HostPort>& seeds);
+    void save_seeds(const std::vector<config::HostPort>& seeds);
 
-    // The last failure to write, in words; empty when the last write went well.
-    const std::string& problem() const { return problem_; }
+    // What has yet to be written and has failed, in words, or else the last refusal; empty: none.
+    std::string problem() const { return writer_.problem().empty() ? problem_ : writer_.problem(); }
     // Others than the owner may read the network's secrets.
     bool is_network_exposed() const;
     // The same of the key that keeps it.
@@ -108,7 +116,12 @@ public:
 
 private:
     std::string path(std::string_view name) const { return folder_ + "/" + std::string(name); }
-    bool note(const std::string& file, const std::string& failure);
+    // For what is in force already.
+    void write(std::string_view name, ByteView content);
+    // For what comes into force only if this returns true. Such files reach the disk in order.
+    bool replace_or_refuse(const std::string& file, Bytes whole);
+    bool write_or_refuse(std::string_view name, ByteView content);
+    bool note(const std::string& failure);
     // nullopt: not there, or of no use, which has been logged then.
     std::optional<Bytes> read(std::string_view name, std::size_t size_max);
     void tell_loss(std::string_view name, std::string_view what_is_wrong);
@@ -121,6 +134,8 @@ private:
     bool was_in_use_ = false;  // by an earlier run
     std::uint64_t last_epoch_ = 0;
     std::string problem_;
+    StateWriter writer_;
+    bool is_aside_ = false;
 };
 
 }  // namespace hearsay::host

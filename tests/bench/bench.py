@@ -26,6 +26,7 @@ import day  # noqa: E402
 import decisions  # noqa: E402
 import detection  # noqa: E402
 import due_runs  # noqa: E402
+import durable  # noqa: E402
 import failover  # noqa: E402
 import flood_burst  # noqa: E402
 import flood_four  # noqa: E402
@@ -66,7 +67,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
               "run_all": run_all, "headline": headline, "sealing": sealing,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
-              "failover": failover, "lookup": lookup, "due_runs": due_runs,
+              "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,

@@ -24,6 +24,9 @@ READERS = {
     "kept": ["kept", "complete kept"],
     "select": ["publish news text --to app=web --dry-run"],
     "runs": ["run --list"],
+    "network.show": ["network show"],
+    "topics": ["complete topics"],
+    "recipients": ["publish news text --to @ops --sealed --dry-run"],
 }
 AS_JSON = ["check", "members --to app=web", "links", "get", "kept", "run --list"]
 # What a key that is left out stands for, as docs/COMPATIBILITY.md states it. All others are required.
@@ -34,6 +37,7 @@ DEFAULTS = {
     "links": {"links[].behind_nat": False},
     "network.rules": {"compared": None, "hosts[].secret": "", "hosts[].listed_name": "", "untrusted": ""},
     "kept": {"kept[].user": "", "kept[].payload_base64": None},
+    "network.show": {"network.id": ""},
     "select": {"warnings": []},
 }
 # Their keys are data.
@@ -86,6 +90,9 @@ class Replies(unittest.TestCase):
         reply = copy.deepcopy(recorded_replies()[op])
         change(*next((holder, key) for each, holder, key in keys_in(reply) if each == path))
         self.server.replies[op] = reply
+
+    def test_each_recorded_reply_has_a_reader(self):
+        self.assertEqual(READERS.keys(), recorded_replies().keys())
 
     def test_output_is_as_recorded(self):
         commands = list(dict.fromkeys(sum(READERS.values(), []))) + [each + " --json" for each in AS_JSON]

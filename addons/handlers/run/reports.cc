@@ -63,7 +63,7 @@ void Reports::save(const std::string& id, const Entry& entry) {
     const bool is_sealed = !entry.sealed_to.empty();
     const std::string file = file_of(id, is_sealed);
     const std::string text = (is_sealed ? entry.sealed_to + "\n" : "") + entry.report.text();
-    mkdir(folder_.c_str(), 0700);
+    (void)os::make_folder(folder_, 0700);  // if that fails, so does the file
     make_room_for(file);
     unsaved_.erase(id);
     if (const auto failure = os::replace_file(file, text, 0600, os::Durability::synced)) {

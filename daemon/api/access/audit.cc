@@ -32,13 +32,14 @@ std::string audit_value(std::string_view value) {
 }
 
 // With the reader of the hosts that get it, so that it cannot say one thing here and another there.
-// Whatever its first line says, no host runs anything without words.
-std::optional<AuditEntry> entry_of_run(std::string_view text) {
+// Whatever its first line says, no host runs anything without words. A message stops nothing, and
+// its run has the id of the message.
+std::optional<AuditEntry> entry_of_run(std::string_view text, bool is_question) {
     const api::RunOrder order = api::RunOrder::outline(text);
     const bool stops = order.step == api::RunStep::stop;
-    if (!stops && order.words.empty()) return std::nullopt;
+    if (stops ? !is_question : order.words.empty()) return std::nullopt;
     AuditEntry entry(stops ? "run.stop" : "run");
-    if (!order.id.empty()) entry.add("run", order.id);
+    if (is_question && !order.id.empty()) entry.add("run", order.id);
     if (!stops) entry.add("program", order.words.front());
     return entry;
 }
@@ -75,7 +76,9 @@ AuditEntry AuditEntry::of(const ApiRequest& request) {
 std::optional<AuditEntry> AuditEntry::of_order(std::string_view topic, ByteView payload,
                                                bool is_question, bool is_sealed) {
     std::optional<AuditEntry> entry;
-    if (topic == api::kRunTopic) entry = entry_of_run(text_of(payload));
+    if (topic == api::kRunTopic) entry = entry_of_run(text_of(payload), is_question);
+    if (const auto run = api::run_cancelled_by(topic); run && !is_question)
+        entry.emplace("run.stop").add("run", *run);
     if (topic == api::kOffersTopic && !is_question)
         entry = entry_of_offer(text_of(payload), is_sealed);
     if (entry && is_sealed) entry->add("sealed", "true");

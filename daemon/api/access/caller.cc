@@ -52,7 +52,6 @@ std::vector<std::string> Caller::warn_of_hidden(ApiRight right,
 
 void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::string> to,
                           bool is_repeated) {
-    if (to.empty()) to.emplace_back("*");
     if (is_repeated) {
         if (logged_.size() >= kLoggedMax) logged_.clear();
         const crypto::Hash hash = crypto::blake2b({order});

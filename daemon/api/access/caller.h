@@ -59,6 +59,12 @@ public:
                                             const std::vector<std::string>& patterns) const;
 
     void record(const AuditEntry& entry) const { access_.audit().record(peer_, entry); }
+    // A record() that works also when the connection has gone.
+    std::function<void(const AuditEntry&)> recorder() const {
+        return [&audit = access_.audit(), peer = peer_](const AuditEntry& entry) {
+            audit.record(peer, entry);
+        };
+    }
     // Of a run or a share. A run repeats its order until it has ended, so an order that has been
     // sent is logged only with the words of `to` that are new for it.
     void record_order(AuditEntry entry, ByteView order, std::vector<std::string> to,

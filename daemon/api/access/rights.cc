@@ -39,10 +39,10 @@ bool is_needed_by_files(ApiRight right, std::string_view topic) {
     return right == pin || (right == report && topic == "files");
 }
 
-// "service*" is the pattern by which the page asks for the first two.
+// kServiceKeys is the pattern by which the page asks for the first two.
 bool is_shown_by_web(std::string_view key) {
-    return key == api::kCheckerKey || key.starts_with(api::kServicePrefix) || key == "service*" ||
-           key.starts_with(api::kDutyPrefix);
+    return key == api::kCheckerKey || key.starts_with(api::kServicePrefix) ||
+           key == api::kServiceKeys || key.starts_with(api::kDutyPrefix);
 }
 
 }  // namespace

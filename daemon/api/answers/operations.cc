@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/topics.h"
 #include "config/commit.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
@@ -13,6 +14,12 @@
 
 namespace hearsay::host {
 namespace {
+
+NodeFacts facts_of(const ApiContext& context) {
+    NodeFacts facts = context.target.facts();
+    if (facts.disk_problem.empty()) facts.disk_problem = context.use.disk_problem;
+    return facts;
+}
 
 // With the token, where the sender is to hand it on.
 void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
@@ -51,7 +58,7 @@ void answer_config(const ApiCall& to) {
 
 void answer_status(const ApiCall& to) {
     const ApiContext& context = to.context;
-    const NodeFacts facts = context.target.facts();
+    const NodeFacts facts = facts_of(context);
     const auto components = component_states(context);
     api::Status status = status_of(facts, context.target.config().flood, context.now);
     status.rates = context.rates.until(facts.snapshot.counters, context.now);
@@ -62,7 +69,7 @@ void answer_status(const ApiCall& to) {
 }
 
 void answer_doctor(const ApiCall& to) {
-    const NodeFacts facts = to.context.target.facts();
+    const NodeFacts facts = facts_of(to.context);
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
         const auto findings = all_findings(to.context, facts, component_states(to.context));
@@ -88,16 +95,11 @@ void answer_key(const ApiCall& to) {
 }
 
 void answer_topics(const ApiCall& to) {
-    to.ok([&](JsonWriter& json) {
-        json.key("topics").begin_array();
-        for (const auto& topic : to.context.topics.sorted()) {
-            json.begin_object().key("topic").text(topic.name);
-            json.key("messages").number(topic.messages);
-            json.key("bytes").number(topic.bytes);
-            json.key("age").seconds(to.context.now - topic.last_seen).end_object();
-        }
-        json.end_array();
-    });
+    api::Topics reply;
+    for (const auto& topic : to.context.topics.sorted())
+        reply.topics.push_back(
+            {topic.name, topic.messages, topic.bytes, to.context.now - topic.last_seen});
+    to.send(reply);
 }
 
 void answer_connect(const ApiCall& to) {
@@ -157,10 +159,7 @@ void answer_remove_tags(const ApiCall& to) {
 
 void answer_network(const ApiCall& to) {
     const NodeStatus status = to.context.target.status();
-    to.ok([&](JsonWriter& json) {
-        write_network(json, status);
-        json.key("leaving").flag(status.is_leaving);
-    });
+    to.send(api::NetworkState{network_of(status), status.is_leaving});
 }
 
 void answer_create(const ApiCall& to) {

@@ -17,6 +17,7 @@ struct ApiUse {
     api::LocalUse counts;
     std::optional<Finding> crowd{};        // who takes all connections, if somebody does
     std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
+    std::string disk_problem{};
 };
 
 // What an answer is made from.

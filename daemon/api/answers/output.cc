@@ -1,10 +1,12 @@
 #include "daemon/api/answers/output.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::host {
 
 void Output::reply(const std::string& line) {
+    if (diverted_) return void(*diverted_ += line);
     backlog_.add_reply(line);
     wake();
 }
@@ -30,8 +32,15 @@ Output::Later Output::defer() {
     return [this, alive = lifetime()](const std::string& line) {
         if (alive.expired()) return;
         end_pending();
-        reply(line);
+        backlog_.add_reply(line);  // never diverted
+        wake();
     };
+}
+
+std::string Output::divert(const std::function<void()>& serve) {
+    diverted_.emplace();
+    serve();
+    return std::exchange(diverted_, std::nullopt).value_or("");
 }
 
 void Output::end_pending() {

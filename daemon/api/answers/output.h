@@ -48,6 +48,8 @@ public:
     void reply_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
                       const std::vector<std::string>& warnings = {});
     Later defer();
+    // Returns the reply that `serve` gives, and does not send it.
+    std::string divert(const std::function<void()>& serve);
     void begin_pending() { ++pending_; }
     void end_pending();
     bool has_pending() const { return pending_ > 0; }
@@ -76,6 +78,7 @@ private:
     const Caller& caller_;
     ApiBacklog backlog_;
     ApiBatch batch_;
+    std::optional<std::string> diverted_;
     std::size_t pending_ = 0;
     bool wants_batches_ = false;
     bool wants_runs_ = false;

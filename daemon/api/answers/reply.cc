@@ -1,5 +1,6 @@
 #include "daemon/api/answers/reply.h"
 
+#include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "config/text/hint.h"
 #include "wire/limits.h"
@@ -45,9 +46,16 @@ void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings) 
     if (!warnings.empty()) write_texts(json, "warnings", warnings);
 }
 
+ApiError unsaved_error(const std::string& problem) {
+    return {"not_saved", problem +
+                             "; the change is in force and hearsayd tries again to save it, "
+                             "but until then a restart of this host can undo it"};
+}
+
 void add_warning(std::string& reply, std::string_view warning) {
-    reply.resize(reply.rfind('}'));
-    reply += R"(,"warnings":[)";
+    const bool has_some = !json_member(reply, "warnings").empty();
+    reply.resize(reply.rfind(has_some ? ']' : '}'));
+    reply += has_some ? "," : R"(,"warnings":[)";
     append_json_string(reply, warning);
     reply += "]}\n";
 }

@@ -16,6 +16,8 @@ struct ApiError {
     std::string message;
 };
 ApiError error_of(Refusal refusal);
+// For a change that is in force, and that the disk has not taken.
+ApiError unsaved_error(const std::string& problem);
 
 // To those that are there; nullopt: done.
 std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<std::string>& more);
@@ -36,7 +38,7 @@ private:
 void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts);
 // Only if there are any.
 void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings);
-// To a whole reply that has none yet.
+// To a whole reply, whose last key is "warnings" if it has any.
 void add_warning(std::string& reply, std::string_view warning);
 void append_ok(std::string& out, std::string_view id);
 void append_error(std::string& out, std::string_view id, const ApiError& error);

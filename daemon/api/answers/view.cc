@@ -32,11 +32,6 @@ std::string label_or_name(const Labels& labels, const crypto::NodeId& id, const 
     return label == labels.end() ? name : label->second;
 }
 
-std::optional<api::Network> network_of(const NodeStatus& node) {
-    if (!node.network) return std::nullopt;
-    return api::Network{*node.network, node.network_id, node.network_is_open, node.network_secrets};
-}
-
 std::optional<api::Scan> scan_of(const gossip::ScanSnapshot& scan) {
     if (scan.ranges.empty()) return std::nullopt;
     return api::Scan{texts_of(scan.ranges), scan.addresses,  scan.tried,    scan.answered,
@@ -260,6 +255,11 @@ api::Links links_of(const gossip::Snapshot& snapshot) {
 
 void write_scan(JsonWriter& json, const gossip::ScanSnapshot& scan) {
     write_or_null(json.key("scan"), scan_of(scan));
+}
+
+std::optional<api::Network> network_of(const NodeStatus& node) {
+    if (!node.network) return std::nullopt;
+    return api::Network{*node.network, node.network_id, node.network_is_open, node.network_secrets};
 }
 
 void write_network(JsonWriter& json, const NodeStatus& node) {

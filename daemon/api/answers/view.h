@@ -45,5 +45,6 @@ api::Entries<std::string> entries_of(const std::vector<config::Tag>& tags);
 // Each is one key of another reply, and null when there is none.
 void write_scan(JsonWriter& json, const gossip::ScanSnapshot& scan);
 void write_network(JsonWriter& json, const NodeStatus& node);
+std::optional<api::Network> network_of(const NodeStatus& node);
 
 }  // namespace hearsay::host

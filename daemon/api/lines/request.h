@@ -50,6 +50,9 @@ struct ApiOperation {
     ApiRight right;  // for each topic or key of the request
     std::array<std::string_view, 2> needed_keys;
     std::variant<ByNode, ByConnection> serve;
+    // The file of the state directory that must be on disk before the reply; empty: none.
+    // Publishing, named readers and runs see to that themselves.
+    std::string_view saves = {};
     Payloads payloads = Payloads::none;
     bool is_sealed = false;
 };

@@ -124,7 +124,8 @@ bool Publisher::publish_payload() {
     if (!refusal) {
         if (publish.kind == Kind::answer)
             questions_.answering().note_said(*options.letter, payload, publish.until);
-        if (api::is_service_topic(publish.topic)) record_order(publish);
+        if (api::is_service_topic(publish.topic) || api::run_cancelled_by(publish.topic))
+            record_order(publish, ticket);
         publish.sealed.reset();
         --publish.unread;
         ++publish.unaccepted;
@@ -147,19 +148,26 @@ bool Publisher::publish_payload() {
     return true;
 }
 
-void Publisher::record_order(const ApiPublish& publish) {
+void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ticket) {
     const bool is_question = publish.kind == Kind::question;
     auto entry = AuditEntry::of_order(publish.topic, reader_.payload(), is_question,
                                       publish.sealed.has_value());
     if (!entry) return;
-    if (publish.topic == api::kRunTopic && !is_question && gossip::is_kept(publish.lifetime))
-        entry->add("run", shared_.uses().runs.note_order());
     std::vector<std::string> to = publish.letter ? publish.letter->to : std::vector<std::string>();
     for (const crypto::NodeId& id : publish.recipients) to.push_back(crypto::to_text(id));
     if (publish.letter)
         for (const std::uint64_t host : publish.letter->more_hosts)
             to.push_back(gossip::key_prefix_text(host));
-    caller_.record_order(std::move(*entry), reader_.payload(), std::move(to), is_question);
+    if (to.empty()) to.emplace_back("*");
+    if (publish.topic != api::kRunTopic || is_question)
+        return caller_.record_order(std::move(*entry), reader_.payload(), std::move(to),
+                                    is_question);
+    if (gossip::is_kept(publish.lifetime)) shared_.uses().runs.note_order();
+    // The run has the id of the message, which is known when that has been signed.
+    shared_.when_accepted(ticket, [record = caller_.recorder(), order = std::move(*entry),
+                                   to](const gossip::MessageId& id) {
+        record(AuditEntry(order).add("run", message_id_text(id)).add("to", to));
+    });
 }
 
 void Publisher::refuse_message(ApiError error) {
@@ -182,8 +190,24 @@ void Publisher::accept(ApiPublish& publish, std::size_t index, const gossip::Mes
 
 void Publisher::answer_if_complete(const ApiPublish& publish) {
     if (publish.unread > 0 || publish.unaccepted > 0) return;
+    if (!publish.kept || publish.refused == publish.ids.size()) {
+        output_.reply(reply_to(publish));
+    } else {
+        node_.when_saved("kept", [this, alive = output_.lifetime(), send = output_.defer(),
+                                  publish](const std::string& problem) {
+            if (!alive.expired()) send(reply_to(publish, problem));
+        });
+    }
+    if (publish.kind != Kind::question || publish.refused > 0) return;
+    const Instant now = now_().monotonic;
+    questions_.asked().begin(*publish.ids[0], publish.topic, output_, publish.meant, now,
+                             now + *publish.timeout);
+}
+
+// With a `disk_problem` the messages have been sent all the same, so their ids are given.
+std::string Publisher::reply_to(const ApiPublish& publish, const std::string& disk_problem) {
     std::string line;
-    ApiReply reply(line, publish.id, publish.refused == 0);
+    ApiReply reply(line, publish.id, publish.refused == 0 && disk_problem.empty());
     if (publish.is_many) {
         write_many(reply, publish);
     } else if (publish.refused == 0) {
@@ -201,16 +225,14 @@ void Publisher::answer_if_complete(const ApiPublish& publish) {
         reply.json().end_array();
     }
     write_warnings(reply.json(), publish.warnings);
-    const bool was_held = publish.refused == 0 && now_().monotonic - publish.began >= kHeldAfter;
+    const bool was_held =
+        publish.refused == 0 && !publish.kept && now_().monotonic - publish.began >= kHeldAfter;
     const std::string& slowed = was_held ? shared_.why_slowed(false) : publish.slowed;
     if (!slowed.empty()) reply.json().key("slowed").text(slowed);
-    if (publish.refused > 0) reply.error(publish.error.code, publish.error.message);
+    const ApiError error = disk_problem.empty() ? publish.error : unsaved_error(disk_problem);
+    if (publish.refused > 0 || !disk_problem.empty()) reply.error(error.code, error.message);
     reply.end();
-    output_.reply(line);
-    if (publish.kind != Kind::question || publish.refused > 0) return;
-    const Instant now = now_().monotonic;
-    questions_.asked().begin(*publish.ids[0], publish.topic, output_, publish.meant, now,
-                             now + *publish.timeout);
+    return line;
 }
 
 std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {

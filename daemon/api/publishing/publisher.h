@@ -79,9 +79,10 @@ private:
     void seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
-    void record_order(const ApiPublish& publish);
+    void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
+    std::string reply_to(const ApiPublish& publish, const std::string& disk_problem = "");
 
     Publishing& shared_;
     NodeMessages& node_;

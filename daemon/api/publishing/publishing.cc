@@ -39,6 +39,7 @@ void Publishing::await(gossip::PublishTicket ticket, Publisher& publisher,
 }
 
 void Publishing::handle_accepted(const gossip::Event& event) {
+    if (const auto node = on_accepted_.extract(event.ticket)) node.mapped()(event.id);
     auto found = waiting_.upper_bound(event.ticket);
     if (found == waiting_.begin()) return;
     auto& [first, waiting] = *--found;

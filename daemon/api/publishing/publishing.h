@@ -20,6 +20,7 @@ class Publishing {
 public:
     // Does the work on another thread, and what it returns in a later turn. False: it cannot.
     using RunAside = std::function<bool(std::function<Background::Finish()>)>;
+    using OnAccepted = std::function<void(const gossip::MessageId&)>;
     struct Uses {
         NodeMessages& node;
         Questions& questions;
@@ -37,6 +38,10 @@ public:
     void leave(const Publisher& publisher, std::uint8_t program);
     void await(gossip::PublishTicket ticket, Publisher& publisher,
                const std::shared_ptr<ApiPublish>& publish, std::size_t index);
+    // Also if the connection has gone by then.
+    void when_accepted(gossip::PublishTicket ticket, OnAccepted on_accepted) {
+        on_accepted_.insert_or_assign(ticket, std::move(on_accepted));
+    }
     void handle_accepted(const gossip::Event& event);
     // Which host limits publishing; empty: none. Up to a second old, as it costs a snapshot.
     const std::string& why_slowed(bool is_refused);
@@ -60,6 +65,7 @@ private:
     Uses uses_;
     std::array<std::size_t, gossip::PublishOptions::kPrograms> users_{};
     std::map<gossip::PublishTicket, Waiting> waiting_;  // by the first ticket
+    std::map<gossip::PublishTicket, OnAccepted> on_accepted_;
     Slowed slowed_by_;
     Slowed refused_for_;
 };

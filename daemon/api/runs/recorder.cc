@@ -103,9 +103,9 @@ void RunRecorder::record(Output& client, const ApiRequest& request) {
         flush(nullptr);
         return client.reply(line_of(error));
     }
-    flush([line_of, reply = client.defer()](bool is_saved) {
-        reply(line_of(is_saved ? std::nullopt
-                               : std::optional(error_of(refusals::kCannotWriteState))));
+    flush([line_of, reply = client.defer()](const std::string& problem) {
+        reply(line_of(problem.empty() ? std::nullopt
+                                      : std::optional(error_of(refusals::kCannotWriteState))));
     });
 }
 
@@ -165,24 +165,10 @@ void RunRecorder::flush(OnSaved on_saved) {
     if (save)
         save(records, std::move(on_saved));
     else if (on_saved)
-        on_saved(true);
+        on_saved("");
 }
 
 // ---- from kept messages
-
-std::string RunRecorder::note_order() {
-    has_unread_kept_ = true;
-    const crypto::NodeId self = target_.status().id;
-    const gossip::KeptMessage* newest = nullptr;
-    for (const gossip::ListedKept& kept : target_.kept()) {
-        const gossip::KeptMessage& one = *kept.message;
-        if (one.publisher == self &&
-            (newest == nullptr ||
-             std::pair(one.epoch, one.seq) > std::pair(newest->epoch, newest->seq)))
-            newest = &one;
-    }
-    return newest == nullptr ? "" : message_id_text({newest->uid, 0});
-}
 
 void RunRecorder::note_delivery(std::string_view topic) {
     if (topic.starts_with(api::kReportPrefix)) has_unread_kept_ = true;
@@ -203,7 +189,7 @@ void RunRecorder::read_kept() {
             kept.message->topic.starts_with(api::kReportPrefix))
             take_report(*kept.message);
     // Synced at once: a host drops its output as soon as it has this host's receipt.
-    flush(history_.has_new_records() ? OnSaved([](bool) {}) : nullptr);
+    flush(history_.has_new_records() ? OnSaved([](const std::string&) {}) : nullptr);
 }
 
 void RunRecorder::take_order(const gossip::KeptMessage& order) {

@@ -15,8 +15,6 @@ namespace hearsay::host {
 // answers `run.record` and `runs` (docs/API.md). It touches no disk: runs_file.h does.
 class RunRecorder {
 public:
-    using OnSaved = std::function<void(bool is_saved)>;
-
     RunRecorder(NodeMessages& target, std::function<Now()> now)
         : target_(target), now_(std::move(now)) {}
 
@@ -27,8 +25,8 @@ public:
     std::string list(const Caller& caller, const ApiRequest& request);
     void remove(const Output& client);
 
-    // A queued order has just been published here. Returns its id, which is that of the run.
-    std::string note_order();
+    // A queued order has just been published here.
+    void note_order() { has_unread_kept_ = true; }
     void note_delivery(std::string_view topic);
     bool has_unread_kept() const { return has_unread_kept_; }
     // Takes in this host's orders and the reports on them. Costs time in the number of kept

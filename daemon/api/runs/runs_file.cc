@@ -12,9 +12,10 @@ RunsFile::RunsFile(Loop& loop, RunRecorder& recorder, std::string path,
       turn_end_(loop, [this] {
           if (recorder_.has_unread_kept() && !read_timer_.due()) read_timer_.start_in(kReadPause);
       }) {
+    file_.needed = [this] { return recorder_.history().records(); };
     const KeptFile::Found found = file_.read();
     recorder_.history().restore(found.records);
-    recorder_.save = [this](const RunHistory::Records& records, RunRecorder::OnSaved on_saved) {
+    recorder_.save = [this](const RunHistory::Records& records, OnSaved on_saved) {
         save(records, std::move(on_saved));
     };
     if (found.is_damaged) maintain();
@@ -22,7 +23,7 @@ RunsFile::RunsFile(Loop& loop, RunRecorder& recorder, std::string path,
 
 RunsFile::~RunsFile() { recorder_.save = nullptr; }
 
-void RunsFile::save(const RunHistory::Records& records, RunRecorder::OnSaved on_saved) {
+void RunsFile::save(const RunHistory::Records& records, OnSaved on_saved) {
     if (!records.empty()) {
         file_.append(records);
         if (!maintenance_timer_.due()) maintenance_timer_.start_in(kMaintenancePause);
@@ -31,8 +32,7 @@ void RunsFile::save(const RunHistory::Records& records, RunRecorder::OnSaved on_
 }
 
 void RunsFile::maintain() {
-    const RunHistory& history = recorder_.history();
-    file_.keep_house(history.bytes(), [&] { return history.records(); });
+    file_.keep_house(recorder_.history().bytes());
     if (!file_.problem().empty()) maintenance_timer_.start_in(kMaintenancePause);
 }
 

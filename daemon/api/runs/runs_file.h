@@ -24,8 +24,10 @@ public:
     RunsFile(const RunsFile&) = delete;
     RunsFile& operator=(const RunsFile&) = delete;
 
+    const std::string& problem() const { return file_.problem(); }
+
 private:
-    void save(const RunHistory::Records& records, RunRecorder::OnSaved on_saved);
+    void save(const RunHistory::Records& records, OnSaved on_saved);
     void maintain();
 
     RunRecorder& recorder_;

@@ -4,8 +4,8 @@
 
 namespace hearsay::host {
 
-void Confirmations::add(const ApiRequest& request, Output& output) {
-    waiting_.push_back({request.id, output.defer()});
+void Confirmations::add(OnSaved on_saved) {
+    waiting_.push_back(std::move(on_saved));
     if (waiting_.size() >= Output::kPendingMax / 2) urge_saving();
 }
 
@@ -14,15 +14,8 @@ void Confirmations::begin_saving() {
     is_saving_urgent_ = false;
 }
 
-void Confirmations::answer(bool is_saved) {
-    for (const Asked& asked : std::exchange(being_saved_, {})) {
-        std::string line;
-        if (is_saved)
-            append_ok(line, asked.id);
-        else
-            append_error(line, asked.id, error_of(refusals::kCannotWriteState));
-        asked.reply(line);
-    }
+void Confirmations::answer(const std::string& problem) {
+    for (const OnSaved& on_saved : std::exchange(being_saved_, {})) on_saved(problem);
 }
 
 }  // namespace hearsay::host

@@ -7,10 +7,10 @@
 
 namespace hearsay::host {
 
-// Confirmations of named readers. Each is answered once it is on disk.
+// Who waits for the places of named readers to be on disk: confirmations, and new readers.
 class Confirmations {
 public:
-    void add(const ApiRequest& request, Output& output);
+    void add(OnSaved on_saved);
     bool empty() const { return waiting_.empty(); }
     // A new reader has no place on disk yet, somebody has connected only to confirm, or so many
     // confirmations wait that their connection will soon be read no further.
@@ -18,16 +18,11 @@ public:
     bool is_saving_urgent() const { return is_saving_urgent_; }
     // What is confirmed now is being written; the answers to it follow.
     void begin_saving();
-    void answer(bool is_saved);
+    void answer(const std::string& problem);
 
 private:
-    struct Asked {
-        std::string id;
-        Output::Later reply;
-    };
-
-    std::vector<Asked> waiting_;
-    std::vector<Asked> being_saved_;
+    std::vector<OnSaved> waiting_;
+    std::vector<OnSaved> being_saved_;
     bool is_saving_urgent_ = false;
 };
 

@@ -11,6 +11,7 @@ constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
 // Of one turn, shared by all who read: about a quarter of a millisecond each.
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
+constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
 
 }  // namespace
 
@@ -31,10 +32,22 @@ std::optional<ApiError> Follower::begin(const ApiRequest& request) {
         named_ = feed_.readers().enter(output_.caller().peer().uid, *request.name, feed_.now().wall,
                                        problem);
     if (!problem.message.empty()) return problem;
-    if (named_ != nullptr && named_->is_new()) feed_.confirmations().urge_saving();
+    is_unsaved_ = named_ != nullptr && named_->is_new();
     place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
     feed_.add_follower();
     return std::nullopt;
+}
+
+void Follower::reply_when_placed(std::string reply) {
+    if (!is_unsaved_) return output_.reply(reply);
+    feed_.confirmations().urge_saving();
+    feed_.confirmations().add([this, alive = output_.lifetime(), send = output_.defer(),
+                               reply = std::move(reply)](const std::string& problem) mutable {
+        if (alive.expired()) return;
+        is_unsaved_ = false;
+        if (!problem.empty()) add_warning(reply, unsaved_error(problem).message);
+        send(reply);
+    });
 }
 
 // Of a reader with a name: where it was, or as the request says if it is new.
@@ -46,6 +59,15 @@ gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
     const bool is_new = named_->is_new();
     const auto place = named_->resume(request.ordered, now.monotonic);
     if (place) return *place;
+    if (is_new && feed_.readers().has_lost_places()) {
+        // It may have had a place, and nothing says where.
+        saved.began.ms -=
+            std::min<std::uint64_t>(saved.began.ms, kAllThereIs / std::chrono::milliseconds(1));
+        gossip::ReplayPlace first =
+            feed_.node().begin_replay({std::nullopt, kAllThereIs, request.ordered});
+        first.gap = gossip::ReplayGap::restarted;
+        return first;
+    }
     if (is_new && start.since)
         saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
     if (is_new) {
@@ -76,7 +98,13 @@ void Follower::confirm(const ApiRequest& request) {
         request.name ? feed_.readers().find(output_.caller().peer().uid, *request.name) : named_;
     if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
         if (reader != named_) feed_.confirmations().urge_saving();
-        return feed_.confirmations().add(request, output_);
+        return feed_.confirmations().add(
+            [id = request.id, send = output_.defer()](const std::string& problem) {
+                std::string line;
+                problem.empty() ? append_ok(line, id)
+                                : append_error(line, id, error_of(refusals::kCannotWriteState));
+                send(line);
+            });
     }
     output_.reply_error(
         request,
@@ -89,7 +117,8 @@ void Follower::confirm(const ApiRequest& request) {
 
 // A notice that this reader has missed events comes first.
 bool Follower::has_room_to_follow() const {
-    const bool may_send = named_ == nullptr || (!is_named_over_ && !named_->is_full());
+    const bool may_send =
+        named_ == nullptr || (!is_unsaved_ && !is_named_over_ && !named_->is_full());
     return may_send && !output_.backlog().is_lagging() &&
            output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
 }

@@ -19,6 +19,9 @@ public:
 
     // If the request asks for it, and before its topics are added.
     std::optional<ApiError> begin(const ApiRequest& request);
+    // A new name has its place on disk before the reply, and reads nothing until then.
+    void reply_when_placed(std::string reply);
+    bool is_unsaved() const { return is_unsaved_; }
     void stop();
     bool is_on() const { return place_.has_value(); }
     void confirm(const ApiRequest& request);
@@ -43,6 +46,7 @@ private:
     std::optional<gossip::ReplayPlace> place_;
     NamedReader* named_ = nullptr;  // of one that reads under a name
     std::uint64_t missed_ = 0;
+    bool is_unsaved_ = false;
     bool is_named_over_ = false;
 };
 

@@ -1,7 +1,8 @@
 #include "daemon/api/subscriptions/readers_file.h"
 
-#include <mutex>
 #include <utility>
+
+#include "daemon/state/state_file.h"
 
 namespace hearsay::host {
 namespace {
@@ -11,44 +12,46 @@ constexpr std::size_t kReadersFileMax = std::size_t{128} << 20;  // half of it i
 
 }  // namespace
 
-// Outlives its owner for as long as a thread writes.
-struct ReadersFile::Shared {
-    explicit Shared(std::string its_path) : path(std::move(its_path)) {}
-
-    std::string write(const Bytes& content, bool is_last) {
-        const std::lock_guard lock(mutex);
-        if (has_ended) return "";  // what the last one has written is newer
-        has_ended = is_last;
-        return write_state(path, kReadersKind, content, os::Durability::lazy);
-    }
-
-    const std::string path;
-    std::mutex mutex;
-    bool has_ended = false;
-};
-
-ReadersFile::ReadersFile(Loop& loop, std::string path)
-    : shared_(std::make_shared<Shared>(std::move(path))), background_(loop) {}
-
-const std::string& ReadersFile::path() const { return shared_->path; }
-
-Result<Bytes, StateFileError> ReadersFile::read() const {
-    return read_state(shared_->path, kReadersKind, kReadersFileMax);
+ReadersFile::ReadersFile(Loop& loop, Feed& feed, std::string path, const StateWriter::Warn& warn)
+    : feed_(feed),
+      path_(std::move(path)),
+      writer_(loop, warn),
+      timer_(loop, [this] { save_if_due(); }) {
+    const auto content = read_state(path_, kReadersKind, kReadersFileMax);
+    if (content ? feed_.readers().decode(*content, Loop::wall())
+                : content.error() == StateFileError::not_there)
+        return;
+    feed_.readers().note_loss();
+    warn(path_ + " " + std::string(explain(content ? StateFileError::damaged : content.error())) +
+         ": programs that read under a name get a gap, and again all that is still here");
 }
 
-void ReadersFile::write(Bytes content, std::function<void(const std::string& problem)> on_done) {
-    is_writing_ = true;
-    const auto done = [this, on_done = std::move(on_done)](const std::string& problem) {
-        is_writing_ = false;
-        on_done(problem);
-    };
-    const bool has_begun =
-        background_.run([shared = shared_, content, done]() -> Background::Finish {
-            return [done, problem = shared->write(content, false)] { done(problem); };
-        });
-    if (!has_begun) done(shared_->write(content, false));
+void ReadersFile::save_if_due() {
+    const bool is_urgent = feed_.confirmations().is_saving_urgent();
+    if ((!is_urgent && feed_.confirmations().empty()) || is_saving_) return;
+    const Instant due = saved_at_ + (is_urgent ? kUrgentSaveInterval : NamedReaders::kSaveInterval);
+    if (Loop::now() >= due)
+        save();
+    else if (timer_.due() != due)
+        timer_.start_at(due);
 }
 
-std::string ReadersFile::write_now(const Bytes& content) { return shared_->write(content, true); }
+void ReadersFile::save() {
+    saved_at_ = Loop::now();
+    is_saving_ = true;
+    feed_.confirmations().begin_saving();
+    writer_.add({path_, state_content(kReadersKind, feed_.readers().encode(Loop::wall()))});
+    writer_.when_written(path_, false, [this](const std::string& problem) {
+        is_saving_ = false;
+        feed_.confirmations().answer(problem);
+    });
+}
+
+void ReadersFile::save_now() {
+    writer_.flush();
+    if (feed_.readers().size() == 0) return;
+    save();
+    writer_.flush();
+}
 
 }  // namespace hearsay::host

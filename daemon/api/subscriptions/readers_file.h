@@ -1,36 +1,36 @@
 #pragma once
 
-#include <functional>
-#include <memory>
 #include <string>
 
-#include "base/result.h"
-#include "daemon/loop/background.h"
-#include "daemon/state/state_file.h"
+#include "daemon/api/subscriptions/feed.h"
+#include "daemon/state/state_writer.h"
 
 namespace hearsay::host {
 
-// What NamedReaders keeps on disk. It is written away from the loop: a disk that is busy would hold
-// up everything. It is not synced: a crash of this process loses nothing of it, one of the host the
-// last seconds.
+// Keeps the places of named readers in the file `readers`, and answers who waits for that.
 class ReadersFile {
 public:
-    ReadersFile(Loop& loop, std::string path);
+    // While somebody is held up by it: room for 100,000 confirmations a second.
+    static constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
 
-    const std::string& path() const;
-    Result<Bytes, StateFileError> read() const;
-    // `on_done` is told why not, "" is well. One at a time.
-    void write(Bytes content, std::function<void(const std::string& problem)> on_done);
-    bool is_writing() const { return is_writing_; }
-    // Returns when it is written: for the end.
-    std::string write_now(const Bytes& content);
+    // Reads the file into `feed`.
+    ReadersFile(Loop& loop, Feed& feed, std::string path, const StateWriter::Warn& warn);
+
+    // In every turn: saves if somebody waits for it, and not too often.
+    void save_if_due();
+    // Waits for the disk: for the end.
+    void save_now();
+    std::string problem() const { return writer_.problem(); }
 
 private:
-    struct Shared;
+    void save();
 
-    std::shared_ptr<Shared> shared_;
-    Background background_;
-    bool is_writing_ = false;
+    Feed& feed_;
+    std::string path_;
+    StateWriter writer_;
+    Timer timer_;
+    Instant saved_at_{};
+    bool is_saving_ = false;
 };
 
 }  // namespace hearsay::host

@@ -19,7 +19,7 @@ void Subscriber::subscribe(const ApiRequest& request) {
     if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
     write_warnings(reply.json(), output_.caller().warn_of_hidden(ApiRight::read, *request.topics));
     reply.end();
-    output_.reply(line);
+    follower_.reply_when_placed(std::move(line));
 }
 
 const std::vector<std::string>& Subscriber::uncovered() {

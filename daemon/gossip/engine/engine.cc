@@ -430,7 +430,9 @@ KeepingSnapshot Engine::keeping() const {
 }
 
 Bytes Engine::save_decisions() const { return parts_->keeping.save(); }
-bool Engine::take_decisions_changed() { return parts_->keeping.take_changed(); }
+bool Engine::take_decisions_changed(bool is_awaited) {
+    return parts_->keeping.take_changed(is_awaited);
+}
 
 // ---- members that are gone for good -------------------------------------------------------------
 
@@ -476,7 +478,7 @@ std::vector<const Value*> Engine::values(Now now) const {
 }
 
 Bytes Engine::save_values() const { return parts_->board.save(); }
-bool Engine::take_values_changed() { return parts_->board.take_changed(); }
+bool Engine::take_values_changed(bool is_awaited) { return parts_->board.take_changed(is_awaited); }
 
 // ---- kept messages ------------------------------------------------------------------------------
 

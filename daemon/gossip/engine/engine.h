@@ -102,7 +102,7 @@ public:
     KeepingSnapshot keeping() const;
     Bytes save_decisions() const;
     // True once after what it returns has changed.
-    bool take_decisions_changed();
+    bool take_decisions_changed(bool is_awaited = false);
     // What this host says about a key, until it is unset.
     std::optional<Refusal> set_value(const ValueOrder& order, Now now);
     std::optional<Refusal> unset_value(const std::string& key, Now now);
@@ -110,7 +110,7 @@ public:
     std::vector<const Value*> values(Now now) const;
     Bytes save_values() const;
     // True once after what it returns has changed.
-    bool take_values_changed();
+    bool take_values_changed(bool is_awaited = false);
     // Kept messages are published like others. The host writes their records before it acts on
     // outputs, and after publish(); if that fails there, it takes the message back at once.
     KeptRecords take_kept_records();

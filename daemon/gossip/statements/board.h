@@ -57,8 +57,11 @@ public:
 
     // Its own, but those that a program held: it ends with the daemon.
     Bytes save() const;
-    // True once after changes, when it is time to save them.
-    bool take_changed() { return std::exchange(is_save_due_, false); }
+    // True once after changes, when it is time to save them: at once, if somebody waits for that.
+    bool take_changed(bool is_awaited) {
+        if (is_awaited && std::exchange(save_at_, std::nullopt)) is_save_due_ = true;
+        return std::exchange(is_save_due_, false);
+    }
 
     void handle_link_up(const Link& link, Now now);
     // Others may be served or heard than before.

@@ -78,8 +78,11 @@ public:
 
     // The keeper and all decisions: what a restart needs.
     Bytes save() const;
-    // True once after changes, when it is time to save them.
-    bool take_changed() { return std::exchange(is_save_due_, false); }
+    // True once after changes, when it is time to save them: at once, if somebody waits for that.
+    bool take_changed(bool is_awaited) {
+        if (is_awaited && std::exchange(save_at_, std::nullopt)) is_save_due_ = true;
+        return std::exchange(is_save_due_, false);
+    }
 
     void handle_link_up(Link& link, Now now);
     void handle_link_down(std::size_t slot) { follows_[slot].reset(); }

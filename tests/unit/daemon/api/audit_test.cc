@@ -48,4 +48,29 @@ TEST_CASE("whatever a target starts or stops is in the sender's audit trail unde
     CHECK(acted_on > 100);
 }
 
+TEST_CASE("an order that is a message is logged under its id, also if the sender has gone") {
+    using namespace std::string_literals;
+    const std::string lifetime = GENERATE("60", "86400");
+    const std::string order =
+        R"({"step":"start","run":")" + GENERATE(""s, "abcdef"s) + "\"}\nreboot\0"s;
+    AccountsFixture f;
+    f.as("ann").ask(R"({"op":"publish","topic":"hearsay/run","lifetime":)" + lifetime +
+                        R"(,"size":)" + std::to_string(order.size()) + "}",
+                    order);
+    f.clients.clear();
+    f.hub.handle_event(FakeTarget::accepted(1));
+    REQUIRE(f.audit.size() == 1);
+    CHECK_THAT(f.audit[0],
+               Catch::EndsWith("op=run program=reboot run=" +
+                               message_id_text(FakeTarget::accepted(1).id) + " to=* result=ok"));
+}
+
+TEST_CASE("the cancellation of a queued order is logged under the id in its topic") {
+    AccountsFixture f;
+    f.as("ann").ask(
+        R"({"op":"publish","topic":"hearsay/ran/ab12/0/stop","lifetime":86400,"size":1})", "x");
+    REQUIRE(f.audit.size() == 1);
+    CHECK_THAT(f.audit[0], Catch::EndsWith("op=run.stop run=ab12/0 to=* result=ok"));
+}
+
 }  // namespace hearsay::host

@@ -22,6 +22,7 @@ public:
     std::vector<config::Tag> node_tags;
     bool can_probe = true;
 
+    void when_saved(std::string_view, OnSaved on_saved) override { on_saved(""); }
     NodeStatus status() const override { return node_status; }
     gossip::Snapshot snapshot() const override { return node_snapshot; }
     NodeFacts facts() const override {

@@ -22,7 +22,7 @@ struct NamedFixture : Fixture {
     Json subscribe(const std::string& keys) {
         reader.emplace(hub, Peer{kAnn, kAnn, {}});
         reader->receive(bytes_of(R"({"op":"subscribe","topics":["t"],)" + keys + "}\n"));
-        return Json::parse(take(*reader));
+        return reply_after_saving();
     }
     // The payloads of what comes, and the id of the last of them.
     Texts read() {
@@ -44,8 +44,11 @@ struct NamedFixture : Fixture {
     }
     Json confirm(const std::string& id) {
         reader->receive(bytes_of(R"({"op":"confirm","message":")" + id + "\"}\n"));
+        return reply_after_saving();
+    }
+    Json reply_after_saving() {
         hub.feed().confirmations().begin_saving();
-        hub.feed().confirmations().answer(true);
+        hub.feed().confirmations().answer("");
         return Json::parse(take(*reader));
     }
     std::string last;

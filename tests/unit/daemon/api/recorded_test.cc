@@ -158,6 +158,13 @@ TEST_CASE("replies are byte for byte those that were recorded") {
           R"({"op":"select","to":["app=web","x*"]})", R"({"op":"recipients","to":["@ops"]})",
           R"({"op":"runs"})", R"({"op":"runs","run":"abcdef","payloads":true})"})
         replies += std::string(request) + "\n" + ask(request);
+    gossip::Delivery delivery;
+    delivery.topic = "news";
+    delivery.payload = bytes_of("hello");
+    f.hub.handle_delivery(delivery);
+    replies += R"({"op":"topics"})"
+               "\n" +
+               ask(R"({"op":"topics"})");
 
     const std::string path = HEARSAY_VECTORS "/api/replies.txt";
     if (std::getenv("HEARSAY_RECORD") != nullptr) std::ofstream(path) << replies;

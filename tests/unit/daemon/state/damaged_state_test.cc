@@ -34,15 +34,15 @@ struct UsedFolder {
     UsedFolder() {
         REQUIRE(crypto::initialise());
         config.node.state_dir = folder / "state";
-        StateFolder state(config, log);
+        StateFolder state(loop, config, log);
         (void)state.identity();
         REQUIRE(state.save_network(crypto::Network::open("fair")));
         REQUIRE(state.next_epoch({1000}) == 1000);
-        REQUIRE(state.save_members(bytes_of("members")));
+        state.save_members(bytes_of("members"));
         REQUIRE(state.save_settled(bytes_of("settled")));
         REQUIRE(state.save_deliveries(bytes_of("deliveries")));
         REQUIRE(state.save_progress(bytes_of("progress")));
-        REQUIRE(state.save_seeds({{"alpha", 4327}}));
+        state.save_seeds({{"alpha", 4327}});
     }
 
     std::string path(const std::string& name) const { return config.node.state_dir + "/" + name; }
@@ -57,7 +57,7 @@ struct UsedFolder {
     // In the order of the daemon; nullopt: it starts.
     std::optional<StartupError> refusal() {
         try {
-            StateFolder state(config, log);
+            StateFolder state(loop, config, log);
             (void)state.identity();
             is_in_network = state.network().has_value();
             saved = text_of(state.take_saved().bytes);
@@ -69,6 +69,7 @@ struct UsedFolder {
         }
     }
 
+    Loop loop;
     TemporaryFolder folder;
     config::Config config;
     std::vector<std::string> lines;

@@ -1,4 +1,5 @@
 #include "daemon/state/state_file.h"
+#include "daemon/state/state_writer.h"
 
 #include <signal.h>
 #include <sys/resource.h>
@@ -13,6 +14,10 @@ using namespace hearsay;
 using namespace hearsay::host;
 
 namespace {
+
+std::string write_state(const std::string& path, std::string_view kind, ByteView content) {
+    return StateWriter::apply({path, state_content(kind, content)});
+}
 
 // Files larger than this cannot be written while it lives: a full disk for the tests.
 class FileSizeLimit {
@@ -50,7 +55,7 @@ TEST_CASE("a state file comes back as it was written", "[host][state]") {
     const TemporaryFolder folder;
     Bytes content(1000);
     for (std::size_t i = 0; i < content.size(); ++i) content[i] = static_cast<std::uint8_t>(i);
-    REQUIRE(write_state(folder / "s", "things", content, os::Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", content).empty());
     const auto read = read_state(folder / "s", "things", 1000);
     REQUIRE(read);
     REQUIRE(*read == content);
@@ -58,7 +63,7 @@ TEST_CASE("a state file comes back as it was written", "[host][state]") {
 
 TEST_CASE("an empty state file is whole", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", {}, os::Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", {}).empty());
     const auto read = read_state(folder / "s", "things", 0);
     REQUIRE(read);
     REQUIRE(read->empty());
@@ -66,7 +71,7 @@ TEST_CASE("an empty state file is whole", "[host][state]") {
 
 TEST_CASE("a state file is nobody else's to read", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("x"), os::Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("x")).empty());
     struct stat status {};
     REQUIRE(stat((folder / "s").c_str(), &status) == 0);
     REQUIRE((status.st_mode & 0777) == 0600);
@@ -81,7 +86,7 @@ TEST_CASE("a state file that is not there is told apart from a damaged one", "[h
 
 TEST_CASE("every changed byte of a state file is noticed", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), os::Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("content")).empty());
     const std::string good = text_in(folder / "s");
     for (std::size_t i = 0; i < good.size(); ++i) {
         std::string bad = good;
@@ -94,7 +99,7 @@ TEST_CASE("every changed byte of a state file is noticed", "[host][state]") {
 
 TEST_CASE("a state file cut at any place is noticed", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("content"), os::Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("content")).empty());
     const std::string good = text_in(folder / "s");
     for (std::size_t size = 0; size < good.size(); ++size) {
         overwrite(folder / "s", good.substr(0, size));
@@ -104,7 +109,7 @@ TEST_CASE("a state file cut at any place is noticed", "[host][state]") {
 
 TEST_CASE("a state file of one kind is not taken for another", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("7"), os::Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("7")).empty());
     REQUIRE(read_state(folder / "s", "epoch", 10).error() == StateFileError::damaged);
 }
 
@@ -117,12 +122,11 @@ TEST_CASE("a file beyond the limit is refused, one at the limit is read", "[host
 
 TEST_CASE("when the disk is full the old file stays and nothing is left behind", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE(write_state(folder / "s", "things", bytes_of("old"), os::Durability::synced).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("old")).empty());
     {
         const FileSizeLimit limit(4096);
         const Bytes large(100'000, 1);
-        REQUIRE_THAT(write_state(folder / "s", "things", large, os::Durability::synced),
-                     Catch::Contains("File too large"));
+        REQUIRE_THAT(write_state(folder / "s", "things", large), Catch::Contains("File too large"));
     }
     REQUIRE(*read_state(folder / "s", "things", 10) == Bytes{'o', 'l', 'd'});
     REQUIRE_FALSE(std::filesystem::exists(folder / "s.new"));
@@ -131,13 +135,13 @@ TEST_CASE("when the disk is full the old file stays and nothing is left behind",
 TEST_CASE("what a crash left half-written is replaced", "[host][state]") {
     const TemporaryFolder folder;
     overwrite(folder / "s.new", "half");
-    REQUIRE(write_state(folder / "s", "things", bytes_of("new"), os::Durability::lazy).empty());
+    REQUIRE(write_state(folder / "s", "things", bytes_of("new")).empty());
     REQUIRE(read_state(folder / "s", "things", 10));
     REQUIRE_FALSE(std::filesystem::exists(folder / "s.new"));
 }
 
 TEST_CASE("a folder that is not there is told in words", "[host][state]") {
     const TemporaryFolder folder;
-    REQUIRE_THAT(write_state(folder / "no/s", "things", bytes_of("x"), os::Durability::synced),
+    REQUIRE_THAT(write_state(folder / "no/s", "things", bytes_of("x")),
                  Catch::Contains("No such file"));
 }

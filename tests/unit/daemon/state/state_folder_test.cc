@@ -20,8 +20,9 @@ struct Fixture {
         REQUIRE(crypto::initialise());
         config.node.state_dir = folder / "state";
     }
-    StateFolder open() { return StateFolder(config, log); }
+    StateFolder open() { return StateFolder(loop, config, log); }
 
+    Loop loop;
     TemporaryFolder folder;
     config::Config config;
     std::vector<std::string> lines;
@@ -128,7 +129,7 @@ TEST_CASE("the first start is one without any epoch", "[host][state]") {
 TEST_CASE("what a clean stop has settled is there once", "[host][state]") {
     Fixture f;
     StateFolder state = f.open();
-    REQUIRE(state.save_members(bytes_of("members")));
+    state.save_members(bytes_of("members"));
     REQUIRE(state.save_settled(bytes_of("settled")));
     REQUIRE(state.save_deliveries(bytes_of("deliveries")));
     REQUIRE(state.save_progress(bytes_of("progress")));
@@ -223,8 +224,8 @@ TEST_CASE("forgetting a network forgets its members and seeds, not the key", "[h
     StateFolder state = f.open();
     const crypto::Secret identity = state.identity();
     REQUIRE(state.save_network(crypto::Network::open("fair")));
-    REQUIRE(state.save_members(bytes_of("members")));
-    REQUIRE(state.save_seeds({{"alpha", 4327}}));
+    state.save_members(bytes_of("members"));
+    state.save_seeds({{"alpha", 4327}});
     REQUIRE(state.forget_network());
     REQUIRE_FALSE(state.network());
     REQUIRE(state.take_saved().bytes.empty());
@@ -236,16 +237,22 @@ TEST_CASE("seeds come back in their order", "[host][state]") {
     Fixture f;
     StateFolder state = f.open();
     const std::vector<config::HostPort> seeds{{"alpha.example", 4327}, {"2001:db8::1", 99}};
-    REQUIRE(state.save_seeds(seeds));
+    state.save_seeds(seeds);
     REQUIRE(state.seeds() == seeds);
 }
 
-TEST_CASE("a failed write is told until one goes well", "[host][state]") {
+TEST_CASE("a failed write is told until that file has been written", "[host][state]") {
     Fixture f;
     StateFolder state = f.open();
-    block(f.config.node.state_dir + "/members");
-    REQUIRE_FALSE(state.save_members(bytes_of("x")));
+    const std::string members = f.config.node.state_dir + "/members";
+    block(members);
+    state.save_members(bytes_of("members"));
     REQUIRE_THAT(state.problem(), Catch::Contains("/members"));
     REQUIRE(state.save_settled(bytes_of("x")));
+    REQUIRE_THAT(state.problem(), Catch::Contains("/members"));
+    std::filesystem::remove_all(members);
+    std::filesystem::remove_all(members + ".new");
+    state.save_hosts(bytes_of("x"));
     REQUIRE(state.problem().empty());
+    REQUIRE(text_of(*read_state(members, "members", 100)) == "members");
 }

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "api/reply.h"
+
+namespace hearsay::api {
+
+struct Topic {
+    std::string name;
+    std::uint64_t messages = 0;
+    std::uint64_t bytes = 0;  // of payload
+    Duration age{};           // of the last message
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("topic", self.name);
+        field.required("messages", self.messages);
+        field.required("bytes", self.bytes);
+        field.required("age", self.age);
+        field.source(self.json);
+    }
+};
+
+struct Topics {
+    static constexpr const char* kOperation = "topics";
+
+    std::vector<Topic> topics;  // by name
+
+    static void fields(auto& field, auto& self) { field.required("topics", self.topics); }
+};
+
+}  // namespace hearsay::api

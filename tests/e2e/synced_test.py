@@ -1,0 +1,230 @@
+"""Whatever promises to outlast a restart is synced, with its directory entry, before it is acknowledged."""
+import concurrent.futures
+import contextlib
+import fnmatch
+import os
+import re
+import signal
+import subprocess
+import unittest
+
+from support.api import Refused
+from support.bad_days import DAY, findings, switch_off
+from support.harness import HEARSAY
+from support.host import ROOT
+from support.kept import keep
+from support.runs import RunCase
+from support.sharing import FileHost
+from support.syscalls import Disk, Trace, strace_words
+from support.waiting import PATIENCE, eventually
+
+# So long that a sync which follows its acknowledgement has not ended when the test looks.
+SLOW = "delay_enter=25ms"
+RUN = "9f3c1a7be2d04c55"
+# Written by timers, whatever is asked.
+PERIODIC = {"members", "hosts"}
+
+# Operation, keys, and the files that it promises. A word in angle brackets is that key of an earlier reply.
+OPERATIONS = [
+    *((op, {}, "") for op in """ping version status members links key topics config.show doctor tags select runs get
+                                kept events reload network.show network.rules network.token""".split()),
+    ("recipients", {"to": ["<beta>"]}, ""),
+    ("member.ping", {"member": "beta"}, ""),
+    ("connect", {"address": "<beta_address>"}, ""),
+    ("health.report", {"name": "files"}, ""),
+    ("publish", {"topic": "t", "payload": b"x"}, ""),
+    ("publish.sealed", {"topic": "t", "payload": b"x", "to": ["<beta>"]}, ""),
+    ("answer", {"topics": ["q"]}, ""),
+    ("ask.sealed", {"topic": "q", "payload": b"x", "to": ["<beta>"]}, ""),
+    ("ask", {"topic": "q", "payload": b"x", "to": ["alpha"]}, ""),
+    ("reply", {"question": "<question>", "payload": b"x"}, ""),
+    ("subscribe", {"topics": ["u"]}, ""),
+    ("unsubscribe", {}, ""),
+    ("tags.set", {"tags": ["a=1"]}, ""),
+    ("disconnect", {"member": "delta"}, ""),
+
+    ("subscribe", {"topics": ["jobs"], "name": "worker"}, "readers"),
+    ("publish", {"topic": "jobs", "payload": b"x", "lifetime": DAY}, "kept"),
+    ("confirm", {"message": "<message>"}, "readers"),
+    ("withdraw", {"message": "<message>"}, "kept"),
+    ("publish.sealed", {"topic": "t", "payload": b"x", "lifetime": DAY, "to": ["<beta>"]}, "kept"),
+    ("set", {"key": "db/primary", "value": "db2"}, "values"),
+    ("unset", {"key": "db/primary"}, "values"),
+    ("run.record", {"run": RUN, "command": ["true"]}, "runs"),
+    ("tags.set", {"tags": ["b=2"], "persist": True}, "tags"),
+    ("tags.remove", {"tags": ["b"]}, "tags"),
+    ("member.forget", {"member": "gamma"}, "hosts"),
+    ("network.pin", {}, "trust"),
+    ("network.trust", {}, ""),  # nobody has changed the network since
+    ("network.role", {"member": "beta", "name": "web"}, "decisions"),
+    ("network.allow", {"topic": "t", "roles": ["web"]}, "decisions"),
+    ("network.invite", {}, "decisions"),
+    ("network.secret", {"step": "offer"}, "decisions network"),
+    ("network.rotate", {"step": "add"}, "network"),
+    ("network.ban", {"member": "delta"}, "decisions"),
+    ("network.accept", {"member": "delta"}, "decisions"),
+    ("network.keeper", {"step": "export"}, "decisions"),
+    ("network.leave", {}, "network kept values decisions"),
+    ("network.open", {"name": "fair"}, "network"),
+    ("network.keeper", {"step": "create"}, "keeper-* decisions"),
+    ("network.leave", {}, "network"),
+    ("network.create", {"name": "second"}, "network keeper-*"),
+    ("network.leave", {}, "network"),
+    ("network.join", {"token": "<invitation>", "seeds": ["<beta_address>"]}, "network pass seeds"),
+    ("leave", {}, "settled members values decisions"),  # its acknowledgement is the daemon's exit
+]
+# The loop may wait for the disk only while it has no neighbours.
+WITHOUT_NEIGHBOURS = {"network.leave", "network.open", "network.create", "network.join", "leave"}
+
+
+def filled(value, known):
+    if isinstance(value, list):
+        return [filled(each, known) for each in value]
+    return known[value[1:-1]] if isinstance(value, str) and value.startswith("<") else value
+
+
+class Synced(RunCase):
+    def daemon(self, name, config=""):
+        daemon = super().daemon(name, config)
+        # The leak checker cannot work in a traced process.
+        daemon.environment["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
+        return daemon
+
+    def trace(self, *processes, inject=SLOW):
+        return Trace(f"{self.folder}/strace", processes, inject)
+
+    @contextlib.contextmanager
+    def promise(self, disk, what, *patterns):
+        """The block ends with the acknowledgement of files that match those patterns."""
+        disk.read().changed.clear()
+        yield
+        disk.read()
+        for pattern in patterns:
+            files = fnmatch.filter(disk.changed, f"{self.folder}/{pattern}")
+            files = [file for file in files if not file.endswith(".new")]
+            with self.subTest(what=what, file=pattern):
+                self.assertTrue(files, f"not among {sorted(disk.changed)}")
+                self.assertEqual([file for file in files if not disk.is_safe(file)], [])
+
+    def test_the_table_has_every_operation(self):
+        defined = re.findall(r'^ {8}\{"([a-z.]+)",', (ROOT / "daemon/api/operations.cc").read_text(), re.M)
+        self.assertEqual({op for op, _, _ in OPERATIONS}, set(defined))
+
+    def test_each_operation_syncs_what_it_promises_and_writes_nothing_else(self):
+        a, b, c, _ = self.network_of("alpha", "beta", "gamma", "delta")
+        known = {"beta": b.call("key")["node"], "beta_address": b.address()}
+        switch_off(c, a)
+        a.call("set", key="all that came before", value="is on disk now")
+        with self.trace(a.process) as disk, a.api() as api:
+            for op, keys, files in OPERATIONS:
+                eventually(lambda: not api.call("network.show")["leaving"], "the last network to be left")
+                disk.read().syncs.clear()
+                with self.promise(disk, op, *(f"alpha/state/{file}" for file in files.split())):
+                    reply = api.call(op, **{key: filled(value, known) for key, value in keys.items()})
+                    if op == "leave":
+                        self.assertEqual(a.process.wait(PATIENCE), 0)
+                known.update(reply, **({"invitation": reply["token"]} if op == "network.invite" else {}))
+                if op not in WITHOUT_NEIGHBOURS:
+                    self.assertNotIn(a.process.pid, [thread for thread, _ in disk.syncs], f"{op} holds up the loop")
+                if op == "ask":
+                    api.next_event("question")
+                if "lifetime" in keys and op == "publish":
+                    api.next_event("message")
+                if not files:
+                    self.assertTrue(api.call("ping"))  # a later turn, in which a write would have begun
+                    written = {os.path.basename(path).removesuffix(".new") for path in disk.read().changed
+                               if path.startswith(str(a.state))}
+                    self.assertEqual(written - PERIODIC, set(), f"{op} writes, so its row needs these files")
+
+    def test_runs_and_handlers_are_on_disk_on_both_hosts(self):
+        b, c = self.hosts("beta", "gamma")
+        service = self.services["beta"]
+        service.write("job", "echo ran >> $OUT")
+        eventually(lambda: service.has_count("job", "runs", 0), "the handler to be loaded")
+        self.switch_off(c)
+        with self.trace(self.a.process, service.process) as disk:
+            with self.promise(disk, "run", "alpha/state/runs", "beta/runs/reports/*"):
+                self.assertEqual(self.a.command("run", "--to", "beta", "true").returncode, 0)
+            with self.promise(disk, "run --later", "alpha/state/runs", "beta/runs/reports/*"):
+                self.assertEqual(self.a.command("run", "--later", "1d", "--to", "beta", "true").returncode, 0)
+            eventually(lambda: disk.read().is_safe(self.a.state / "kept"), "the report to be on disk")
+            with self.promise(disk, "run --later, offline", "alpha/state/kept", "alpha/state/runs"):
+                queued = self.a.command("run", "--later", "1d", "--to", "gamma", "true")
+            with self.promise(disk, "run --stop", "alpha/state/kept"):
+                self.assertEqual(self.hinted(queued.stderr, "--stop").returncode, 0)
+            keep(self.a, b"x")
+            eventually(service.lines, "the handler to run")
+            service.write("slow", "echo began >> $OUT; exec sleep 5", topic="slow")
+            eventually(lambda: service.has_count("slow", "runs", 0), "the handler to be loaded")
+            with self.promise(disk, "a handler's start", "beta/runs/runs"):
+                keep(self.a, b"x", "slow")
+                eventually(lambda: "began" in service.lines(), "the handler to start")
+
+    def test_a_shared_file_is_on_disk_on_both_hosts(self):
+        a, b = hosts = [FileHost(daemon) for daemon in self.network_of("alpha", "beta")]
+        for host in hosts:
+            self.addCleanup(host.kill)
+            host.configure()
+            host.start()
+        original = a.daemon.folder / "app.pkg"
+        original.write_bytes(bytes(300_000))
+        with self.trace(a.daemon.process, a.service, b.service) as disk:
+            with self.promise(disk, "share", "alpha/state/kept", "*/files/app.pkg", "beta/files/.hearsay/shares/*/record"):
+                a.do("share", original)
+            with self.promise(disk, "files --remove", "beta/files/app.pkg", "beta/files/.hearsay/shares/*/record"):
+                b.do("files", "--remove", "app.pkg")
+
+    def test_a_drop_in_is_on_disk_with_its_new_directory(self):
+        a = self.daemon("alpha").start()
+        log = f"{self.folder}/strace"
+        open(log, "w").close()
+        with self.promise(Disk(log), "config harden", "alpha/conf.d/*.toml"):
+            subprocess.run([*strace_words(log, SLOW), HEARSAY, "--socket", a.folder / "api", "config", "harden",
+                            a.config_file], env={**os.environ, **a.environment}, check=True,
+                           stdout=subprocess.DEVNULL, timeout=PATIENCE)
+
+    def writes(self, a):
+        """One request for each file."""
+        return {"kept": lambda: keep(a, b"x"),
+                "values": lambda: a.call("set", key="db/primary", value="db2"),
+                "tags": lambda: a.call("tags.set", tags=["b=2"], persist=True),
+                "decisions": lambda: a.call("network.role", member="beta", name="web"),
+                "runs": lambda: a.call("run.record", run=RUN, command=["true"]),
+                "readers": lambda: a.call("subscribe", topics=["jobs"], name="worker")}
+
+    def test_messages_go_on_while_syncs_take_two_seconds_and_writers_share_them(self):
+        a, b = self.network_of("alpha", "beta")
+        with self.trace(a.process, inject="delay_enter=2s:when=1") as disk, a.api() as sender, b.api() as receiver:
+            receiver.call("subscribe", topics=["beat"])
+            with concurrent.futures.ThreadPoolExecutor(24) as pool:
+                waiting = [pool.submit(write) for write in self.writes(a).values()]
+                waiting += [pool.submit(keep, a, b"x") for _ in range(16)]
+                for _ in range(20):
+                    sender.publish("beat", b"x")
+                    receiver.next_event("message")
+                self.assertFalse(any(each.done() for each in waiting))
+                for each in waiting:
+                    each.result()
+            self.assertLess([path for _, path in disk.read().syncs].count(str(a.state / "kept")), 4)
+        self.assertEqual(b.members()["alpha"]["state"], "alive")
+
+    def test_after_a_failed_sync_nothing_is_promised_until_it_has_been_written_again(self):
+        a, _ = self.network_of("alpha", "beta")
+        said = {}
+        with self.trace(a.process, inject="error=EIO"):
+            for file, write in self.writes(a).items():
+                try:
+                    said[file] = "Input/output error" in write()["warnings"][0] and "warning"
+                except Refused as error:
+                    said[file] = error.code
+            self.assertIn("disk", findings(a))
+            a.process.send_signal(signal.SIGSTOP)  # so that the next trace sees the retries
+        self.assertEqual(said, {"kept": "not_saved", "values": "warning", "tags": "not_saved", "readers": "warning",
+                                "decisions": "not_saved", "runs": "cannot_write_state"})
+        with self.trace(a.process) as disk, self.promise(disk, "retry", *(f"alpha/state/{file}" for file in said)):
+            a.process.send_signal(signal.SIGCONT)
+            eventually(lambda: "disk" not in findings(a), "the health to recover")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
