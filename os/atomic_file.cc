@@ -48,6 +48,11 @@ std::error_code probe_file(const std::string& path, std::size_t size) {
     for (const std::string& name : {path, draft_of(path)})
         if (stat(name.c_str(), &status) == 0 && S_ISDIR(status.st_mode))
             return std::make_error_code(std::errc::is_a_directory);
+    // A file that is mounted by itself, as into a container, cannot be replaced.
+    struct statx mounted {};
+    if (statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, 0, &mounted) == 0 &&
+        (mounted.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+        return std::make_error_code(std::errc::device_or_resource_busy);
     const std::string probe = path + ".probe";
     const std::error_code error =
         write_draft(probe, std::string(size, ' '), 0600, Durability::lazy);

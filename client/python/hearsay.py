@@ -118,6 +118,7 @@ class Refused(Error):
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)
         self.code = code
+        self._reply: dict[str, Any] = {}
 
 
 class TooOld(Error):
@@ -1634,6 +1635,7 @@ class _Promise:
         self.hosts: dict[str, _RunHost] = {}
         self.known: dict[str, _RunHost] = {}  # all that the record and kept messages name
         self.order: _QueuedOrder | None = None
+        self.disk_error: Refused | None = None  # is raised when the run is over
         self.to_discover: list[list[str]] = []  # by questions, as the daemon is too old to select
         self.too_old: set[str] = set()
         self.is_narrowed = False  # to other hosts than the run's own
@@ -1700,12 +1702,26 @@ class _Promise:
         order = self._plan.order("", recorded=self.is_recorded, hosts=promised)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
             order = self._plan.order("", recorded=self.is_recorded)
-        reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
-                          lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
+        try:
+            reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
+                              lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
+        except Refused as error:
+            if error.code != "not_saved":
+                raise
+            reply, self.disk_error = error._reply, error  # the order has been sent all the same
         self.id = reply["message"]
         self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])),
                                   reply["too_old"])
         return self.order
+
+    def await_withdrawal(self) -> None:
+        """If the order has been withdrawn, returns when this is on disk: an earlier try may have failed."""
+        try:
+            if "/" in self.id and not self.call("kept", message=self.id)["kept"]:
+                self.call("withdraw", message=self.id)
+        except Refused as error:
+            if error.code == "not_saved":
+                self.disk_error = error
 
     def refresh(self) -> bool:
         """False: the order stands no more."""
@@ -1884,7 +1900,6 @@ class Run(Iterator[Result]):
         self._line = _RunLine(self._plan, self._promise, path)
         self._rollout: _Rollout | None = None
         self._has_begun = self._is_stopped = self._has_moved = False
-        self._unsaved_stop: Refused | None = None  # raised when all hosts have been told
         self._ended: dict[str, None] = {}  # hosts whose Result has yet to be given, in order
         self._results = self._course()
 
@@ -1900,9 +1915,13 @@ class Run(Iterator[Result]):
             try:
                 self._cancel_order(self._promise.order)
             except Refused as error:  # a full disk must not keep the running commands from being stopped
-                if error.code != "not_saved":
+                if error.code not in ("not_saved", "cannot_write_state"):
                     raise
-                self._unsaved_stop = error
+                self._promise.disk_error = error
+                for host in self._hosts.values():
+                    host.obeys_cancel &= error.code == "not_saved"
+        elif not self._is_stopped and self._hosts:
+            self._promise.await_withdrawal()
         self._is_stopped = True
 
     # ---- beginning and stopping
@@ -1992,8 +2011,8 @@ class Run(Iterator[Result]):
                         del self._ended[key]
                         yield self._hosts[key].state
             self._write_record(True)
-            if self._unsaved_stop is not None:
-                raise self._unsaved_stop
+            if self._promise.disk_error is not None:
+                raise self._promise.disk_error
         finally:
             self._line.close()
 
@@ -2759,7 +2778,9 @@ def _object_in(line: bytes) -> dict[str, Any]:
 def _checked(reply: dict[str, Any]) -> dict[str, Any]:
     if not reply.get("ok"):
         error = reply.get("error", {})
-        raise Refused(error.get("code", ""), error.get("message", "the daemon refused"))
+        refused = Refused(error.get("code", ""), error.get("message", "the daemon refused"))
+        refused._reply = reply
+        raise refused
     return reply
 
 

@@ -116,6 +116,7 @@ const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& 
     const runs::QueuedOrder& order = promise_.order.emplace(
         runs::QueuedOrder::publish(client_, plan_, to, hosts_, has_records_));
     plan_.order.id = order.id;
+    disk_error_ = order.unsaved;
     return order;
 }
 
@@ -163,8 +164,10 @@ void RunCourse::stop() {
         cancel_order();
     } catch (const Error& error) {
         // A full disk must not keep the running commands from being stopped.
-        if (error.name() != "not_saved") throw;
-        unsaved_stop_ = error;
+        if (error.name() != "not_saved" && error.name() != "cannot_write_state") throw;
+        disk_error_ = error;
+        if (error.name() == "cannot_write_state")
+            for (auto& [id, host] : hosts_) host.obeys_cancel = false;
     }
     is_stopped_ = true;
     for (auto& [id, host] : hosts_) cancel(host);
@@ -179,7 +182,10 @@ void RunCourse::cancel_order() {
         }
     }
     promise_.refresh(client_);
-    if (!promise_.order) return;
+    if (!promise_.order) {
+        if (!hosts_.empty()) runs::QueuedOrder::await_withdrawal(client_, promise_.id);
+        return;
+    }
     const runs::QueuedOrder& order = *promise_.order;
     if (!promise_.is_narrowed || order.is_only_for(hosts_)) return order.withdraw(client_);
     if (!order.is_own)
@@ -242,7 +248,7 @@ bool RunCourse::next(hearsay_run_host& out, int wait_ms) {
         if (!changed_.empty()) break;
         if (is_over()) {
             write_record(true);
-            if (const auto error = std::exchange(unsaved_stop_, std::nullopt)) throw Error(*error);
+            if (const auto error = std::exchange(disk_error_, std::nullopt)) throw Error(*error);
             out = {};
             return true;
         }

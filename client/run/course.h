@@ -87,7 +87,7 @@ private:
     bool only_looks_ = false;
     bool is_surveying_ = false;  // nobody may start yet
     bool is_stopped_ = false;
-    std::optional<Error> unsaved_stop_;  // is thrown when all hosts have been told
+    std::optional<Error> disk_error_;  // is thrown when the run is over
     bool has_records_ = false;
     std::set<std::string> changed_;      // keys
     std::set<std::string> discovering_;  // open questions that find out who is meant

@@ -41,17 +41,24 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     const hearsay_publish_options options{std::max(plan.later_ms, kKeptMinMs), 0};
     const bool is_sealed = plan.secrecy == Secrecy::sealed;
     const std::string text = order.text();
-    const std::string id = is_sealed    ? daemon.publish_sealed(to, api::kRunTopic, text, options)
-                           : to.empty() ? daemon.publish(api::kRunTopic, text, options)
-                                        : daemon.publish_to(to, api::kRunTopic, text, options);
+    std::optional<Error> unsaved;
+    try {
+        is_sealed    ? daemon.publish_sealed(to, api::kRunTopic, text, options)
+        : to.empty() ? daemon.publish(api::kRunTopic, text, options)
+                     : daemon.publish_to(to, api::kRunTopic, text, options);
+    } catch (const Error& error) {
+        if (error.name() != "not_saved") throw;
+        unsaved = error;
+    }
     const std::string& reply = daemon.get()->reply;
-    return {id,
+    return {text_at(reply, "message"),
             to,
             is_sealed,
             true,
             order.hosts,
             labels_by_key(texts_at(reply, "away"), texts_at(reply, "away_ids")),
-            texts_at(reply, "too_old")};
+            texts_at(reply, "too_old"),
+            unsaved};
 }
 
 std::optional<QueuedOrder> QueuedOrder::find(Client& daemon, const std::string& id) {
@@ -105,6 +112,17 @@ bool QueuedOrder::is_only_for(const Hosts& hosts) const {
 }
 
 void QueuedOrder::withdraw(Client& daemon) const { daemon.withdraw(id); }
+
+void QueuedOrder::await_withdrawal(Client& daemon, const std::string& id) {
+    if (id.find('/') == id.npos ||
+        !ask_for<api::Kept>(daemon, R"("message":)" + json_of(id)).messages.empty())
+        return;
+    try {
+        daemon.withdraw(id);
+    } catch (const Error& error) {
+        if (error.code() != HEARSAY_REFUSED || error.name() == "not_saved") throw;
+    }
+}
 
 void QueuedOrder::cancel_for(Client& daemon, const std::vector<std::string>& keys) const {
     daemon.publish_to(keys, api::kReportPrefix + id + api::kCancelSuffix,

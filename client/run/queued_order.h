@@ -21,12 +21,16 @@ struct QueuedOrder {
     std::map<std::string, std::string> promised;  // labels by key, as the next
     std::map<std::string, std::string> waiting;   // for these it has not been acknowledged
     std::vector<std::string> too_old;             // labels of hosts that it cannot reach
+    std::optional<Error> unsaved = {};  // it has been sent, but is not on this host's disk
 
     // `to` empty: all hosts.
     static QueuedOrder publish(Client& daemon, const Plan& plan, const std::vector<std::string>& to,
                                const Hosts& promised, bool is_recorded);
     // Nullopt: there is none, or it has expired or been withdrawn.
     static std::optional<QueuedOrder> find(Client& daemon, const std::string& id);
+    // If that order has been withdrawn, returns when this is on disk: an earlier try may have
+    // failed.
+    static void await_withdrawal(Client& daemon, const std::string& id);
     // The hosts that have published a report on this run, each with `reported`.
     static Hosts reports(Client& daemon, const std::string& id);
 

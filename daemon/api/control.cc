@@ -60,6 +60,7 @@ struct Connection {
     }
     // Watches what there is to wait for.
     void settle() {
+        if (is_broken) return watch(false, false);
         watch(takes_input && conversation.wants_input(), !conversation.output().backlog().empty());
     }
     void watch(bool readable, bool writable);
@@ -306,7 +307,8 @@ void Control::Parts::end_turn() {
         connection->is_dirty = false;
         connection->write_some();
         const Conversation& conversation = connection->conversation;
-        if (connection->is_broken ||
+        // A client may send its requests and go.
+        if ((connection->is_broken && !conversation.has_requests_to_serve()) ||
             (conversation.is_finished() && connection->conversation.output().backlog().empty())) {
             places.leave(conversation.caller().peer().uid);
             std::erase_if(connections, [&](const auto& own) { return own.get() == connection; });

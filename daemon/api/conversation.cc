@@ -37,6 +37,11 @@ bool promises_to_save(const ApiRequest& request) {
            (request.op->name == "withdraw" || right_for(request) != ApiRight::inspect);
 }
 
+// Failover depends on values, and a keeper's key is needed most when its disk fails.
+bool only_warns_if_unsaved(const ApiRequest& request) {
+    return request.op->saves == "values" || request.step == "export";
+}
+
 bool may_change_network(const ApiRequest& request) {
     constexpr std::array<std::string_view, 4> kNames{"network.create", "network.open",
                                                      "network.join", "network.leave"};
@@ -106,6 +111,10 @@ bool Conversation::is_blocked() const {
            subscriber_.follower().is_unsaved() || (parked_ && saving_count_ > 0);
 }
 
+bool Conversation::has_requests_to_serve() const {
+    return has_stopped_ && !is_closing_ && !output_.is_full() && !publisher_.is_waiting_for_room();
+}
+
 bool Conversation::is_finished() const {
     return is_closing_ || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
                            hub_.questions().asked().count_of(output_) == 0);
@@ -172,15 +181,14 @@ void Conversation::reply_when_saved(const ApiRequest& request, std::string reply
     saving_ = request.op->saves;
     ++saving_count_;
     const auto on_saved = [this, alive = output_.lifetime(), send = output_.defer(),
-                           id = request.id, is_promise,
+                           id = request.id, is_promise, only_warns = only_warns_if_unsaved(request),
                            reply = std::move(reply)](const std::string& problem) {
         if (alive.expired()) return;
         --saving_count_;
         std::string line = reply;
         if (is_promise && !problem.empty()) {
             const ApiError error = unsaved_error(problem);
-            // Failover depends on values, so they are set whatever the disk does.
-            if (saving_ == "values") {
+            if (only_warns) {
                 add_warning(line, error.message);
             } else {
                 line.clear();

@@ -41,6 +41,8 @@ public:
     }
     // To be closed once the backlog is empty.
     bool is_finished() const;
+    // They have been read, and wait for nothing that needs the client.
+    bool has_requests_to_serve() const;
 
     bool is_waiting_for_room() const { return publisher_.is_waiting_for_room(); }
 

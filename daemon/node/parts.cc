@@ -257,8 +257,6 @@ void Node::Parts::begin_leaving(bool is_for_good) {
 void Node::Parts::finish_leaving() {
     sockets.flush();
     seeds.clear();
-    if (engine) save_changes();
-    state.write_aside(false);
     if (const std::string unsent = engine ? unsent_text(engine->unsent()) : ""; !unsent.empty())
         log.warning("", unsent);
     if (engine && network) {
@@ -273,7 +271,9 @@ void Node::Parts::finish_leaving() {
         state.save_values(engine->save_values());
         write_kept();
         save_roll();
+        if (kept_file) kept_file->save_now();
     }
+    state.write_aside(false);
     kept_file.reset();
     engine_timer.stop();
     jobs.clear();
@@ -331,6 +331,7 @@ void Node::Parts::keep_house() {
     if (engine && are_members_dirty && leaving == Leaving::no &&
         now - members_saved >= kMembersSavedEvery)
         save_members();
+    state.look_for_room();
     if (kept_file) {
         kept_file->keep_house(engine->kept_record_bytes());
         if (now - roll_saved >= kRollSavedEvery) save_roll();

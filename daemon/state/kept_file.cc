@@ -1,7 +1,6 @@
 #include "daemon/state/kept_file.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -87,11 +86,28 @@ KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::Net
 
 KeptFile::~KeptFile() {
     if (since_rewrite_) os::discard_draft(path_);
-    struct stat status {};
-    if (file_ && fstat(file_->get(), &status) == 0 && status.st_nlink > 0)
-        note(fdatasync(file_->get()) == 0 ? os::sync_folder_of(path_).value() : errno);
     answer(being_synced_, problem_);
     answer(awaiting_sync_, problem_);
+}
+
+void KeptFile::save_now() {
+    write_again();
+    int error = file_ && fdatasync(file_->get()) != 0 ? errno : 0;
+    // A sync that is under way may have taken the error that this one would have had to report.
+    const bool is_doubtful = has_sync_failed_ || !unwritten_.empty() || !being_synced_.empty();
+    if (is_doubtful || error != 0) {
+        const os::FileDescriptor draft = os::open_draft(path_, 0600);
+        std::size_t size = 0;
+        error = draft.is_open() ? write_records(draft.get(), size, first_line_, needed()) : errno;
+        if (error == 0)
+            error = fdatasync(draft.get()) == 0 ? os::commit_draft(path_).value() : errno;
+        os::discard_draft(path_);
+        is_name_synced_ = false;
+    }
+    if (error == 0 && !is_name_synced_ && (file_ || is_doubtful))
+        error = os::sync_folder_of(path_).value();
+    problem_.clear();
+    if (error != 0) note(error);
 }
 
 KeptFile::Found KeptFile::read() {

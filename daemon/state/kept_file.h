@@ -39,7 +39,6 @@ public:
     KeptFile(Loop& loop, Warn warn, std::string path, Kind kind);
     // Of kept messages: its kind is "kept NETWORK".
     KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::NetworkId& network);
-    // Waits for the disk, unless the file has been removed.
     ~KeptFile();
 
     // Gives all records that count, for writing anew.
@@ -58,6 +57,8 @@ public:
     // Tells when all that was appended so far is on disk. Calls that come during a sync share the
     // next.
     void sync_now(OnSaved on_saved);
+    // Waits for the disk. Nothing but the destructor may follow.
+    void save_now();
     // Every few seconds, with the size of what is `needed`.
     void keep_house(std::size_t needed_bytes);
     // Why something is not on disk, in words; empty: all is.

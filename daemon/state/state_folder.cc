@@ -95,6 +95,11 @@ struct StartProblem {
     std::string remedy;
 };
 // Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
+// The others say which network this is, or are of use only together.
+bool stands_alone(std::string_view name) {
+    return name == "members" || name == "decisions" || name == "values" || name == "hosts";
+}
+
 StartProblem start_problem_of(int error) {
     switch (error) {
         case EACCES:
@@ -190,14 +195,11 @@ bool StateFolder::save_network(const crypto::Network& network) {
 bool StateFolder::forget_network() {
     if (unlink(network_file_.c_str()) != 0 && errno != ENOENT)
         return note("cannot write " + network_file_ + ": " + std::strerror(errno));
-    std::vector<std::string> files{network_file_};
+    writer_.add({network_file_, std::nullopt, true});
     for (const char* name : {"members", "settled", "deliveries", "progress", "seeds", "decisions",
-                             "pass", "values", "kept", "hosts"})
-        files.push_back(path(name));
-    for (const std::string& file : files) {
-        unlink(file.c_str());
-        writer_.cancel(file);
-        writer_.add({file, std::nullopt, true});
+                             "pass", "values", "kept", "hosts"}) {
+        unlink(path(name).c_str());
+        writer_.add({path(name), std::nullopt, !stands_alone(name)});
     }
     if (!is_aside_) writer_.flush();
     return true;
@@ -212,7 +214,8 @@ std::uint64_t StateFolder::next_epoch(WallTime wall) {
     last_epoch_ = stored;
     const std::uint64_t epoch = stored < UINT64_MAX ? std::max(stored + 1, wall.ms) : stored;
     const std::string text = std::to_string(epoch);
-    if (write_or_refuse("epoch", bytes_of(text))) return epoch;
+    write("epoch", bytes_of(text));
+    if (writer_.problem().empty()) return epoch;
     log_.warning("",
                  "the epoch of this start could not be stored: messages may repeat after the "
                  "next one");
@@ -365,12 +368,17 @@ void StateFolder::write_aside(bool is_on) {
 }
 
 void StateFolder::when_saved(std::string_view name, OnSaved on_saved) {
-    writer_.when_written(path(name), name == "decisions", std::move(on_saved));
+    if (!stands_alone(name)) return writer_.when_ordered_written(std::move(on_saved));
+    if (name != "decisions") return writer_.when_written(path(name), std::move(on_saved));
+    writer_.when_ordered_written([this, on_saved = std::move(on_saved)](const std::string& first) {
+        writer_.when_written(path("decisions"), [on_saved, first](const std::string& second) {
+            on_saved(first.empty() ? second : first);
+        });
+    });
 }
 
 void StateFolder::write(std::string_view name, ByteView content) {
-    problem_.clear();
-    writer_.add({path(name), state_content(name, content), name == "seeds"});
+    writer_.add({path(name), state_content(name, content), !stands_alone(name)});
     if (!is_aside_) writer_.flush();
 }
 
@@ -379,18 +387,20 @@ bool StateFolder::write_or_refuse(std::string_view name, ByteView content) {
 }
 
 bool StateFolder::replace_or_refuse(const std::string& file, Bytes whole) {
-    StateWriter::Change change{file, std::move(whole), true};
-    std::string failure;
-    if (!is_aside_) {
-        writer_.flush();
-        failure = writer_.has_ordered() ? writer_.problem() : StateWriter::apply(change);
-    } else if (const std::error_code error = os::probe_file(file, change.content->size())) {
-        failure = "cannot write " + file + ": " + error.message();
-    } else {
-        writer_.add(change);
+    const std::size_t size = whole.size();
+    const std::error_code error = os::probe_file(file, size);
+    if (error) {
+        crypto::wipe(whole);
+        refused_ = {file, size};
+        return note("cannot write " + file + ": " + error.message());
     }
-    crypto::wipe(*change.content);
-    return note(failure);
+    writer_.add({file, std::move(whole), true});
+    if (!is_aside_) writer_.flush();
+    return note("");
+}
+
+void StateFolder::look_for_room() {
+    if (!problem_.empty() && !os::probe_file(refused_.first, refused_.second)) problem_.clear();
 }
 
 bool StateFolder::note(const std::string& failure) {

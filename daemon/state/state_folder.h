@@ -107,6 +107,8 @@ public:
 
     // What has yet to be written and has failed, in words, or else the last refusal; empty: none.
     std::string problem() const { return writer_.problem().empty() ? problem_ : writer_.problem(); }
+    // Every few seconds: a refusal is no problem() once the same would succeed.
+    void look_for_room();
     // Others than the owner may read the network's secrets.
     bool is_network_exposed() const;
     // The same of the key that keeps it.
@@ -134,6 +136,7 @@ private:
     bool was_in_use_ = false;  // by an earlier run
     std::uint64_t last_epoch_ = 0;
     std::string problem_;
+    std::pair<std::string, std::size_t> refused_{path("probe"), 0};  // the file and its size
     StateWriter writer_;
     bool is_aside_ = false;
 };

@@ -1,8 +1,6 @@
 #include "daemon/state/state_writer.h"
 
-#include <algorithm>
 #include <mutex>
-#include <set>
 #include <utility>
 
 #include "crypto/secret.h"
@@ -14,20 +12,22 @@ struct StateWriter::Batch {
     // Whichever thread comes first does it, and another waits for that.
     void write() {
         const std::lock_guard lock(mutex);
-        std::string blocked;
-        for (std::size_t i = failures.size(); i < changes.size(); ++i) {
-            const bool is_ordered = changes[i].is_ordered;
-            failures.push_back(is_ordered && !blocked.empty() ? blocked : apply(changes[i]));
-            if (is_ordered) blocked = failures.back();
+        while (problem.empty() && !changes.empty()) {
+            problem = apply(changes.front());
+            if (!problem.empty()) return;
+            if (changes.front().content) crypto::wipe(*changes.front().content);  // it may be a key
+            changes.erase(changes.begin());
         }
+    }
+    std::vector<Change> take_failed() {
+        const std::lock_guard lock(mutex);
+        return std::exchange(changes, {});
     }
 
     std::mutex mutex;
-    std::vector<Change> changes;
-    std::vector<std::string> failures;  // one for each
-    // The thread does not touch these two.
-    std::vector<Waiter> waiting;
-    std::set<std::string> outdated;  // paths whose change is not to be tried again
+    std::vector<Change> changes;  // that are not written yet
+    std::string problem;
+    std::vector<OnSaved> waiting;  // the thread does not touch this
 };
 
 std::string StateWriter::apply(const Change& change) {
@@ -39,99 +39,86 @@ std::string StateWriter::apply(const Change& change) {
 }
 
 StateWriter::StateWriter(Loop& loop, Warn warn)
-    : warn_(std::move(warn)), timer_(loop, [this] { write_aside(); }), background_(loop) {}
+    : warn_(std::move(warn)), timer_(loop, [this] { begin_due(); }), background_(loop) {}
 
 StateWriter::~StateWriter() = default;
 
 void StateWriter::add(Change change) {
-    if (!change.is_ordered) {
-        std::erase_if(queued_, [&](const Change& old) { return old.path == change.path; });
-        if (batch_) batch_->outdated.insert(change.path);
-    }
-    queued_.push_back(std::move(change));
-    has_news_ = true;
+    Lane& lane = lanes_[change.is_ordered ? "" : change.path];
+    if (!lane.queued.empty() && lane.queued.back().path == change.path) lane.queued.pop_back();
+    lane.queued.push_back(std::move(change));
+    lane.due = {};
     timer_.start_at(Instant{});  // after this turn, which may bring more
 }
 
-void StateWriter::cancel(const std::string& path) {
-    std::erase_if(queued_, [&](const Change& old) { return old.path == path; });
-    if (batch_) batch_->outdated.insert(path);
-    problems_.erase(path);
-}
-
-void StateWriter::when_written(const std::string& path, bool and_ordered, OnSaved on_saved) {
-    Waiter waiter{path, and_ordered, std::move(on_saved)};
-    const auto is_awaited = [&](const Change& change) { return waiter.awaits(change); };
-    if (std::ranges::any_of(queued_, is_awaited)) {
-        waiting_.push_back(std::move(waiter));
-        timer_.start_at(Instant{});  // also what has failed is tried at once
-    } else if (batch_ && std::ranges::any_of(batch_->changes, is_awaited)) {
-        batch_->waiting.push_back(std::move(waiter));
+void StateWriter::when_written(const std::string& path, OnSaved on_saved) {
+    Lane& lane = lanes_[path];
+    if (!lane.queued.empty()) {
+        lane.waiting.push_back(std::move(on_saved));
+        lane.due = {};  // also what has failed is tried at once
+        timer_.start_at(Instant{});
+    } else if (lane.batch) {
+        lane.batch->waiting.push_back(std::move(on_saved));
     } else {
-        waiter.on_saved("");
+        on_saved("");
     }
 }
 
-void StateWriter::begin_batch() {
-    timer_.stop();
-    has_news_ = false;
-    batch_ = std::make_shared<Batch>();
-    batch_->changes = std::exchange(queued_, {});
-    batch_->waiting = std::exchange(waiting_, {});
+void StateWriter::begin_due() {
+    std::optional<Instant> next;
+    for (auto& [path, lane] : lanes_) {
+        if (lane.batch || lane.queued.empty()) continue;
+        if (lane.due <= Loop::now())
+            begin_batch(lane);
+        else
+            next = std::min(next.value_or(lane.due), lane.due);
+    }
+    if (next && !timer_.due()) timer_.start_at(*next);
 }
 
-void StateWriter::write_aside() {
-    if (batch_ || (queued_.empty() && waiting_.empty())) return;
-    begin_batch();
-    const bool has_begun = background_.run([this, batch = batch_]() -> Background::Finish {
-        batch->write();
-        return [this, batch] {
-            if (batch == batch_) finish_batch();
-        };
-    });
-    if (!has_begun) flush();
+void StateWriter::begin_batch(Lane& lane) {
+    lane.batch = std::make_shared<Batch>();
+    lane.batch->changes = std::exchange(lane.queued, {});
+    lane.batch->waiting = std::exchange(lane.waiting, {});
+    const bool has_begun =
+        background_.run([this, &lane, batch = lane.batch]() -> Background::Finish {
+            batch->write();
+            return [this, &lane, batch] {
+                if (batch == lane.batch) finish_batch(lane);
+            };
+        });
+    if (!has_begun) finish_batch(lane);
+}
+
+void StateWriter::finish_batch(Lane& lane) {
+    const std::shared_ptr<Batch> batch = std::exchange(lane.batch, nullptr);
+    batch->write();
+    std::vector<Change> failed = batch->take_failed();
+    if (lane.queued.empty()) lane.due = Loop::now() + kRetryPause;
+    if (!failed.empty() && !lane.queued.empty() && failed.back().path == lane.queued.front().path)
+        failed.pop_back();
+    lane.queued.insert(lane.queued.begin(), failed.begin(), failed.end());
+    if (std::exchange(lane.problem, batch->problem) != batch->problem && !lane.problem.empty())
+        warn_(lane.problem);
+    timer_.start_at(Instant{});
+    for (const OnSaved& on_saved : std::exchange(batch->waiting, {})) on_saved(batch->problem);
 }
 
 void StateWriter::flush() {
-    if (batch_) {
-        batch_->write();
-        finish_batch();
-    }
-    if (queued_.empty() && waiting_.empty()) return;
-    begin_batch();
-    batch_->write();
-    finish_batch();
-}
-
-void StateWriter::finish_batch() {
-    const std::shared_ptr<Batch> batch = std::exchange(batch_, nullptr);
-    std::vector<Change> again;
-    for (std::size_t i = 0; i < batch->changes.size(); ++i) {
-        Change& change = batch->changes[i];
-        const std::string& failure = batch->failures[i];
-        const bool is_outdated = batch->outdated.contains(change.path);
-        if (failure.empty())
-            problems_.erase(change.path);
-        else if (!is_outdated || std::ranges::count(queued_, change.path, &Change::path) > 0)
-            if (std::exchange(problems_[change.path], failure) != failure) warn_(failure);
-        if (!failure.empty() && !is_outdated) again.push_back(change);
-        if (change.content) crypto::wipe(*change.content);  // it may be a key
-    }
-    queued_.insert(queued_.begin(), again.begin(), again.end());
-    if (has_news_ || !waiting_.empty())
-        timer_.start_at(Instant{});
-    else if (!queued_.empty())
-        timer_.start_in(kRetryPause);
-    for (const Waiter& waiter : batch->waiting) {
-        std::string problem;
-        for (std::size_t i = 0; i < batch->changes.size() && problem.empty(); ++i)
-            if (waiter.awaits(batch->changes[i])) problem = batch->failures[i];
-        waiter.on_saved(problem);
-    }
+    const auto finish_all = [&] {
+        for (auto& [path, lane] : lanes_)
+            if (lane.batch) finish_batch(lane);
+    };
+    finish_all();
+    for (auto& [path, lane] : lanes_)
+        if (!lane.queued.empty()) begin_batch(lane);
+    finish_all();
 }
 
 std::string StateWriter::problem() const {
-    return problems_.empty() ? "" : problems_.begin()->second;
+    for (const auto& [path, lane] : lanes_)
+        if (!lane.problem.empty()) return lane.problem;
+    return "";
 }
 
 }  // namespace hearsay::host

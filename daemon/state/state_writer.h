@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -19,8 +18,9 @@ using OnSaved = std::function<void(const std::string& problem)>;
 // Replaces and removes whole files away from the loop, and syncs each with its directory. What
 // fails is written anew until it succeeds, and is a problem() for that long.
 //
-// Changes that come while the disk is busy are written together, and of those to one file only the
-// last. Ordered changes are the exception: each reaches the disk only after all earlier ones.
+// Each file has a lane of its own, so none waits for another, and of the changes that come while it
+// is being written only the last counts. Ordered changes share one lane instead: each reaches the
+// disk only after all earlier ones. A file's changes are all ordered, or none is.
 class StateWriter {
 public:
     static constexpr Duration kRetryPause = std::chrono::seconds(2);
@@ -41,39 +41,30 @@ public:
     StateWriter& operator=(const StateWriter&) = delete;
 
     void add(Change change);
-    // Drops what has yet to be written to that file.
-    void cancel(const std::string& path);
-    // When all changes to that file so far, and with `and_ordered` all ordered ones, are on disk or
-    // have failed. At once if there are none.
-    void when_written(const std::string& path, bool and_ordered, OnSaved on_saved);
-    bool is_writing() const { return batch_ != nullptr; }
-    bool has_ordered() const { return std::ranges::any_of(queued_, &Change::is_ordered); }
+    // When all changes so far to that file, or all ordered ones, are on disk or have failed. At
+    // once if there are none.
+    void when_written(const std::string& path, OnSaved on_saved);
+    void when_ordered_written(OnSaved on_saved) { when_written("", std::move(on_saved)); }
     // Waits for the disk: only for a daemon that has no neighbours.
     void flush();
     std::string problem() const;
 
 private:
-    struct Waiter {
-        std::string path;
-        bool and_ordered;
-        OnSaved on_saved;
-
-        bool awaits(const Change& change) const {
-            return change.path == path || (and_ordered && change.is_ordered);
-        }
-    };
     struct Batch;
+    struct Lane {
+        std::vector<Change> queued;
+        std::vector<OnSaved> waiting;  // for those
+        Instant due{};
+        std::shared_ptr<Batch> batch;  // a thread may hold it longer
+        std::string problem;
+    };
 
-    void begin_batch();
-    void write_aside();
-    void finish_batch();
+    void begin_due();
+    void begin_batch(Lane& lane);
+    void finish_batch(Lane& lane);
 
     Warn warn_;
-    std::vector<Change> queued_;
-    std::vector<Waiter> waiting_;                  // for the next batch
-    std::shared_ptr<Batch> batch_;                 // a thread may hold it longer
-    bool has_news_ = false;                        // something is queued that has not failed before
-    std::map<std::string, std::string> problems_;  // by path
+    std::map<std::string, Lane> lanes_;  // by path; the empty one is that of ordered changes
     Timer timer_;
     Background background_;
 };

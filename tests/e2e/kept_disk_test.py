@@ -5,12 +5,8 @@ import signal
 import unittest
 
 from support.bad_days import DAY, back_up, come_back, findings, restore
-from support.kept import KeptCase, holds, keep, kept, read
+from support.kept import KeptCase, holds, keep, kept, limit_files, read
 from support.waiting import eventually
-
-
-def limit_files(daemon, size):
-    resource.prlimit(daemon.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
 
 
 class Disks(KeptCase):

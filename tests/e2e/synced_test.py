@@ -4,6 +4,7 @@ import contextlib
 import fnmatch
 import os
 import re
+import resource
 import signal
 import subprocess
 import unittest
@@ -12,7 +13,8 @@ from support.api import Refused
 from support.bad_days import DAY, findings, switch_off
 from support.harness import HEARSAY
 from support.host import ROOT
-from support.kept import keep
+from support.kept import keep, kept, limit_files
+from support.python_client import hearsay
 from support.runs import RunCase
 from support.sharing import FileHost
 from support.syscalls import Disk, Trace, strace_words
@@ -194,7 +196,7 @@ class Synced(RunCase):
 
     def test_messages_go_on_while_syncs_take_two_seconds_and_writers_share_them(self):
         a, b = self.network_of("alpha", "beta")
-        with self.trace(a.process, inject="delay_enter=2s:when=1") as disk, a.api() as sender, b.api() as receiver:
+        with self.trace(a.process, inject="delay_enter=2s") as disk, a.api() as sender, b.api() as receiver:
             receiver.call("subscribe", topics=["beat"])
             with concurrent.futures.ThreadPoolExecutor(24) as pool:
                 waiting = [pool.submit(write) for write in self.writes(a).values()]
@@ -224,6 +226,69 @@ class Synced(RunCase):
         with self.trace(a.process) as disk, self.promise(disk, "retry", *(f"alpha/state/{file}" for file in said)):
             a.process.send_signal(signal.SIGCONT)
             eventually(lambda: "disk" not in findings(a), "the health to recover")
+
+    def test_runs_on_a_failing_disk_take_effect_and_never_exit_with_0(self):
+        _, c = self.hosts("beta", "gamma")
+        self.switch_off(c)
+        queued = self.a.command("run", "--later", "1d", "--to", "gamma", "true")
+        run, path = self.last_run(), f"{self.a.folder}/api"
+        with self.trace(self.a.process, inject="error=EIO"):
+            for _ in range(2):
+                stopped = self.hinted(queued.stderr, "--stop")
+                self.assertEqual((stopped.returncode, stopped.stdout), (1, "not run: gamma\n"), stopped.stderr)
+            again = hearsay.run_results(run, path=path)
+            again.stop()
+            self.assertRaisesRegex(hearsay.Refused, "Input/output error", list, again)
+            ran = self.a.command("run", "--later", "1d", "--to", "beta", "echo", "done")
+            self.assertEqual((ran.returncode, ran.stdout), (1, "beta: exit 0\n  done\n"), ran.stderr)
+            self.assertIn("Input/output error", ran.stderr)
+            results = hearsay.run(["true"], to="beta", later=DAY, path=path)
+            self.assertEqual(next(results).status, "ok")
+            self.assertRaisesRegex(hearsay.Refused, "Input/output error", next, results)
+            self.assertIn("hearsay-keeper1-", self.a.command("network", "keeper", "export").stdout)
+
+    def test_a_full_disk_lets_a_command_be_stopped_on_one_host(self):
+        self.hosts("beta", "gamma")
+        self.begin("--later", "1d", *self.script("echo $HOST >> $OUT; exec sleep 20"))
+        eventually(lambda: len(self.written()) == 2, "both to begin")
+        limit_files(self.a, 1)
+        stopped = self.a.command("run", "--stop", self.last_run(), "--to", "beta")
+        self.assertEqual((stopped.returncode, stopped.stdout[:17]), (1, "beta: was stopped"), stopped)
+
+    def test_a_stop_saves_what_is_owed_and_the_finding_of_a_refusal_ends(self):
+        a, = self.network_of("alpha")
+        message = keep(a, b"x")
+        limit_files(a, 1)
+        self.assertRaisesRegex(Refused, "not_saved", a.call, "withdraw", message=message)
+        limit_files(a, resource.RLIM_INFINITY)
+        a.stop()
+        self.assertEqual(kept(a.start()), [])
+        limit_files(a, 1)
+        self.assertRaisesRegex(Refused, "cannot_write_state", a.call, "tags.set", tags=["a=1"], persist=True)
+        self.assertIn("disk", findings(a))
+        limit_files(a, resource.RLIM_INFINITY)
+        eventually(lambda: "disk" not in findings(a), "the health to recover")
+
+    def test_requests_behind_a_sync_are_served_though_the_client_has_gone(self):
+        a, = self.network_of("alpha")
+        with a.api() as reader:
+            reader.call("subscribe", topics=["t"])
+            with a.api() as api:
+                api.sock.sendall(b'{"op":"set","key":"k","value":"v"}\n{"op":"publish","topic":"t","size":1}\nx' * 3)
+            self.assertEqual([reader.next_event("message")[1] for _ in range(3)], [b"x"] * 3)
+
+    def test_lost_positions_give_a_gap_also_after_the_next_restart(self):
+        a, = self.network_of("alpha")
+        for name in ("early", "late"):
+            a.call("subscribe", topics=["t"], name=name)
+        keep(a, b"job")
+        a.stop()
+        (a.state / "readers").write_bytes(b"")
+        for name in ("early", "late"):
+            with a.start().api() as api:
+                api.call("subscribe", topics=["t"], name=name)
+                self.assertEqual([api.read_event()[0]["event"] for _ in range(2)], ["gap", "message"])
+            a.stop()
 
 
 if __name__ == "__main__":

@@ -1,4 +1,6 @@
 """Publishes, lists and reads kept messages."""
+import resource
+
 from support.api import Refused
 from support.bad_days import DAY
 from support.harness import Case
@@ -11,6 +13,10 @@ def keep(daemon, payload, topic="t", lifetime=14 * DAY, **more):
 
 def kept(daemon):
     return daemon.call("kept")["kept"]
+
+
+def limit_files(daemon, size):
+    resource.prlimit(daemon.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
 
 
 def holds(daemon, *ids):

@@ -21,7 +21,10 @@ RunsFile::RunsFile(Loop& loop, RunRecorder& recorder, std::string path,
     if (found.is_damaged) maintain();
 }
 
-RunsFile::~RunsFile() { recorder_.save = nullptr; }
+RunsFile::~RunsFile() {
+    recorder_.save = nullptr;
+    file_.save_now();
+}
 
 void RunsFile::save(const RunHistory::Records& records, OnSaved on_saved) {
     if (!records.empty()) {

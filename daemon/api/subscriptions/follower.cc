@@ -59,7 +59,7 @@ gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
     const bool is_new = named_->is_new();
     const auto place = named_->resume(request.ordered, now.monotonic);
     if (place) return *place;
-    if (is_new && feed_.readers().has_lost_places()) {
+    if (is_new && feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.
         saved.began.ms -=
             std::min<std::uint64_t>(saved.began.ms, kAllThereIs / std::chrono::milliseconds(1));

@@ -17,6 +17,10 @@ namespace {
 
 constexpr std::uint64_t kTimeToComeBackMs = 60'000;
 
+// A loss is stored as the place of a user that cannot exist: it outlasts restarts, expires with the
+// last place that it stands for, and older releases still read the file.
+std::pair<uid_t, std::string> key_of_loss() { return {static_cast<uid_t>(-1), "lost"}; }
+
 using MaybeId = std::optional<gossip::MessageId>;
 
 void write_id(ByteWriter& writer, const MaybeId& id) {
@@ -127,6 +131,18 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
     reader.saved().keep = kKeep;
     if (std::erase(evicted_, std::pair(user, name)) > 0) reader.set_evicted();
     return &reader;
+}
+
+void NamedReaders::note_loss(WallTime now) {
+    NamedReader::Saved& saved = readers_[key_of_loss()].saved();
+    saved.began = saved.used = now;
+    saved.keep = kKeep;
+}
+
+bool NamedReaders::may_have_lost(Duration keep, WallTime now) const {
+    const auto loss = readers_.find(key_of_loss());
+    return loss != readers_.end() &&
+           now.ms < loss->second.saved().used.ms + in_ms(keep) + kTimeToComeBackMs;
 }
 
 bool NamedReaders::make_room(std::optional<uid_t> user) {

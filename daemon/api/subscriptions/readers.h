@@ -37,9 +37,10 @@ public:
     NamedReader* enter(uid_t user, const std::string& name, WallTime now, ApiError& why);
     NamedReader* find(uid_t user, const std::string& name);
     std::size_t size() const { return readers_.size(); }
-    // The file could not be read at this start, so a name that seems new may not be.
-    void note_loss() { has_lost_places_ = true; }
-    bool has_lost_places() const { return has_lost_places_; }
+    // The file could not be read, so a name that seems new may not be.
+    void note_loss(WallTime now);
+    // Whether a place that is kept for so long may have been lost, and would still stand.
+    bool may_have_lost(Duration keep, WallTime now) const;
 
     // What the file holds; places that are over are left out.
     Bytes encode(WallTime now);
@@ -55,7 +56,6 @@ private:
 
     std::map<std::pair<uid_t, std::string>, NamedReader> readers_;
     std::deque<std::pair<uid_t, std::string>> evicted_;
-    bool has_lost_places_ = false;
 };
 
 }  // namespace hearsay::host

@@ -21,7 +21,7 @@ ReadersFile::ReadersFile(Loop& loop, Feed& feed, std::string path, const StateWr
     if (content ? feed_.readers().decode(*content, Loop::wall())
                 : content.error() == StateFileError::not_there)
         return;
-    feed_.readers().note_loss();
+    feed_.readers().note_loss(Loop::wall());
     warn(path_ + " " + std::string(explain(content ? StateFileError::damaged : content.error())) +
          ": programs that read under a name get a gap, and again all that is still here");
 }
@@ -41,7 +41,7 @@ void ReadersFile::save() {
     is_saving_ = true;
     feed_.confirmations().begin_saving();
     writer_.add({path_, state_content(kReadersKind, feed_.readers().encode(Loop::wall()))});
-    writer_.when_written(path_, false, [this](const std::string& problem) {
+    writer_.when_written(path_, [this](const std::string& problem) {
         is_saving_ = false;
         feed_.confirmations().answer(problem);
     });

@@ -142,7 +142,8 @@ TEST_CASE("each step of a rotation is done on one host, and its token carried to
     for (const char* const step : {"add", "promote", "finish"}) {
         FakeDaemon daemon([](FakeConnection& connection) {
             for (std::string line; !(line = connection.line()).empty();)
-                connection.answer(line, R"("ok":true,"secrets":2,"token":"hearsay1-x")");
+                connection.answer(line, R"("ok":true,"secrets":2,"token":"hearsay1-x",)"
+                                        R"("network":null,"leaving":false)");
         });
         const std::string said = ask(daemon, std::string("network rotate ") + step).err;
         CHECK_THAT(said, Catch::Contains("every other host, with this token: sudo hearsay network "
