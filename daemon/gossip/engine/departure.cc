@@ -34,22 +34,35 @@ void Departure::for_each_unsent(const Visit& visit) const {
         for (auto slot = stream->slots.end(); slot != stream->slots.begin();) {
             StoredBatch& batch = parts_.store.at((--slot)->second);
             if (batch.first_from != 0 || batch.is_passed_on()) continue;
-            if (!(are_leaves_enough && have_leaves_got(batch)) && !visit(batch)) return;
+            if (!are_leaves_enough || !have_leaves_got(batch)) visit(batch);
         }
     }
 }
 
 std::map<std::string, std::size_t> Departure::unsent() const {
     std::map<std::string, std::size_t> counts;
-    for_each_unsent([&](const StoredBatch& batch) {
-        if (batch.own_messages > 0) counts[batch.topic] += batch.own_messages;
-        return true;
-    });
-    for (const KeptMessage* const message : kept_.unsent()) ++counts[std::string(message->topic)];
+    for_each_unsent([&](const StoredBatch& batch) { counts[batch.topic] += batch.own_messages; });
+    for (const auto& [uid, batch] : awaited_)
+        if (parts_.store.find(uid) == nullptr) counts[batch.topic] += batch.messages;
+    // The stop of an earlier run has reported its own.
+    for (const KeptMessage* const message : kept_.unsent())
+        if (message->epoch == core_.epoch) ++counts[std::string(message->topic)];
+    std::erase_if(counts, [](const auto& topic) { return topic.second == 0; });
     return counts;
 }
 
-bool Departure::has_to_wait(Instant now) const {
+// Returns whether a living batch is unsent.
+bool Departure::note_unsent() {
+    std::erase_if(awaited_,
+                  [&](const auto& each) { return parts_.store.find(each.first) != nullptr; });
+    const std::size_t expired = awaited_.size();
+    for_each_unsent([&](const StoredBatch& batch) {
+        awaited_.try_emplace(batch.uid, Awaited{batch.topic, batch.own_messages});
+    });
+    return awaited_.size() > expired;
+}
+
+bool Departure::has_to_wait(bool has_unsent_batch, Instant now) const {
     const bool has_links = parts_.links.size() > 0;
     const bool is_discovering = core_.config.discovery.beacon &&
                                 now - parts_.membership.own().started() < kDiscoveryTime;
@@ -57,12 +70,7 @@ bool Departure::has_to_wait(Instant now) const {
     // A newer link gets the statement while the goodbye spreads: is_serving().
     bool has_unsent = stated_at_.has_value();
     parts_.links.for_each([&](const Link& link) { has_unsent &= link.opened_at <= stated_at_; });
-    has_unsent |= !gate_.is_empty() || !kept_.unsent().empty();
-    for_each_unsent([&](const StoredBatch&) {
-        has_unsent = true;
-        return false;
-    });
-    return has_unsent;
+    return has_unsent || has_unsent_batch || !gate_.is_empty() || !kept_.unsent().empty();
 }
 
 bool Departure::is_serving(Instant now) const {
@@ -95,13 +103,15 @@ void Departure::handle_timeout(Now now) {
         drain_until_ = time + kDrainTimeMax;
         if (parts_.links.size() == 0) overlay_.dial_all(time);
     }
-    if (!close_at_) {
-        if (time < look_at_) return;
+    if (time >= look_at_) {
         look_at_ = time + kLookPause;
-        if (time < *drain_until_ && has_to_wait(time)) return;
-        parts_.membership.own().leave();
-        close_at_ = time + kGoodbyeTime;
+        const bool has_unsent_batch = note_unsent();
+        if (!close_at_ && (time >= *drain_until_ || !has_to_wait(has_unsent_batch, time))) {
+            parts_.membership.own().leave();
+            close_at_ = time + kGoodbyeTime;
+        }
     }
+    if (!close_at_) return;
     if (is_serving(time))
         close_at_ = std::max(*close_at_, std::min(time + kGoodbyeTime, *drain_until_));
     if (*close_at_ > time || std::exchange(has_left_, true)) return;

@@ -44,20 +44,26 @@ public:
     bool is_asked() const { return is_asked_; }
     bool has_said_goodbye() const { return close_at_.has_value(); }
     bool has_left() const { return has_left_; }
-    // Living messages of this node that no other host has, by topic. Takes time in their number.
+    // Messages of this node that no other host has, by topic: living ones, and those that have
+    // expired since begin(). Takes time in their number.
     std::map<std::string, std::size_t> unsent() const;
 
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline() const;
 
 private:
-    // Newest first, until `visit` returns false.
+    struct Awaited {
+        std::string topic;
+        std::size_t messages;
+    };
+
     template <typename Visit>
     void for_each_unsent(const Visit& visit) const;
     bool are_all_others_leaves() const;
     bool have_leaves_got(StoredBatch& batch) const;
     void settle_statement(Instant now);
-    bool has_to_wait(Instant now) const;
+    bool note_unsent();
+    bool has_to_wait(bool has_unsent_batch, Instant now) const;
     bool is_serving(Instant now) const;
 
     Core& core_;
@@ -73,6 +79,7 @@ private:
     Instant turn_at_;
     std::optional<Instant> drain_until_;
     Instant look_at_;
+    std::map<crypto::Uid, Awaited> awaited_;  // unsent at the last look, or until they expired
     std::optional<Instant> close_at_;
 };
 

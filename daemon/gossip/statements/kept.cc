@@ -215,19 +215,29 @@ void Kept::handle_digest(Link& from, ByteView bytes, Instant now) {
     const bool wants_answer = reader.u8() != 0;
     if (!reader.ok()) return core_.count(Counter::refused_malformed_frames);
     comparison_.handle_digest(from, theirs, wants_answer, now);
-    if (comparison_.agrees_with(from)) passed_on_ = published_;
+    note_agreement();
 }
 
+void Kept::note_agreement() {
+    if (passed_on_ == published_) return;
+    links_.for_each([&](const Link& link) {
+        if (comparison_.agrees_with(link)) passed_on_ = published_;
+    });
+}
+
+// While others publish, two hosts seldom hold the same, so a receipt counts too.
 std::vector<const KeptMessage*> Kept::unsent() const {
-    bool is_agreed = passed_on_ == published_;
-    links_.for_each([&](const Link& link) { is_agreed |= comparison_.agrees_with(link); });
     std::vector<const KeptMessage*> messages;
-    if (is_agreed) return messages;
+    if (passed_on_ == published_) return messages;
     for (const KeptStatement* const statement : shelf_.messages()) {
         const KeptMessage& says = statement->says;
-        if (says.publisher == core_.self_id && says.epoch == core_.epoch && says.seq > passed_on_)
-            messages.push_back(&says);
+        const bool is_new = !passed_on_ || (says.epoch == core_.epoch && says.seq > *passed_on_);
+        if (says.publisher == core_.self_id && is_new) messages.push_back(&says);
     }
+    for (const auto& [id, member] : membership_.all())
+        if (const KeptStatement* const receipt = shelf_.find(KeptStatement::place_of_receipt(id)))
+            std::erase_if(messages,
+                          [&](const KeptMessage* each) { return receipt->covers(*each); });
     return messages;
 }
 
@@ -459,6 +469,7 @@ void Kept::handle_timeout(Now now) {
     }
     courier_.handle_timeout(now.monotonic);
     comparison_.handle_timeout(now.monotonic);
+    note_agreement();
     if (has_compared_) return;
     links_.for_each(
         [&](const Link& link) { has_compared_ |= has_caught_up_with(link, now.monotonic); });

@@ -71,7 +71,7 @@ public:
 
     // Oldest first, then those that were withdrawn.
     std::vector<ListedKept> list(Now now) const;
-    // Those of this run that no neighbour is known to hold. Good until the next input.
+    // Its own that no other host is known to hold. Good until the next input.
     std::vector<const KeptMessage*> unsent() const;
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     KeptUse use(Now now) const;
@@ -113,6 +113,7 @@ private:
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t bucket, std::uint64_t parts) override;
     void handle_digest(Link& from, ByteView bytes, Instant now);
+    void note_agreement();
     bool has_decisions_of(const Link& link, Instant now) const;
     bool has_caught_up_with(const Link& link, Instant now) const;
     void offer_news(Instant now);
@@ -156,7 +157,8 @@ private:
     Shelf::Messages due_;
     std::set<crypto::Uid> unopened_;  // of those on the shelf: sealed for this host in name only
     std::uint64_t published_ = 0;  // in this run
-    std::uint64_t passed_on_ = 0;  // so many of them, when a neighbour last held the same
+    std::optional<std::uint64_t>
+        passed_on_;  // so many of them, when a neighbour last held the same
     std::uint64_t delivered_ = 0;
     std::uint64_t swept_ms_ = 0;  // what ends before is over
     std::uint64_t dropped_second_ = 0;  // when publish() last dropped what had expired
