@@ -45,6 +45,7 @@ struct ListedHost {
     Texts roles;
     std::string secret;  // whether it has the next secret of a rotation
     std::string listed_name;
+    bool is_confirmed = false;
     bool is_keeper = false;
     bool is_online = false;
     bool is_too_old = false;
@@ -60,6 +61,7 @@ struct ListedHost {
         field.required("roles", self.roles);
         field.defaulted("secret", self.secret);
         field.defaulted("listed_name", self.listed_name);
+        field.sparse("confirmed", self.is_confirmed);
         field.required("keeps", self.is_keeper);
         field.required("here", self.is_online);
         field.required("too_old", self.is_too_old);

@@ -16,6 +16,7 @@ namespace hearsay::api {
 
 inline constexpr std::size_t kRunQuestionMax = std::size_t{1} << 20;    // any question's limit
 inline constexpr std::size_t kRunKeptOrderMax = std::size_t{64} << 10;  // any kept message's
+inline constexpr std::size_t kRunSealOverhead = 137;  // of an order that is sealed for one host
 inline constexpr std::size_t kRunReadMax = std::size_t{256} << 10;      // of output in one answer
 inline constexpr std::size_t kRunKeyPrefixMin = 16;                     // of a key in `offsets`
 

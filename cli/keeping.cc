@@ -1,7 +1,6 @@
 #include <array>
 #include <cstdio>
 #include <ctime>
-#include <iostream>
 
 #include "api/kept.h"
 #include "api/rules.h"
@@ -164,9 +163,7 @@ void keeper(const Globals& globals, const KeepingOptions& options) {
     if (options.is_recovery) {
         request = {{"step", "recover"}, {"keeper", read_secret_line("", "Recovery line")}};
     } else if (options.step == "import") {
-        std::string key;
-        std::getline(std::cin, key);
-        request["keeper"] = key;
+        request["keeper"] = read_secret_line("", "Recovery line");
     } else if (!options.key.empty()) {
         request["keeper"] = options.key;
     } else if (options.step == "follow") {

@@ -4,6 +4,7 @@
 
 #include "api/rules.h"
 #include "api/status.h"
+#include "cli/network_plan.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
 #include "cli/shared/token_input.h"
@@ -20,6 +21,8 @@ constexpr std::chrono::milliseconds kLeavingPause{50};
 struct NetworkOptions {
     std::string name;
     std::string file;  // with the token
+    std::string plan_file;
+    bool replaces = false;
     std::vector<std::string> roles;
     std::string expires;
     bool is_new = false;
@@ -35,9 +38,18 @@ void print_token(const Json& reply, bool is_json, const std::string& advice) {
 }
 
 void create(const Globals& globals, const NetworkOptions& options) {
-    const Json reply = Visit(globals).ask("network.create", {{"name", options.name}});
-    std::string advice = "Whoever has the join token can join. On the other hosts: " +
-                         config::hint::sudo() + "hearsay network join\n";
+    const bool has_plan = !options.plan_file.empty();
+    const config::NetworkPlan plan =
+        has_plan ? load_plan(options.plan_file) : config::NetworkPlan{};
+    Visit visit(globals);
+    const Json reply = visit.ask("network.create", {{"name", options.name}});
+    if (has_plan) apply_plan(visit, plan, options.plan_file);
+    std::string advice =
+        has_plan
+            ? "The join token admits the hosts of the file. On each: " + config::hint::sudo() +
+                  "hearsay network join --replace\n"
+            : "Whoever has the join token can join. On the other hosts: " + config::hint::sudo() +
+                  "hearsay network join\n";
     if (reply.contains("recovery") && !options.is_json)
         advice +=
             "\nPrint the following or put it into a safe, for the day this host is lost;\nwhoever "
@@ -60,9 +72,12 @@ void open(const Globals& globals, const NetworkOptions& options) {
 void join(const Globals& globals, const NetworkOptions& options) {
     for (const std::string& seed : options.seeds) tell_port_doubt(seed);
     const std::string token = read_token(options.file);
-    const Json reply =
-        Visit(globals).ask("network.join", {{"token", token}, {"seeds", options.seeds}});
+    const Json reply = Visit(globals).ask(options.replaces ? "network.replace" : "network.join",
+                                          {{"token", token}, {"seeds", options.seeds}});
     if (options.is_json) return print_json(reply);
+    if (reply.contains("next"))
+        return advise("Saved. This host moves to the network \"" +
+                      printable(reply["next"].get<std::string>()) + "\" within 10 seconds.\n");
     advise("Joined the network \"" + printable(reply["network"]["name"].get<std::string>()) +
            "\". Who is there: " + config::hint::sudo() + "hearsay members\n");
 }
@@ -82,6 +97,11 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
                 std::to_string(network->secrets).c_str());
     // Of two networks of one name. Daemons of the first releases do not tell it.
     if (!network->id.empty()) std::printf("id       %s\n", printable(network->id).c_str());
+}
+
+void export_network(const Globals& globals, const NetworkOptions&) {
+    Visit visit(globals);
+    std::fputs(export_plan(visit).c_str(), stdout);
 }
 
 using Run = void (*)(const Globals&, const NetworkOptions&);
@@ -167,9 +187,13 @@ void add_network(CLI::App& app, Globals& globals) {
         *app.add_subcommand("network", "Create or join a network, and control access to it");
     parent.require_subcommand(1);
     NetworkOptions* options = nullptr;
-    add(parent, globals, "create", "Create a network and print its token", create, &options, true)
-        .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
-        ->required();
+    CLI::App& creating = add(parent, globals, "create", "Create a network and print its token",
+                             create, &options, true);
+    creating.add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")->required();
+    creating
+        .add_option("--from", options->plan_file,
+                    "With the hosts, roles and ACLs of `network export`")
+        ->type_name("FILE");
     add(parent, globals, "open", "Join the open network of a name, which anybody can", open,
         &options, false)
         .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
@@ -181,6 +205,7 @@ void add_network(CLI::App& app, Globals& globals) {
         ->type_name("FILE");
     joining.add_option("--seed", options->seeds, "A member to dial, if none is on this LAN")
         ->type_name("HOST[:PORT]");
+    joining.add_flag("--replace", options->replaces, "Move there from the present network");
     CLI::App& printing = add(parent, globals, "token", "Print the token: whoever has it can join",
                              token, &options, true);
     CLI::Option* fresh =
@@ -195,6 +220,8 @@ void add_network(CLI::App& app, Globals& globals) {
                   "Ephemeral: hosts that join with it are not listed once gone")
         ->needs(fresh);
     add(parent, globals, "show", "The network of this host", show_network, &options, true);
+    add(parent, globals, "export", "Print the hosts, names, roles and ACLs as a file",
+        export_network, &options, false);
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
         false);
     add(parent, globals, "trust", "Let the roles of the current network count on this host",

@@ -203,9 +203,7 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
         Sample now = take(visit);
         const Rates rates(before, now);
         if (options.is_json)
-            std::printf("%s\n", rates_json(now, rates)
-                                    .dump(-1, ' ', false, Json::error_handler_t::replace)
-                                    .c_str());
+            print_json_line(rates_json(now, rates));
         else
             screen.show(head_text(now, rates, globals.paint) +
                         topics_text(now, rates, globals.paint, most) +

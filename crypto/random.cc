@@ -83,15 +83,16 @@ Secret Random::secret() {
     return result;
 }
 
-Random Random::fork() { return Random(secret()); }
+Random Random::fork() { return seed_ ? Random(secret()) : Random(); }
 
 void Random::refill() {
     INSIST(run_ != kMovedFrom);
+    used_ = 0;
+    if (!seed_) return randombytes_buf(buffer_.data(), buffer_.size());
     std::array<std::uint8_t, crypto_stream_chacha20_ietf_NONCEBYTES> nonce{};
     for (unsigned i = 0; i < 8; ++i) nonce[i] = static_cast<std::uint8_t>(run_ >> (8 * i));
-    crypto_stream_chacha20_ietf(buffer_.data(), buffer_.size(), nonce.data(), seed_.view().data());
+    crypto_stream_chacha20_ietf(buffer_.data(), buffer_.size(), nonce.data(), seed_->view().data());
     ++run_;
-    used_ = 0;
 }
 
 Secret random_secret() {

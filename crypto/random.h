@@ -1,18 +1,21 @@
 #pragma once
 
+#include <optional>
+
 #include "base/time.h"
 #include "crypto/secret.h"
 
 namespace hearsay::crypto {
 
-// A stream of random bytes from one seed (ChaCha20, RFC 8439, in runs of 512 bytes, the number of
-// the run as the low 8 bytes of the nonce, little-endian): unpredictable when the seed is secret,
-// and the same stream again for the same seed, which is how the simulator replays. Draws join
-// without gaps: two of 4 bytes are one of 8. Bytes handed out are wiped here, so that a look at
-// this memory does not give away keys drawn before. Drawing from a moved-from Random aborts.
-// Not thread safe.
+// A stream of random bytes. The daemon's comes from the operating system, so that its memory never
+// holds anything from which an earlier key could be computed. That of a seed can be, and is for
+// tests and the simulator, which replays with it: ChaCha20 (RFC 8439) in runs of 512 bytes, with
+// the number of the run as the low 8 bytes of the nonce, little-endian. Draws join without gaps:
+// two of 4 bytes are one of 8. Bytes handed out are wiped here. Drawing from a moved-from Random
+// aborts. Not thread safe.
 class Random {
 public:
+    Random() = default;
     explicit Random(const Secret& seed) : seed_(seed.clone()) {}
     Random(Random&& other) noexcept;
     Random& operator=(Random&& other) noexcept;
@@ -27,8 +30,8 @@ public:
     // Uniform in [low, high]. Precondition: low <= high.
     Duration between(Duration low, Duration high);
     Secret secret();
-    // A stream of its own, for a part that must not disturb the others' draws. Its seed is drawn
-    // from this stream.
+    // A stream of its own, for a part that must not disturb the others' draws. If this one has a
+    // seed, it gets one that is drawn from this.
     Random fork();
 
 private:
@@ -36,7 +39,7 @@ private:
 
     void refill();
 
-    Secret seed_;
+    std::optional<Secret> seed_;
     std::uint64_t run_ = 0;  // the next one; the last number there is means moved from
     std::array<std::uint8_t, kRun> buffer_{};
     std::size_t used_ = kRun;

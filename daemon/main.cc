@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <fstream>
 #include <new>
 #include <optional>
 #include <string>
@@ -69,7 +70,12 @@ void raise_descriptor_limit() {
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// A limit of size does not stop a dump into a pipe, and PR_SET_DUMPABLE would hide /proc/PID from
+// the daemon's own user: core(5). Without /proc the unit's LimitCORE= has to do.
+void keep_memory_out_of_core_dumps() { std::ofstream("/proc/self/coredump_filter") << "0"; }
+
 void run(const config::Config& config, const std::string& config_file) {
+    keep_memory_out_of_core_dumps();
     if (!crypto::initialise())
         throw StartupError(kExitOsError, "the system gives no random numbers");
     Loop loop;

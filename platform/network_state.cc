@@ -56,12 +56,14 @@ void NetworkState::take_rules(const api::Rules& reply) {
     roles_for_pattern_.clear();
     outsiders_.clear();
     banned_.clear();
+    name_owners_.clear();
     distrust_ = reply.untrusted;
     for (const api::ListedHost& listed : reply.hosts) {
         const bool is_in = listed.standing == api::Standing::in;
         roles_of_host_[listed.id] = is_in ? listed.roles : std::vector<std::string>();
         if (!is_in) outsiders_.insert(listed.id);
         if (listed.standing == api::Standing::out) banned_.insert(listed.id);
+        if (listed.is_confirmed) name_owners_[listed.listed_name].insert(listed.id);
     }
     for (const api::TopicRule& rule : reply.topics) roles_for_pattern_[rule.topic] = rule.roles;
 }
@@ -123,7 +125,10 @@ bool NetworkState::selects(const config::SelectorPolicy& policy, std::string_vie
     const bool is_long = word.size() >= config::kGrantKeyPrefixMin;
     if (!distrust_.empty()) return is_long && host.key.starts_with(word);
     if (!config::selects(policy, word, host)) return false;
-    return !is_long || !begins_known_key(word) ||
+    const auto owners = name_owners_.find(word);
+    const bool is_anothers =
+        owners != name_owners_.end() && !owners->second.contains(std::string(host.key));
+    return (!is_anothers && (!is_long || !begins_known_key(word))) ||
            config::selects(policy, word, {host.key, {}, {}, host.roles});
 }
 

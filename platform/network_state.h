@@ -79,7 +79,8 @@ public:
     // Why grants do not apply to this network, with the fix; empty: they do. See pin_network().
     const std::string& distrust() const { return distrust_; }
     // config::selects() for a word that grants a right. Only keys count while the network is not
-    // trusted, and a word that begins a known key is never a name: a host chooses its own.
+    // trusted, and a word that begins a known key is never a name: a host chooses its own. A
+    // confirmed name selects only its key.
     bool selects(const config::SelectorPolicy& policy, std::string_view word,
                  const config::HostFacts& host) const;
 
@@ -103,6 +104,7 @@ private:
     RolesBy roles_of_host_;
     std::set<std::string> outsiders_;
     std::set<std::string> banned_;
+    std::map<std::string, std::set<std::string>, std::less<>> name_owners_;
     RolesBy roles_for_pattern_;
 };
 

@@ -1,8 +1,10 @@
 #include "addons/web/server.h"
 
 #include <microhttpd.h>
+#include <sys/socket.h>
 
 #include <functional>
+#include <list>
 #include <optional>
 #include <stdexcept>
 #include <string_view>
@@ -154,10 +156,25 @@ struct Server::Site {
         return refusal(MHD_HTTP_NOT_FOUND, "there are /, /services, /metrics and /healthz");
     }
 
+    // A connection that takes the last place ends the one that has been idle longest. Otherwise
+    // idle ones would keep a check of the health waiting.
+    static void note_connection(void* site, MHD_Connection* connection, void**,
+                                MHD_ConnectionNotificationCode code) {
+        std::list<MHD_Connection*>& all = static_cast<Site*>(site)->connections;
+        if (code != MHD_CONNECTION_NOTIFY_STARTED) return void(all.remove(connection));
+        all.push_back(connection);
+        if (all.size() < kConnectionsMax) return;
+        shutdown(
+            MHD_get_connection_info(all.front(), MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
+            SHUT_RDWR);
+        all.pop_front();
+    }
+
     static MHD_Result handle(void* site, MHD_Connection* connection, const char* path,
                              const char* method, const char*, const char*, std::size_t*,
                              void** seen) {
-        const Site& self = *static_cast<Site*>(site);
+        Site& self = *static_cast<Site*>(site);
+        if (self.connections.remove(connection) > 0) self.connections.push_back(connection);
         try {
             // The library calls twice: when the headers are there, and when all is.
             if (*seen == nullptr) {
@@ -178,6 +195,7 @@ struct Server::Site {
     SharedText metrics;
     SharedText health;
     std::vector<Place> places;
+    std::list<MHD_Connection*> connections;  // by their last request; for the library's one thread
     MHD_Daemon* http = nullptr;
 };
 
@@ -185,6 +203,7 @@ Server::Server(int listening, const std::string& socket, std::vector<std::string
     : site_(std::make_unique<Site>(socket, std::move(names))) {
     site_->http = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr,
                                    Site::handle, site_.get(), MHD_OPTION_LISTEN_SOCKET, listening,
+                                   MHD_OPTION_NOTIFY_CONNECTION, Site::note_connection, site_.get(),
                                    MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax,
                                    MHD_OPTION_CONNECTION_MEMORY_LIMIT, kConnectionMemory,
                                    MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds, MHD_OPTION_END);

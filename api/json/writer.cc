@@ -67,6 +67,10 @@ std::size_t append_special(std::string& out, std::string_view rest) {
         return 1;
     }
     const std::size_t size = character_size(rest);
+    if (size == 2 && lead == 0xc2 && static_cast<unsigned char>(rest[1]) < 0xa0) {
+        append_escaped(out, static_cast<unsigned char>(rest[1]));  // a C1 control
+        return size;
+    }
     out += size == 0 ? kReplacement : rest.substr(0, size);
     return std::max<std::size_t>(size, 1);
 }

@@ -55,6 +55,22 @@ std::string line_of(const Json& request) {
     return request.dump();
 }
 
+// The library leaves DEL and the C1 controls as they are, and a terminal obeys them.
+void print_dump(const Json& value, int indent) {
+    const std::string text = value.dump(indent, ' ', false, Json::error_handler_t::replace);
+    const auto at = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
+    std::size_t printed = 0;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        const bool is_c1 = at(i) == 0xc2 && at(i + 1) < 0xa0;
+        if (!is_c1 && at(i) != 0x7f) continue;
+        std::fwrite(text.data() + printed, 1, i - printed, stdout);
+        i += is_c1 ? 1 : 0;
+        std::printf("\\u%04x", at(i));
+        printed = i + 1;
+    }
+    std::puts(text.c_str() + printed);
+}
+
 // systemd says so by a number alone, before anything of ours runs: systemd.exec(5).
 bool has_sandbox_failed() {
     constexpr int kNamespace = 226, kKeyring = 237;
@@ -203,13 +219,8 @@ Json with_schema(const Json& reply) {
     return out;
 }
 
-void print_json_line(const Json& object) {
-    std::printf("%s\n", object.dump(-1, ' ', false, Json::error_handler_t::replace).c_str());
-}
+void print_json_line(const Json& object) { print_dump(object, -1); }
 
-void print_json(const Json& reply) {
-    std::printf("%s\n",
-                with_schema(reply).dump(2, ' ', false, Json::error_handler_t::replace).c_str());
-}
+void print_json(const Json& reply) { print_dump(with_schema(reply), 2); }
 
 }  // namespace hearsay::client

@@ -2040,7 +2040,7 @@ class Run(Iterator[Result]):
                         self._take(host, one)
                         yield from self._note_progress()
         except Error as error:  # our daemon may be restarted
-            if isinstance(error, Refused) and error.code in (*_DENIALS, "unknown_op"):
+            if isinstance(error, Refused) and error.code in (*_DENIALS, "unknown_op", "payload_too_large"):
                 raise
         for host, step in due.values():
             if host.step == step == "look" and host.label in too_old:
@@ -2074,6 +2074,8 @@ class Run(Iterator[Result]):
                 raise
             if isinstance(error, Refused):
                 self._line.unwritten.clear()
+                if error.code == "not_yours":  # another user's run, which can be followed and stopped all the same
+                    return
             # While the daemon is away nobody is told to start either, and the next round tries again.
             if isinstance(error, Refused) or all(host.step == "done" for host in self._hosts.values()):
                 _log.warning("the record of the run %s is not up to date: %s", self.id, error)

@@ -363,7 +363,8 @@ void RunCourse::write_record(bool waits_for_disk) try {
     if (waits_for_disk && is_over()) record_.release();
 } catch (const Error& error) {
     // While the daemon is away nobody is told to start either, and the next turn tries again.
-    if (error.code() == HEARSAY_REFUSED || is_over())
+    // Another user's run can be followed and stopped, though its record is not ours to write.
+    if (error.name() != "not_yours" && (error.code() == HEARSAY_REFUSED || is_over()))
         warn(std::string("the record of this run is not up to date: ") + error.what());
 }
 
@@ -461,7 +462,9 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
     } catch (const Error& error) {
         if (is_denial(error.name()) || error.name() == "unknown_op") throw;
         // One host that was banned or forgotten meanwhile must not cost the question to the others.
-        const bool asks_each = error.name() == "no_such_member" && ids.size() > 1;
+        // A sealed order grows with each recipient.
+        const bool is_too_large = error.name() == "payload_too_large";
+        const bool asks_each = (error.name() == "no_such_member" || is_too_large) && ids.size() > 1;
         for (const std::string& id : ids)
             asks_each ? ask(step, {id}) : miss(hosts_.at(id), "gone", error.what());
     }

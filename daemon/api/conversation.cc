@@ -227,12 +227,12 @@ void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
 void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& audit) {
     NodeAdministration& target = hub_.target();
     const NetworkTrust before = target.trust();
-    if (!before.is_pinned) return serve(request, audit);
     const auto authority = [&] {
         return std::pair(target.status().whole_network_id, target.keeping().keeper);
     };
     const bool is_trusted = caller_.may(ApiRight::trust);
-    if (const auto refusal = is_trusted ? std::nullopt : target.set_trust({true, caller_.user()})) {
+    const NetworkTrust suspended{before.is_pinned, caller_.user()};
+    if (const auto refusal = is_trusted ? std::nullopt : target.set_trust(suspended)) {
         audit.set_result(refusal->code);
         return output_.reply_result(request, refusal);
     }
@@ -242,7 +242,7 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
     if (authority() != former) after.changed_by = is_trusted ? "" : caller_.user();
     // If this fails they stay suspended, which `status` says.
     if (after != target.trust()) target.set_trust(after);
-    if (!target.trust().changed_by.empty()) {
+    if (target.trust().suspends_grants()) {
         audit.add("grants", "suspended");
         add_warning(scratch_, sentence_of(untrusted_finding(target.trust())));
     }

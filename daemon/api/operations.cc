@@ -108,6 +108,7 @@ ApiOperations api_operations() {
         {"network.create", keep, {"name"}, answer_create, "decisions"},
         {"network.open", keep, {"name"}, answer_open, "decisions"},
         {"network.join", keep, {"token"}, answer_join, "decisions"},
+        {"network.replace", trust, {"token"}, answer_replace, "decisions"},
         {"network.token", keep, {}, answer_token},
         {"network.leave", keep, {}, answer_leave, "decisions"},
         {"network.rotate", keep, {"step"}, answer_rotate, "decisions"},

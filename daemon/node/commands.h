@@ -97,6 +97,11 @@ public:
     // `seeds` are dialled and remembered in the state folder.
     virtual std::optional<Refusal> join_network(std::string_view token,
                                                 const std::vector<config::HostPort>& seeds) = 0;
+    // Stores that network at once, and moves there a few seconds later, so that the result of a
+    // remote command still gets out. Returns its name; empty: there was nothing to leave, and this
+    // was join_network().
+    virtual Result<std::string, Refusal> replace_network(
+        std::string_view token, const std::vector<config::HostPort>& seeds) = 0;
     virtual std::optional<Refusal> leave_network() = 0;
     // Adds a fresh secret as the second, promotes the second, drops all but the first.
     enum class Rotation { add, promote, finish };

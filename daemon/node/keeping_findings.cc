@@ -77,7 +77,7 @@ Finding untrusted_finding(const NetworkTrust& trust) {
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings) {
     const KeepingSnapshot& keeping = facts.keeping;
     judge_this_host(keeping, facts.status.id, findings);
-    if (!facts.trust.changed_by.empty()) findings.push_back(untrusted_finding(facts.trust));
+    if (facts.trust.suspends_grants()) findings.push_back(untrusted_finding(facts.trust));
     const auto waiting = names_of(keeping, [&](const auto& host) {
         return host.standing == gossip::Standing::waiting && host.is_here &&
                host.id != facts.status.id;

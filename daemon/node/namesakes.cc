@@ -30,6 +30,12 @@ std::set<crypto::NodeId> mere_namesakes(const gossip::Snapshot& snapshot,
         else if (host.by == gossip::DecidedBy::person && host.since_ms == newest_ms[host.name])
             found.erase(host.id);
     }
+    // No address takes a confirmed name from its key.
+    std::set<std::string_view> confirmed;
+    for (const gossip::KeepingSnapshot::Host& host : keeping.hosts)
+        if (host.is_confirmed) confirmed.insert(host.listed_name);
+    for (const gossip::KeepingSnapshot::Host& host : keeping.hosts)
+        if (!host.is_confirmed && confirmed.contains(host.name)) found.insert(host.id);
     return found;
 }
 

@@ -197,7 +197,10 @@ std::string Node::summary() const {
            (links == 1 ? " link" : " links");
 }
 
-void Node::stop() { parts_->begin_leaving(true); }
+void Node::stop() {
+    if (parts_->move_timer.due()) parts_->begin_move();
+    parts_->begin_leaving(true);
+}
 
 // ---- networks and tokens ------------------------------------------------------------------------
 
@@ -222,6 +225,7 @@ std::optional<Refusal> Node::join_network(std::string_view token,
     auto decoded = crypto::decode_any_token(token);
     if (!decoded) return refusals::kBadToken;
     Parts& p = *parts_;
+    if (p.move) return refusals::kLeavingNetwork;
     crypto::Token& joined = *decoded;
     crypto::Network& network = joined.network;
     const bool is_known = p.network && p.network->id == network.id;
@@ -249,21 +253,28 @@ std::optional<Refusal> Node::join_network(std::string_view token,
     return std::nullopt;
 }
 
+Result<std::string, Refusal> Node::replace_network(std::string_view token,
+                                                   const std::vector<config::HostPort>& seeds) {
+    auto next = crypto::decode_any_token(token);
+    if (!next) return refusals::kBadToken;
+    Parts& p = *parts_;
+    const std::string name = next->network.name;
+    if (p.move && p.move->network.id == next->network.id) return name;
+    if (p.move || !p.network || p.network->id == next->network.id) {
+        if (const auto refused = join_network(token, seeds)) return *refused;
+        return std::string();
+    }
+    if (const auto refused = p.plan_move(std::move(*next), seeds)) return *refused;
+    return name;
+}
+
 std::optional<Refusal> Node::leave_network() {
     Parts& p = *parts_;
-    if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
+    if (p.leaving != Parts::Leaving::no || p.move) return refusals::kLeavingNetwork;
     if (!p.network) return refusals::kNoNetwork;
     if (!p.state.forget_network()) return refusals::kCannotWriteState;
-    p.log.info("", "leaving the network " + p.network->name);
-    // Or it would take them over from its neighbours, if it joins again.
-    std::vector<std::string> own_keys;
-    for (const gossip::Value* value : values())
-        if (value->host == p.signer.id()) own_keys.push_back(value->key);
-    for (const std::string& key : own_keys) unset_value(key);
-    p.network.reset();
-    p.kept_file.reset();
     p.joined_seeds.clear();
-    p.begin_leaving(false);
+    p.quit_network();
     return std::nullopt;
 }
 
@@ -402,7 +413,7 @@ std::optional<Refusal> Node::set_trust(NetworkTrust trust) {
     Parts& p = *parts_;
     const bool is_saved = p.state.save_trust(trust);
     // A first pin is better in memory alone than not at all.
-    if (is_saved || !p.trust.is_pinned) p.trust = std::move(trust);
+    if (is_saved || (trust.is_pinned && !p.trust.is_pinned)) p.trust = std::move(trust);
     return is_saved ? std::nullopt : std::optional(refusals::kCannotWriteState);
 }
 

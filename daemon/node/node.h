@@ -37,6 +37,8 @@ public:
     std::optional<Refusal> open_network(const std::string& name) override;
     std::optional<Refusal> join_network(std::string_view token,
                                         const std::vector<config::HostPort>& seeds) override;
+    Result<std::string, Refusal> replace_network(
+        std::string_view token, const std::vector<config::HostPort>& seeds) override;
     std::optional<Refusal> leave_network() override;
     std::optional<Refusal> rotate_network(Rotation step) override;
     Result<std::string, Refusal> network_token() const override;

@@ -48,6 +48,8 @@ constexpr std::size_t kDatagramsPerCheck = 8;
 
 // The engine has left by then (gossip::Departure), unless the loop is starved.
 constexpr Duration kLeaveTime = 2s;
+// The sender of a remote command asks for its result every half second at the latest.
+constexpr Duration kMoveDelay = 5s;
 constexpr Duration kHouseInterval = 5s;
 constexpr Duration kMembersSavedEvery = 30s;
 constexpr Duration kRollSavedEvery = 1h;  // and with the members; only if it has changed
@@ -78,7 +80,6 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
       config_file(std::move(file)),
       log(config.log.level),
       state(loop, config, log),
-      random(crypto::random_secret()),
       signer(state.identity()),
       codecs(make_codecs(config.wire, log)),
       sockets(loop, config.listen, short_hash_key(random),
@@ -101,6 +102,7 @@ Node::Parts::Parts(Node& owner, Loop& the_loop, const config::Config& initial, s
       engine_timer(loop, [this] { handle_due(); }),
       house_timer(loop, [this] { keep_house(); }),
       leave_timer(loop, [this] { finish_leaving(); }),
+      move_timer(loop, [this] { begin_move(); }),
       names_timer(loop, [this] {
           tell_shared_names();
           if (engine && network) save_roll();
@@ -227,7 +229,6 @@ void Node::Parts::start_engine() {
     setup.is_first_start = saved.is_first_start;
     setup.epoch = state.next_epoch(Loop::wall());
     setup.last_epoch = state.last_epoch();
-    setup.seed = random.secret();
 
     pool = std::make_unique<VerifyPool>(
         loop, verifier, config.limits.workers,
@@ -282,7 +283,8 @@ void Node::Parts::finish_leaving() {
     names_timer.stop();
     names_told.clear();
     sockets.set_interfaces(interfaces, false);
-    if (std::exchange(leaving, Leaving::no) == Leaving::for_good) loop.stop();
+    if (std::exchange(leaving, Leaving::no) == Leaving::for_good) return loop.stop();
+    if (move) finish_move();
 }
 
 void Node::Parts::save_members() {
@@ -365,8 +367,52 @@ std::optional<Refusal> Node::Parts::enter(crypto::Network entered) {
     return std::nullopt;
 }
 
+void Node::Parts::quit_network() {
+    log.info("", "leaving the network " + network->name);
+    // Or it would take them over from its neighbours, if it joins again.
+    std::vector<std::string> own_keys;
+    for (const gossip::Value* value : node.values())
+        if (value->host == signer.id()) own_keys.push_back(value->key);
+    for (const std::string& key : own_keys) node.unset_value(key);
+    network.reset();
+    kept_file.reset();
+    begin_leaving(false);
+}
+
+// From here on a restart ends in the next network, and nothing in the old one can prevent that.
+std::optional<Refusal> Node::Parts::plan_move(crypto::Token next,
+                                              const std::vector<config::HostPort>& more_seeds) {
+    if (leaving != Leaving::no) return refusals::kLeavingNetwork;
+    const auto& invitation = next.invitation;
+    if ((invitation && !state.save_pass(pass_by(*invitation, next.network.id))) ||
+        !state.save_network(next.network))
+        return refusals::kCannotWriteState;
+    if (!more_seeds.empty()) state.save_seeds(joined_seeds = more_seeds);
+    move = Move{std::move(next.network),
+                invitation ? std::optional(invitation->keeper) : std::nullopt};
+    move_timer.start_in(kMoveDelay);
+    return std::nullopt;
+}
+
+void Node::Parts::begin_move() {
+    move_timer.stop();
+    for (const gossip::MemberSnapshot& member : engine->snapshot(Loop::both()).members)
+        if (!member.is_self && !member.is_gone() && !member.addresses.empty())
+            move->members.push_back(member.addresses.front());
+    state.forget_history();
+    quit_network();
+}
+
+void Node::Parts::finish_move() {
+    Move next = *std::exchange(move, std::nullopt);
+    network = std::move(next.network);
+    start_engine();
+    if (next.keeper) engine->follow_keeper(*next.keeper, Loop::both());
+    for (const Endpoint& at : next.members) add_candidate(at, gossip::LearntFrom::remembered);
+}
+
 bool Node::Parts::set_secrets(crypto::Network changed) {
-    if (!state.save_network(changed)) return false;
+    if (!move && !state.save_network(changed)) return false;
     network = std::move(changed);
     engine->set_network(*network);
     touch();

@@ -56,6 +56,11 @@ struct Node::Parts {
 
     // Networks and tokens.
     std::optional<Refusal> enter(crypto::Network entered);
+    void quit_network();
+    std::optional<Refusal> plan_move(crypto::Token next,
+                                     const std::vector<config::HostPort>& more_seeds);
+    void begin_move();
+    void finish_move();
     // Both false: they could not be stored, and nothing has changed.
     bool set_secrets(crypto::Network changed);
     bool follow_secrets();  // as the keeper has decided
@@ -113,6 +118,13 @@ struct Node::Parts {
     std::set<std::string> names_told;  // to be shared by several members
 
     std::optional<crypto::Network> network;
+    // To the network that the state directory already names.
+    struct Move {
+        crypto::Network network;
+        std::optional<crypto::NodeId> keeper;  // of an invitation
+        std::vector<Endpoint> members = {};    // of the old one, which are expected to move too
+    };
+    std::optional<Move> move;
     NetworkTrust trust = state.trust();
     struct Keeper {
         explicit Keeper(crypto::Secret secret) : seed(std::move(secret)), signer(seed) {}
@@ -161,6 +173,7 @@ struct Node::Parts {
     Timer engine_timer;
     Timer house_timer;
     Timer leave_timer;
+    Timer move_timer;
     Timer names_timer;
 };
 

@@ -9,10 +9,11 @@ namespace hearsay::host {
 // was made in, or one that root has chosen since (docs/decisions/0051).
 struct NetworkTrust {
     bool is_pinned = false;  // a service has granted something
-    // The account that has changed the network or its keeper since, though it may not move grants.
-    // Empty: none has.
+    // The account that has changed the network or its keeper, though it may not move grants.
+    // Empty: none has. It is noted before the first grant too, or that would go to its network.
     std::string changed_by;
 
+    bool suspends_grants() const { return is_pinned && !changed_by.empty(); }
     bool operator==(const NetworkTrust&) const = default;
 };
 

@@ -95,6 +95,9 @@ struct StartProblem {
     std::string remedy;
 };
 // Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
+// Behind the user in `trust`. Release 0.2.0 takes it for a part of the name, which is safe.
+constexpr std::string_view kNotPinned = " (before any grant)";
+
 // The others say which network this is, or are of use only together.
 bool stands_alone(std::string_view name) {
     return name == "members" || name == "decisions" || name == "values" || name == "hosts";
@@ -191,18 +194,27 @@ bool StateFolder::save_network(const crypto::Network& network) {
     return replace_or_refuse(network_file_, std::move(whole));
 }
 
-// Each is removed once more behind whatever is being written now.
 bool StateFolder::forget_network() {
     if (unlink(network_file_.c_str()) != 0 && errno != ENOENT)
         return note("cannot write " + network_file_ + ": " + std::strerror(errno));
     writer_.add({network_file_, std::nullopt, true});
-    for (const char* name : {"members", "settled", "deliveries", "progress", "seeds", "decisions",
-                             "pass", "values", "kept", "hosts"}) {
-        unlink(path(name).c_str());
-        writer_.add({path(name), std::nullopt, !stands_alone(name)});
-    }
-    if (!is_aside_) writer_.flush();
+    remove("seeds");
+    remove("pass");
+    forget_history();
     return true;
+}
+
+void StateFolder::forget_history() {
+    for (const char* name :
+         {"members", "settled", "deliveries", "progress", "decisions", "values", "kept", "hosts"})
+        remove(name);
+}
+
+// It is removed once more behind whatever is being written now.
+void StateFolder::remove(std::string_view name) {
+    unlink(path(name).c_str());
+    writer_.add({path(name), std::nullopt, !stands_alone(name)});
+    if (!is_aside_) writer_.flush();
 }
 
 std::uint64_t StateFolder::next_epoch(WallTime wall) {
@@ -295,14 +307,24 @@ bool StateFolder::save_pass(ByteView pass) { return write_or_refuse("pass", pass
 
 NetworkTrust StateFolder::trust() {
     const auto content = read_state(path("trust"), "trust", kSmallFileMax);
-    if (content) return {true, std::string(text_of(*content))};
+    if (content) {
+        std::string_view user = text_of(*content);
+        const bool is_pinned = !user.ends_with(kNotPinned);
+        user.remove_suffix(is_pinned ? 0 : kNotPinned.size());
+        return {is_pinned, std::string(user)};
+    }
     if (content.error() == StateFileError::not_there) return {};
     tell_loss("trust", explain(content.error()));
     return {true, "(unknown)"};
 }
 
 bool StateFolder::save_trust(const NetworkTrust& trust) {
-    return write_or_refuse("trust", bytes_of(trust.changed_by));
+    if (trust == NetworkTrust{}) {
+        remove("trust");
+        return true;
+    }
+    const std::string text = trust.changed_by + std::string(trust.is_pinned ? "" : kNotPinned);
+    return write_or_refuse("trust", bytes_of(text));
 }
 
 std::vector<config::Tag> StateFolder::tags() {

@@ -32,7 +32,7 @@ namespace hearsay::host {
 //     tags       those of `tags set --persist`, KEY=VALUE on each line; they outlast every network
 //     runs       the record of runs: daemon/api/runs has it
 //     pass       what lets this host in by its invitation
-//     trust      NetworkTrust::changed_by, once it is pinned; it outlasts every network
+//     trust      NetworkTrust, unless that is empty; it outlasts every network
 //     keeper-ID  the key of a network that this host keeps, by the start of the network's id; who
 //                leaves the network keeps it, and keeps the network again once it has joined
 // While the daemon has neighbours, files are written by a StateWriter: see write_aside(). Writing
@@ -58,6 +58,8 @@ public:
     std::optional<crypto::Network> network();
     bool save_network(const crypto::Network& network);
     bool forget_network();  // and what belongs to it: members, settled, ...
+    // The same, but for what lets this host into a network: token, pass and seeds.
+    void forget_history();
 
     // Above every epoch used before with this key: max(stored + 1, wall), stored before it is
     // returned; if that fails, wall and a warning.
@@ -123,6 +125,7 @@ private:
     // For what comes into force only if this returns true. Such files reach the disk in order.
     bool replace_or_refuse(const std::string& file, Bytes whole);
     bool write_or_refuse(std::string_view name, ByteView content);
+    void remove(std::string_view name);
     bool note(const std::string& failure);
     // nullopt: not there, or of no use, which has been logged then.
     std::optional<Bytes> read(std::string_view name, std::size_t size_max);

@@ -72,8 +72,9 @@ OPERATIONS = [
     ("network.leave", {}, "network"),
     ("network.create", {"name": "second"}, "network keeper-*"),
     ("network.leave", {}, "network"),
-    ("network.join", {"token": "<invitation>", "seeds": ["<beta_address>"]}, "network pass seeds"),
-    ("leave", {}, "settled members values decisions"),  # its acknowledgement is the daemon's exit
+    ("network.join", {"token": "<network.invite>", "seeds": ["<beta_address>"]}, "network pass seeds"),
+    ("network.replace", {"token": "<network.create>"}, "network"),
+    ("leave", {}, "readers"),  # its acknowledgement is the daemon's exit
 ]
 # The loop may wait for the disk only while it has no neighbours.
 WITHOUT_NEIGHBOURS = {"network.leave", "network.open", "network.create", "network.join", "leave"}
@@ -125,7 +126,9 @@ class Synced(RunCase):
                     reply = api.call(op, **{key: filled(value, known) for key, value in keys.items()})
                     if op == "leave":
                         self.assertEqual(a.process.wait(PATIENCE), 0)
-                known.update(reply, **({"invitation": reply["token"]} if op == "network.invite" else {}))
+                known.update(reply)
+                if op in ("network.invite", "network.create"):
+                    known[op] = reply["token"]
                 if op not in WITHOUT_NEIGHBOURS:
                     self.assertNotIn(a.process.pid, [thread for thread, _ in disk.syncs], f"{op} holds up the loop")
                 if op == "ask":
@@ -137,6 +140,12 @@ class Synced(RunCase):
                     written = {os.path.basename(path).removesuffix(".new") for path in disk.read().changed
                                if path.startswith(str(a.state))}
                     self.assertEqual(written - PERIODIC, set(), f"{op} writes, so its row needs these files")
+
+    def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):
+        a, _ = self.network_of("alpha", "beta")
+        files = "settled deliveries progress members values decisions".split()
+        with self.trace(a.process) as disk, self.promise(disk, "stop", *(f"alpha/state/{file}" for file in files)):
+            self.assertEqual(a.stop(), 0)
 
     def test_runs_and_handlers_are_on_disk_on_both_hosts(self):
         b, c = self.hosts("beta", "gamma")

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Everything a package must prove before anybody installs it: lintian, the sandbox of its service,
 # and its whole life on two clean Debian hosts that talk to each other.
-# Usage: check.sh [codec|setup|rolling|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
-# codec, setup, rolling: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
+# Usage: check.sh [codec|setup|rolling|trust|repo FOLDER RELEASE ARCH TRIAL] (as root; the packages are taken from build/deb;
+# codec, setup, rolling, trust: only that script; repo: one trial of platforms.sh, on those in build/deb-RELEASE-ARCH and FOLDER)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=tests/package
@@ -95,6 +95,7 @@ check_fleet() {
     "$here/world.sh" "$here/$1" "$root" "${debs[@]}" || fail "$1 has ended early"
 }
 check_setup() { check_fleet setup.sh "three fresh hosts, two commands each; health; removal"; }
+check_trust() { check_fleet trust.sh "rights of local accounts, the audit trail, recovery and cloning on two booted hosts"; }
 check_rolling() { check_fleet rolling.sh "one command upgrades and reboots hosts one at a time"; }
 
 check_services() {
@@ -106,8 +107,7 @@ check_services() {
         "$here/world.sh" "$here/services.sh" "$mode" "$root" "${debs[@]}" || fail "the hosts could not be made"
     done
     check_sandbox hearsay-services.service "${debs[1]}" "$services_exposure_max"
-    heading "rights of local accounts, the audit trail and cloning on two booted hosts"
-    "$here/world.sh" "$here/trust.sh" "$root" "${debs[@]}" || fail "the hosts could not be made"
+    check_trust
 }
 
 check_life() {
@@ -170,7 +170,7 @@ if [ "${1:-}" = repo ]; then
     exit
 fi
 case ${1:-} in
-    codec | setup | rolling)
+    codec | setup | rolling | trust)
         "check_$1"
         closing_line
         exit ;;

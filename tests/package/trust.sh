@@ -141,6 +141,43 @@ local_root() {
     check "b: now its roles count" soon says uid=0 as b ann 'hearsay run -- id'
 }
 
+# b has never had a grant. ann makes its network, and root grants a role afterwards.
+local_root_before_any_grant() {
+    expect "b: is reset, and root leaves the network to a plain member" on_root b \
+        'rm /etc/hearsay/handlers.d/run.toml && systemctl disable --now hearsay-files &&
+            hearsay prepare-image --delete-keeper-key && systemctl start hearsay' || return 0
+    expect "b: she creates one and takes the role" as b ann 'hearsay network create office && hearsay network role ops b' ||
+        return 0
+    check "b: setup refuses to grant it" refuses 'network trust' on_root b 'hearsay setup --allow-run @ops --no-start'
+    expect "b: root grants it by hand" on_root b 'systemctl restart hearsay && sed s/nobody/root/ /usr/share/hearsay/run.toml \
+        >/etc/hearsay/handlers.d/run.toml && systemctl restart hearsay-handlers' || return 0
+    check "b: her command is refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
+    check "b: and has never run" on_root b 'test ! -e /root/taken'
+}
+
+# a has the old keeper key, as a thief would. It also stands in for the new keeper, with a second daemon.
+recovery() {
+    local second='hearsay --socket /root/second/api'
+    on_root a 'hearsay network keeper export >/root/old-key && hearsay network export >/root/plan.toml && mkdir /root/second &&
+        printf "[node]\nname = \"keeper\"\nstate_dir = \"/root/second\"\n[listen]\nport = 4400\n[api]\nsocket = \"/root/second/api\"\n" \
+            >/root/second.toml && systemd-run -u second hearsayd --config /root/second.toml' >/dev/null 2>&1
+    expect "a new keeper creates a network from the export" soon on_root a \
+        "$second network create second --from /root/plan.toml >/root/token" || return 0
+    expect "a: one sealed run moves b" says 'moves to the network' on_root a \
+        "hearsay run --sealed --stdin --to b -- hearsay network join --replace --seed \$(hostname -I | cut -d' ' -f1):4400 </root/token" ||
+        return 0
+    check "b: arrives" on_root a "$second wait --members 2 --timeout 30s"
+    check "a: the old key gives a role to nobody there" on_root a 'hearsay network role thief b'
+    check "b: has not heard of it" on_root b '! hearsay network rules | grep thief'
+    check "a: can run nothing on b" on_root a '! hearsay run --to b -- touch /root/taken'
+    check "b: does not take the old key" refuses 'key' on_root b "hearsay network keeper import <<<$(on_root a 'cat /root/old-key')"
+    check "a: moves too" on_root a 'hearsay network join --replace --seed 127.0.0.1:4400 </root/token'
+    check "b: its grant to the role holds in the new network" wait_for 40 says uid=0 on_root a 'hearsay run --sealed --to b -- id'
+    check "b: and its files service works" wait_for 30 on_root a 'hearsay share /etc/os-release --as moved --to b'
+    expect "a: becomes the keeper" on_root a \
+        "$second network keeper export | hearsay network keeper import && systemctl stop second" || return 0
+}
+
 cloning() {
     local original
     original=$(key_of a)
@@ -180,6 +217,8 @@ sealed_share
 audit_trail
 service_checks
 hardening
+recovery
 local_root
+local_root_before_any_grant
 cloning
 purging

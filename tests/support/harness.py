@@ -143,5 +143,9 @@ class Case(unittest.TestCase):
         return everybody
 
 
+def key_of(daemon):
+    return daemon.call("key")["node"]
+
+
 def alive(daemon):
     return {name for name, m in daemon.members().items() if m["state"] == "alive"}

@@ -20,7 +20,7 @@ from support.bad_days import DAY, findings, link
 from support.handlers import HandlersCase
 from support.kept import keep, kept
 from support.sharing import FileHost
-from support.waiting import PATIENCE, eventually
+from support.waiting import PATIENCE, SLACK, becomes_true, eventually
 
 CLONE_NEWNS = 0x20000
 # FS_IOC_SHUTDOWN with NOLOGFLUSH, as xfstests use it: from then on nothing reaches the disk, not even the journal.
@@ -147,7 +147,10 @@ class Jobs:
     def check_handler(self):
         def runs():
             return [line.split() for line in self.service.lines()]
-        eventually(lambda: self.published <= {message for message, _ in runs()}, "each job to have been handled")
+
+        def missed():
+            return self.published - {message for message, _ in runs()}
+        assert becomes_true(lambda: not missed(), PATIENCE * SLACK), f"never handled: {missed()}\n{self.service.log}"
         unflagged = collections.Counter(message for message, is_repeat in runs() if is_repeat == "0")
         assert max(unflagged.values(), default=1) == 1, f"run twice without the flag: {unflagged.most_common(1)}"
 
@@ -167,7 +170,7 @@ class PowerCuts(HandlersCase):
         self.files.folder = self.disk.top / "files"
         b.start().call("network.join", token=a.start().call("network.create", name="office")["token"])
         link(a, b)
-        self.service.write("job", "echo $HEARSAY_ID $HEARSAY_REPEAT >> $OUT", topic="handled")
+        self.service.write("job", "echo $HEARSAY_ID $HEARSAY_REPEAT >> $OUT", "again = true", topic="handled")
         self.files.configure(folder=str(self.files.folder))
         self.sender.configure()
         self.sender.start()

@@ -224,6 +224,12 @@ class Requests(Viewed):
             self.assertEqual(web.get("/state")[0], 200)
         self.assertLess(time.monotonic() - began, 5)
 
+    def test_idle_connections_do_not_silence_the_health(self):
+        web = self.web(self.alpha)
+        for _ in range(800):
+            self.addCleanup(socket.create_connection(("127.0.0.1", web.port), 5).close)
+        self.assertIn(web.get("/healthz")[0], (200, 503))
+
     def test_a_port_that_is_taken_is_named_with_what_to_do(self):
         first = self.web(self.alpha)
         second = self.web(self.alpha, listen=f"127.0.0.1:{first.port}")

@@ -24,6 +24,8 @@ std::string audit_value(std::string_view value) {
         return c > ' ' && c <= '~' && c != '"' && c != '\\' && c != '=';
     });
     std::string text(value.substr(0, AuditEntry::kValueSizeMax));
+    if (!is_plain && json_of(text).size() > AuditEntry::kValueSizeMax + 2)
+        text.resize(AuditEntry::kValueSizeMax / 6);  // a byte can become \u00XX
     if (text.size() < value.size()) text += "...";
     if (is_plain) return text;
     std::string quoted;
@@ -86,14 +88,30 @@ std::optional<AuditEntry> AuditEntry::of_order(std::string_view topic, ByteView 
 }
 
 AuditEntry& AuditEntry::add(std::string_view key, std::string_view value) {
-    fields_.append(" ").append(key).append("=").append(audit_value(value));
+    const std::string field = " " + std::string(key) + "=" + audit_value(value);
+    if (parts_.back().size() + field.size() > kLineSizeMax) parts_.emplace_back();
+    parts_.back() += field;
     return *this;
+}
+
+std::vector<std::string> AuditEntry::lines() const {
+    std::vector<std::string> lines(parts_.size(), "op=" + operation_);
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+        if (lines.size() > 1)
+            lines[i]
+                .append(" part=")
+                .append(std::to_string(i + 1))
+                .append("/")
+                .append(std::to_string(lines.size()));
+        lines[i].append(parts_[i]).append(" result=").append(result_);
+    }
+    return lines;
 }
 
 AuditEntry& AuditEntry::add(std::string_view key, const std::vector<std::string>& values) {
     std::string joined;
     for (const std::string& value : values) {
-        if (!joined.empty() && joined.size() + value.size() >= kValueSizeMax)
+        if (!joined.empty() && json_of(joined + value).size() - 2 >= kValueSizeMax)
             add(key, std::exchange(joined, {}));
         joined.append(joined.empty() ? "" : ",").append(value);
     }
@@ -110,7 +128,8 @@ void AuditTrail::write(uid_t user, const std::string& rest) const {
 }
 
 void AuditTrail::record(const Peer& peer, const AuditEntry& entry) const {
-    write(peer.uid, "pid=" + std::to_string(peer.pid) + " " + entry.text());
+    const std::string pid = "pid=" + std::to_string(peer.pid) + " ";
+    for (const std::string& line : entry.lines()) write(peer.uid, pid + line);
 }
 
 void AuditTrail::record_refusal(const Peer& peer, AuditEntry entry) {
@@ -119,7 +138,7 @@ void AuditTrail::record_refusal(const Peer& peer, AuditEntry entry) {
         ++other_refusals_;
     } else if (++refusals_[key] <= kRefusalsMax) {
         entry.set_result("forbidden");
-        record(peer, entry);
+        write(peer.uid, "pid=" + std::to_string(peer.pid) + " " + entry.lines().front());
     }
 }
 

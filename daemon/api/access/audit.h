@@ -15,6 +15,9 @@ namespace hearsay::host {
 class AuditEntry {
 public:
     static constexpr std::size_t kValueSizeMax = 1024;  // 16 keys of hosts
+    // Of the fields in a line. With the rest it stays below PIPE_BUF, which every kind of log takes
+    // whole: a part that was split off could pass for a record of its own.
+    static constexpr std::size_t kLineSizeMax = 3072;
 
     explicit AuditEntry(std::string_view operation) : operation_(operation) {}
     // With the arguments that say what the request is about.
@@ -32,11 +35,12 @@ public:
     void set_result(std::string_view result) { result_ = result; }
 
     const std::string& operation() const { return operation_; }
-    std::string text() const { return "op=" + operation_ + fields_ + " result=" + result_; }
+    // One line, or several with a field "part".
+    std::vector<std::string> lines() const;
 
 private:
     std::string operation_;
-    std::string fields_;
+    std::vector<std::string> parts_{""};
     std::string result_ = "ok";
 };
 

@@ -59,6 +59,12 @@ public:
                                             const std::vector<std::string>& patterns) const;
 
     void record(const AuditEntry& entry) const { access_.audit().record(peer_, entry); }
+    void record_refusal(const AuditEntry& entry) const {
+        access_.audit().record_refusal(peer_, entry);
+    }
+    bool is_user_or_root(const std::string& name) const {
+        return access_.rights().is_service(peer_, "") || user() == name;
+    }
     // A record() that works also when the connection has gone.
     std::function<void(const AuditEntry&)> recorder() const {
         return [&audit = access_.audit(), peer = peer_](const AuditEntry& entry) {

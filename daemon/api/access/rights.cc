@@ -30,6 +30,14 @@ bool is_about_runs(std::string_view topic) {
     return topic == api::kRunTopic || topic.starts_with(api::kReportPrefix);
 }
 
+// Other hosts take these for the word of this host's services: docs/SECURITY.md, "Reserved names".
+bool is_for_services(ApiRight right, std::string_view topic) {
+    if (right == ApiRight::answer) return api::is_service_topic(topic);
+    return right == ApiRight::publish &&
+           (topic == api::kWholeFileTopic ||
+            (topic.starts_with(api::kReportPrefix) && !api::run_cancelled_by(topic)));
+}
+
 // It cannot publish an offer: handlers on other hosts may run as root for this host's files.
 bool is_needed_by_files(ApiRight right, std::string_view topic) {
     using enum ApiRight;
@@ -87,6 +95,7 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
 Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view topic) const {
     if (is_privileged(peer) || right == ApiRight::inspect) return std::nullopt;
     if (peer.uid == files_user_.id()) return unless(is_needed_by_files(right, topic), kByService);
+    if (is_for_services(right, topic)) return "that is for hearsay's own services";
     switch (right) {
         case ApiRight::inspect:
             break;
@@ -127,7 +136,10 @@ Denial LocalRights::deny_reading(const Peer& peer, ApiRight right, std::string_v
 // No default gives it away, but for reports: who may run could ask the host for them anyway.
 Denial LocalRights::deny_sealed(const Peer& peer, std::string_view topic) const {
     if (topic == api::kRunTopic) return unless(is_named(peer, runners_), kByRunners);
-    if (is_about_runs(topic)) return denial(peer, ApiRight::answer, topic);
+    if (is_about_runs(topic)) {
+        const Denial denied = deny_writing(peer, ApiRight::answer, topic);
+        return denied ? denied : deny_reading(peer, ApiRight::answer, topic);
+    }
     return unless(by_topics(peer, &Topic::read, topic) == Verdict::named, kByTopic);
 }
 

@@ -156,7 +156,7 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
     if (selection.error) return selection.error;
     if (selection.hosts.empty())
         return ApiError{"bad_recipient", nobody_selected(selection).message +
-                                             "; only names that the keeper has signed count"};
+                                             "; only names that were confirmed on a keeper count"};
     if (selection.hosts.size() > kSealedRecipientsMax) return too_many;
     warnings = std::move(selection.warnings);
     for (const KnownHosts::Host* host : selection.hosts) {

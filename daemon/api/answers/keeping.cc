@@ -4,6 +4,7 @@
 
 #include "api/rules.h"
 #include "config/text/hint.h"
+#include "config/validate.h"
 #include "daemon/api/answers/known_hosts.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
@@ -84,6 +85,7 @@ api::Rules rules_of(const KeepingSnapshot& keeping) {
                                .roles = host.roles,
                                .secret = std::string(name_of(host.secret)),
                                .listed_name = host.listed_name,
+                               .is_confirmed = host.is_confirmed,
                                .is_keeper = host.is_keeper,
                                .is_online = host.is_here,
                                .is_too_old = host.is_too_old});
@@ -106,6 +108,7 @@ public:
             decide(gossip::BanHost{*host, request_.sure});
     }
     void accept() {
+        if (request_.name) return accept_unseen();
         if (const auto host = host_named(KnownHosts::Use::accept))
             decide(gossip::AcceptHost{*host});
     }
@@ -147,6 +150,7 @@ private:
         });
     }
     void decide(const gossip::Order& order) { done(target_.decide(order, caller.user())); }
+    void accept_unseen();
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
@@ -172,6 +176,15 @@ void Answer::rules() {
     if (!target_.trust().changed_by.empty())
         reply.untrusted = sentence_of(untrusted_finding(target_.trust()));
     send(reply);
+}
+
+void Answer::accept_unseen() {
+    subject_ = crypto::node_id_from_text(*request_.member);
+    if (!subject_)
+        return refuse({"bad_request", R"(with "name", "member" is the whole key of a host)"});
+    if (!request_.name->empty() && !config::is_valid_node_name(*request_.name))
+        return refuse({"bad_name", "the name of a host has 1 to 63 letters, digits and . _ -"});
+    decide(gossip::AcceptHost{*subject_, request_.name});
 }
 
 // With the names of the hosts that it speaks of.

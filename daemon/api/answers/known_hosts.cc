@@ -24,6 +24,10 @@ std::string name_stem(std::string_view name) {
     return config::small_letters(name.substr(0, name.find_first_of(".#")));
 }
 
+bool is_called_by_name(const KnownHost& host, std::string_view word) {
+    return word.find('#') == word.npos && name_stem(word) == name_stem(host.member.name);
+}
+
 bool is_proved(const KnownHost& host) {
     return !host.listed_name.empty() && host.listed_name == host.member.name;
 }
@@ -70,6 +74,25 @@ ApiError not_admitted(const std::string& word, const KnownHost& host) {
                                   crypto::short_text(host.member.id) + "` admits it"};
 }
 
+std::string how_to_move_name(const KnownHost& to) {
+    return "if it was reinstalled, `" + config::hint::sudo() + "hearsay network accept " +
+           crypto::short_text(to.member.id) + "` on a keeper moves the name";
+}
+
+// Puts the owner of each name in the place of those that only use it. Returns one of these that may
+// be the owner after a reinstall, or null.
+const KnownHost* yield_to_owners(std::vector<const KnownHost*>& hosts, std::string_view word) {
+    const KnownHost* online = nullptr;
+    for (const KnownHost*& host : hosts) {
+        if (host->name_owner == nullptr || !is_called_by_name(*host, word)) continue;
+        if (!host->member.is_gone() && host->is_in() && !is_renamed(*host)) online = host;
+        host = host->name_owner;
+    }
+    std::ranges::sort(hosts);
+    hosts.erase(std::unique(hosts.begin(), hosts.end()), hosts.end());
+    return online;
+}
+
 ApiError several_called(const std::string& word, const std::vector<const KnownHost*>& hosts) {
     const std::string network = config::hint::sudo() + "hearsay network ";
     return {"ambiguous_member", word + " is the name of " + all_described(hosts) +
@@ -98,10 +121,25 @@ KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()
         Host& host = add(gone, Host::Source::listed);
         host.standing = listed.standing;
         host.listed_name = listed.listed_name;
+        if (listed.is_confirmed) host.confirmed_name = listed.listed_name;
         host.roles = listed.roles;
         host.is_decided = listed.by != gossip::DecidedBy::nobody;
     }
     label_hosts(std::move(named));
+    find_name_owners();
+}
+
+void KnownHosts::find_name_owners() {
+    std::map<std::string, const Host*> owners;
+    for (const Host& host : hosts_)
+        if (!host.confirmed_name.empty())
+            owners[config::small_letters(host.confirmed_name)] = &host;
+    for (Host& host : hosts_) {
+        const std::string name = config::small_letters(host.member.name);
+        const auto owner = owners.find(name);
+        if (owner != owners.end() && config::small_letters(host.confirmed_name) != name)
+            host.name_owner = owner->second;
+    }
 }
 
 // A member has the label that `members` shows. Another host yields its name to a member.
@@ -209,6 +247,8 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
     Hosts rivals = matching(word);
     if (rivals.empty()) return {};
     Hosts found = rivals;
+    const bool minds_owners = is_for_sending(use) || use == Use::grant;
+    const Host* const namesake = minds_owners ? yield_to_owners(found, word) : nullptr;
     if (use == Use::revoke)
         prefer(found, [&](const Host* host) { return std::ranges::count(host->roles, role) > 0; });
     if (use == Use::ban) {  // the impostor may be the one that is meant
@@ -230,6 +270,12 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
         use == Use::live || use == Use::brief ||
         ((use == Use::kept || use == Use::grant) && !is_called_by_key(host, word));
     if (!host.is_in() && needs_admission) return {nullptr, not_admitted(word, host)};
+    const bool may_be_reinstalled = namesake != nullptr && host.member.is_gone();
+    if (may_be_reinstalled && (use == Use::grant || !is_within_reach(host, use, word)))
+        return {nullptr, ApiError{"ambiguous_member",
+                                  word + " is the confirmed name of " + described(host) +
+                                      ", and not of " + described(*namesake) + "; give a key, or " +
+                                      how_to_move_name(*namesake)}};
     if (!is_within_reach(host, use, word))
         return {nullptr, ApiError{"no_such_member",
                                   word + " is the host " + described(host) +
@@ -259,8 +305,7 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
     const bool is_by_name = found.empty();
     if (is_by_name)
         for (const Host& host : hosts_)
-            if (host.is_in() && (host.member.is_self ? host.member.name : host.listed_name) == word)
-                found.push_back(&host);
+            if (host.is_in() && host.provable_name() == word) found.push_back(&host);
     if (found.size() == 1 && !found.front()->is_in())
         return {nullptr, not_admitted(word, *found.front())};
     // After a reinstall nobody could ever open what is sealed for the signed key.
@@ -277,8 +322,8 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
         ApiError{
             "bad_recipient",
             "any host can call itself " + word + ", which now is " + all_described(called) +
-                ". Give that key if `hearsay key show` prints it there, or have a keeper sign the "
-                "name: " +
+                ". Give that key if `hearsay key show` prints it there, or confirm the name on a "
+                "keeper: " +
                 config::hint::sudo() + "hearsay network accept " +
                 crypto::short_text(called.front()->member.id)}};
 }

@@ -17,8 +17,9 @@ namespace hearsay::host {
 //
 // Any host can call itself anything, so a name counts only in this order:
 //   1. A host that waits for admission or is banned has no name, except to be accepted or banned.
-//   2. A host that has renamed itself loses to one for which the keeper has signed that name.
-//   3. A living host wins over an offline one, as after a reinstall, with a warning that has both
+//   2. A name that a person has confirmed belongs to that key, online or not.
+//   3. A host that has renamed itself loses to one that was admitted under that name.
+//   4. A living host wins over an offline one, as after a reinstall, with a warning that has both
 //      keys.
 class KnownHosts {
 public:
@@ -37,7 +38,14 @@ public:
         bool is_decided = false;  // the keeper key has admitted or banned it
         bool is_replaced = false;  // offline, and another host has taken its name since
 
+        std::string confirmed_name = {};
+        const Host* name_owner = nullptr;  // if a person has confirmed its name for another key
+
         bool is_in() const { return standing == gossip::Standing::in; }
+        // This host can trust its own name, unless that is another's.
+        const std::string& provable_name() const {
+            return member.is_self && name_owner == nullptr ? member.name : confirmed_name;
+        }
         bool has_key_prefix(std::string_view word) const;
     };
     enum class Use {
@@ -70,7 +78,7 @@ public:
     // `role`: the one that is revoked.
     Found find(const std::string& word, Use use, std::vector<std::string>& warnings,
                std::string_view role = {}) const;
-    // Only by what the host cannot choose itself: its key, or a name that the keeper has signed.
+    // Only by what the host cannot choose itself: its key, or a name that a person has confirmed.
     Found find_proved(const std::string& word) const;
 
 private:
@@ -78,6 +86,7 @@ private:
 
     Host& add(const gossip::MemberSnapshot& member, Host::Source source);
     Hosts candidates(const std::string& word) const;
+    void find_name_owners();
     void label_hosts(gossip::Snapshot members);
 
     std::vector<Host> hosts_;

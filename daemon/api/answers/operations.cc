@@ -21,6 +21,21 @@ NodeFacts facts_of(const ApiContext& context) {
     return facts;
 }
 
+// nullopt: the request has been refused.
+std::optional<std::vector<config::HostPort>> seeds_of(const ApiCall& to) {
+    std::vector<config::HostPort> seeds;
+    for (const std::string& text : to.request.seeds.value_or(std::vector<std::string>())) {
+        const auto seed = config::parse_host_port(text);
+        if (!seed) {
+            to.refuse({"bad_address", "a seed " + std::string(config::to_text(seed.error())) +
+                                          "; HOST or HOST:PORT is wanted"});
+            return std::nullopt;
+        }
+        seeds.push_back(*seed);
+    }
+    return seeds;
+}
+
 // With the token, where the sender is to hand it on.
 void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
                        std::string_view recovery = {}) {
@@ -175,18 +190,23 @@ void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 void answer_leave(const ApiCall& to) { to.done(to.context.target.leave_network()); }
 
 void answer_join(const ApiCall& to) {
-    std::vector<config::HostPort> seeds;
-    for (const std::string& text : to.request.seeds.value_or(std::vector<std::string>())) {
-        const auto seed = config::parse_host_port(text);
-        if (!seed)
-            return to.refuse({"bad_address", "a seed " +
-                                                 std::string(config::to_text(seed.error())) +
-                                                 "; HOST or HOST:PORT is wanted"});
-        seeds.push_back(*seed);
-    }
-    if (const auto error = to.context.target.join_network(*to.request.token, seeds))
+    const auto seeds = seeds_of(to);
+    if (!seeds) return;
+    if (const auto error = to.context.target.join_network(*to.request.token, *seeds))
         return to.refuse(error_of(*error));
     to.ok([&](JsonWriter& json) { write_network(json, to.context.target.status()); });
+}
+
+void answer_replace(const ApiCall& to) {
+    const auto seeds = seeds_of(to);
+    if (!seeds) return;
+    const auto next = to.context.target.replace_network(*to.request.token, *seeds);
+    if (!next) return to.refuse(error_of(next.error()));
+    if (!next->empty()) to.audit.add("network", *next);
+    to.ok([&](JsonWriter& json) {
+        write_network(json, to.context.target.status());
+        if (!next->empty()) json.key("next").text(*next);
+    });
 }
 
 void answer_rotate(const ApiCall& to) {
@@ -222,13 +242,15 @@ void answer_reload(const ApiCall& to) {
 
 void answer_pin(const ApiCall& to) {
     NodeCommands& target = to.context.target;
-    to.done(target.trust().is_pinned ? std::nullopt : target.set_trust({true, {}}));
+    const NetworkTrust& trust = target.trust();
+    to.done(trust.is_pinned ? std::nullopt : target.set_trust({true, trust.changed_by}));
 }
 
 void answer_trust(const ApiCall& to) {
     NodeCommands& target = to.context.target;
     if (const auto network = target.status().network) to.audit.add("network", *network);
-    to.done(target.trust().changed_by.empty() ? std::nullopt : target.set_trust({true, {}}));
+    const NetworkTrust& trust = target.trust();
+    to.done(trust.changed_by.empty() ? std::nullopt : target.set_trust({trust.is_pinned, {}}));
 }
 
 }  // namespace hearsay::host

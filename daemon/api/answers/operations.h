@@ -80,6 +80,7 @@ void answer_open(const ApiCall& to);
 void answer_token(const ApiCall& to);
 void answer_leave(const ApiCall& to);
 void answer_join(const ApiCall& to);
+void answer_replace(const ApiCall& to);
 void answer_rotate(const ApiCall& to);
 void answer_reload(const ApiCall& to);
 void answer_pin(const ApiCall& to);

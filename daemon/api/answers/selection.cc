@@ -108,8 +108,7 @@ private:
     Hosts matching_glob(const std::string& glob, bool by_signed_name) const {
         const std::string small = config::small_letters(glob);
         return all_that([&](const Host& host) {
-            const std::string& name =
-                by_signed_name && !host.member.is_self ? host.listed_name : host.member.name;
+            const std::string& name = by_signed_name ? host.provable_name() : host.member.name;
             return !name.empty() && config::glob_matches(small, config::small_letters(name));
         });
     }
@@ -197,7 +196,9 @@ private:
     void add_pattern(const std::string& pattern) {
         const auto match = [&](const std::string& word) {
             if (config::has_wildcard(word) && needs_proof_) warn_of_unsigned(word);
-            if (config::has_wildcard(word)) return matching_glob(word, needs_proof_);
+            if (config::has_wildcard(word))
+                return needs_proof_ ? matching_glob(word, true)
+                                    : owners_of(matching_glob(word, false));
             const auto [host, error] = needs_proof_ ? known_.find_proved(word)
                                                     : known_.find(word, use_, selection_.warnings);
             // A banned host leaves a gap in a range, like one that never was.
@@ -212,6 +213,21 @@ private:
         }
     }
 
+    // Without the hosts that use another's confirmed name.
+    Hosts owners_of(Hosts hosts) {
+        std::erase_if(hosts, [&](const Host* host) {
+            if (host->name_owner == nullptr) return false;
+            if (!host->member.is_gone())
+                selection_.warnings.push_back(host->label +
+                                              " is left out, as its name is confirmed for another "
+                                              "key. To move the name, on a keeper: " +
+                                              config::hint::sudo() + "hearsay network accept " +
+                                              crypto::short_text(host->member.id));
+            return !host->is_replaced;
+        });
+        return hosts;
+    }
+
     void warn_of_unsigned(const std::string& glob) {
         const Hosts proved = matching_glob(glob, true);
         std::vector<std::string> labels;
@@ -219,7 +235,7 @@ private:
             if (!proved.contains(host) && !host->is_replaced) labels.push_back(host->label);
         if (!labels.empty())
             selection_.warnings.push_back(glob + " leaves out " + unmatched_text(labels) +
-                                          ": sealing needs a signed name. On a keeper: " +
+                                          ": sealing needs a confirmed name. On a keeper: " +
                                           config::hint::sudo() + "hearsay network accept HOST");
     }
 

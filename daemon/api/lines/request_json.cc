@@ -129,8 +129,9 @@ bool RequestBuilder::key(string_t& name) {
     }();
     key_ = name;
     if (std::find(kKeys.begin(), kKeys.end(), key_) == kKeys.end())
+        // Only the first problem is told, and a suggestion for each of thousands takes long.
         return wrong(in_quotes(key_) + " is not a key of a request" +
-                     config::did_you_mean(key_, kKeys));
+                     (message_.empty() ? config::did_you_mean(key_, kKeys) : ""));
     // Which of two sizes the sender will follow cannot be told.
     if (std::find(seen_.begin(), seen_.end(), key_) != seen_.end()) {
         is_bad_size_ = is_bad_size_ || key_ == "size" || key_ == "sizes";

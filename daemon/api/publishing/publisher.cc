@@ -1,5 +1,6 @@
 #include "daemon/api/publishing/publisher.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/names.h"
@@ -68,7 +69,8 @@ void Publisher::begin_publish(const ApiRequest& request, Kind kind) {
     publish_->kind = kind;
     publish_->ids.resize(request.sizes.size());
     publish_->unread = request.sizes.size();
-    const bool is_reading = request.op->name == "ask" && request.topic == api::kLinksTopic;
+    const bool is_reading = request.op->name == "ask" && request.topic == api::kLinksTopic &&
+                            std::ranges::all_of(request.sizes, [](auto size) { return size == 0; });
     const ApiRight right = is_reading ? ApiRight::inspect : request.op->right;
     if (auto why = caller_.refuse(request, right, publish_->topic)) {
         publish_->may_wait = false;

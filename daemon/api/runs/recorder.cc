@@ -119,6 +119,10 @@ std::optional<ApiError> RunRecorder::apply(const Output& client, const ApiReques
     if (has_unread_kept_ && history_.find(id) == nullptr) read_kept();
     RecordedRun* run = history_.find(id);
     if (run == nullptr && !request.command) return no_such_run(id);
+    if (run != nullptr && !client.caller().is_user_or_root(run->user)) {
+        client.caller().record_refusal(AuditEntry("run.record").add("run", id));
+        return ApiError{"not_yours", "only " + run->user + " and root can change it"};
+    }
     const auto [added, promised] = count_new_hosts(run, keys);
     if (added + (run == nullptr ? 0 : run->hosts.size()) > RunHistory::kHostsMax)
         return ApiError{"too_many_hosts", "a run has at most 4096 hosts"};

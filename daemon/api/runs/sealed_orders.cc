@@ -3,9 +3,13 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "api/run.h"
 #include "daemon/api/lines/message.h"
+#include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::host {
+
+static_assert(api::kRunSealOverhead == gossip::sealed_overhead(1));
 
 void SealedOrders::note(const gossip::MessageId& id) {
     constexpr std::size_t kRememberedMax = 1024;

@@ -40,7 +40,7 @@ struct EngineSetup {
     Bytes saved_deliveries;            // likewise
     Bytes saved_progress;              // likewise
     bool is_first_start = false;       // nothing was ever delivered with this state
-    crypto::Secret seed;               // of all randomness
+    std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
 };
 

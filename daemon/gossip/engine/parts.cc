@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLateness = 250ms;
 
 Core make_core(EngineSetup setup, Now now) {
-    crypto::Random random(setup.seed);
+    crypto::Random random = setup.seed ? crypto::Random(*setup.seed) : crypto::Random();
     Core core{setup.config,
               std::move(setup.network),
               setup.signer,

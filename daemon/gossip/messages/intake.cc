@@ -447,7 +447,7 @@ void Intake::accept_record(PendingBatch& pending, Now now) {
     const Record record{pending.header, pending.uid, pending.signature, pending.tree.root(),
                         chunk.bytes};
     const bool is_superfluous = parts_.membership.is_superfluous(record);
-    if (!parts_.membership.accept(record, now)) {
+    if (!parts_.membership.accept(record, now, parts_.keeping.is_heard(record.header.publisher))) {
         core_.count(Counter::refused_bad_record);
         return;
     }

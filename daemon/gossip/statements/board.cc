@@ -275,9 +275,17 @@ void Board::handle_extra(Link& from, wire::Extra extra, ByteView bytes, Now now)
     comparison_.handle_digest(from, ByteReader(bytes).u64(), std::nullopt, now.monotonic);
 }
 
+// In a full table a host gets room from the one that has most, so nobody can fill it for others.
+const Value* Board::value_to_evict_for(const crypto::NodeId& host) const {
+    const Value* const last = table_.last_of_fullest(core_.self_id);
+    return last != nullptr && table_.count_of(last->host) > table_.count_of(host) + 1 ? last
+                                                                                      : nullptr;
+}
+
 bool Board::has_room_for(const Value& value) const {
-    return table_.find(value.host, value.key) != nullptr ||
-           (table_.bytes() < kBytesMax && table_.count_of(value.host) < kRecordsMax);
+    if (table_.find(value.host, value.key) != nullptr) return true;
+    return table_.count_of(value.host) < kRecordsMax &&
+           (table_.bytes() < kBytesMax || value_to_evict_for(value.host) != nullptr);
 }
 
 // What is known, over or nobody's is refused before its signature costs anything.
@@ -308,6 +316,12 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     if (listen_until_ && value.says.version < core_.started_wall.ms)
         listen_until_ = now.monotonic + kListen;  // there may be more
     if (value.says.host == core_.self_id) return answer_for_us(std::move(value), now);
+    while (known == nullptr && table_.bytes() >= kBytesMax) {
+        const Value* const evicted = value_to_evict_for(value.says.host);
+        if (evicted == nullptr) break;
+        tell_event(*evicted);
+        table_.erase(*evicted);
+    }
     take(std::move(value), checked->known_by, now);
 }
 

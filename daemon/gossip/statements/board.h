@@ -79,6 +79,7 @@ private:
 
     static Version version_of(const Value& value) { return {value.host, value.key, value.version}; }
     bool is_over(const Value& value, WallTime now) const;
+    const Value* value_to_evict_for(const crypto::NodeId& host) const;
     bool has_room_for(const Value& value) const;
     bool is_ahead(const Value& value, WallTime now) const;
     void say(Value value, Now now);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "config/text/typed.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -74,6 +75,14 @@ std::string Deciding::name_to_sign(const SeenHost& host) const {
     return listed.empty() ? host.name : std::string(listed);
 }
 
+// A role confirms the name that the person sees, unless that is another host's.
+std::string Deciding::name_to_confirm(const SeenHost& host, bool gets_role) const {
+    if (const Decision* const confirmed = decisions_.confirmation_of(host.id))
+        return confirmed->name;
+    const bool is_free = !decisions_.confirmed_names().contains(config::small_letters(host.name));
+    return gets_role && is_free ? host.name : "";
+}
+
 bool Deciding::has_room(About about, const crypto::NodeId& host, std::size_t most) const {
     return decisions_.count(about) < most || decisions_.find(about, subject_of(host)) != nullptr;
 }
@@ -143,12 +152,13 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     const bool is_listed = known != nullptr && !known->says.is_out;
     // Signed again, it tells a reinstalled host from one that only has the same name.
     bool confirms_name = false;
-    if (is_listed && !host.name.empty())
+    if (is_listed && !host.name.empty()) {
+        confirms_name = known->says.number == 0;
         decisions_.for_each(About::host, [&](const SignedDecision& other) {
-            confirms_name |=
-                other.says.name == host.name && &other != known &&
-                (known->says.number == 0 || other.says.decided_ms > known->says.decided_ms);
+            confirms_name |= other.says.name == host.name && &other != known &&
+                             other.says.decided_ms > known->says.decided_ms;
         });
+    }
     if (is_listed && !confirms_name && (host.name.empty() || host.name == known->says.name))
         return std::vector<Decision>{};
     if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
@@ -198,7 +208,7 @@ Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& rol
         return refusals::kListFull;
     const HostRoles decided = decisions_.about_roles(subject_of(host.id));
     Decision list = about(About::roles, subject_of(host.id));
-    list.name = name_to_sign(host);
+    list.name = name_to_confirm(host, has_it);
     decided.fill_list(list, std::move(roles));
     const bool is_news = had_it != has_it;
     Decision change = decided.make_change(host.id, role, has_it, keeping_host,
@@ -220,6 +230,7 @@ std::vector<Decision> Deciding::merge_roles() const {
         if (held == known.says.roles) return;
         Decision list = about(About::roles, known.says.subject);
         list.is_merged = true;
+        if (known.says.number == 0) list.name.clear();  // nobody has confirmed it
         decisions_.about_roles(list.subject).fill_list(list, held);
         if (list.roles != known.says.roles) lists.push_back(std::move(list));
     });

@@ -55,6 +55,7 @@ private:
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;
     std::size_t count_in() const;
     std::string name_to_sign(const SeenHost& host) const;
+    std::string name_to_confirm(const SeenHost& host, bool gets_role) const;
 
     const Decisions& decisions_;
     std::vector<SeenHost> seen_;

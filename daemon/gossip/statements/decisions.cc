@@ -1,9 +1,11 @@
 #include "daemon/gossip/statements/decisions.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "config/text/typed.h"
 #include "crypto/hash.h"
 
 namespace hearsay::gossip {
@@ -151,7 +153,41 @@ const SignedDecision* Decisions::admission_of(const crypto::NodeId& host) const 
     return is_its ? &admission->second.decision : nullptr;
 }
 
+const Decision* Decisions::confirmation_of(const crypto::NodeId& host) const {
+    for (const About about : {About::host, About::roles, About::keeper}) {
+        const SignedDecision* const decision = find(about, subject_of(host));
+        if (decision == nullptr) continue;
+        const Decision& says = decision->says;
+        if (says.is_out) return nullptr;
+        if (!says.name.empty() && (says.number > 0 || about == About::keeper)) return &says;
+    }
+    return nullptr;
+}
+
+std::multimap<std::string, crypto::NodeId> Decisions::confirmed_names() const {
+    std::set<crypto::NodeId> hosts;
+    for (const About about : {About::host, About::roles, About::keeper})
+        for_each(about, [&](const SignedDecision& each) {
+            const bool may_confirm = each.says.number > 0 || about == About::keeper;
+            if (may_confirm && !HostRoles::is_change(each.says)) hosts.insert(key_of(each.says));
+        });
+    std::multimap<std::string, crypto::NodeId> names;
+    std::map<std::string, std::uint64_t> accepted_ms;
+    for (const crypto::NodeId& host : hosts) {
+        const Decision* const says = confirmation_of(host);
+        if (says == nullptr) continue;
+        const std::string name = config::small_letters(says->name);
+        const std::uint64_t rank = says->about == About::host ? says->decided_ms : 0;
+        std::uint64_t& highest = accepted_ms[name];
+        if (rank > highest) names.erase(name);
+        if (rank >= highest) names.emplace(name, host);
+        highest = std::max(highest, rank);
+    }
+    return names;
+}
+
 std::string_view Decisions::listed_name(const crypto::NodeId& host) const {
+    if (const Decision* const confirmed = confirmation_of(host)) return confirmed->name;
     for (const About about : {About::host, About::roles, About::keeper}) {
         const SignedDecision* decision = find(about, subject_of(host));
         if (decision == nullptr) continue;

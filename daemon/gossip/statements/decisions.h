@@ -50,6 +50,12 @@ public:
     // The name that the keeper key has signed for it; empty: none. Not that of an admission, which
     // the host has signed itself.
     std::string_view listed_name(const crypto::NodeId& host) const;
+    // By which a person has confirmed its name: an acceptance, else a role. A host with the keeper
+    // key confirms its own. Null: none has, so the name is the host's own choice.
+    const Decision* confirmation_of(const crypto::NodeId& host) const;
+    // The keys that each confirmed name belongs to, in lower case. An acceptance moves a name, so
+    // there are several only where an older keeper gave roles to namesakes.
+    std::multimap<std::string, crypto::NodeId> confirmed_names() const;
     // It has not been ended; its time may be over.
     bool is_open(const crypto::NodeId& invitation) const;
     // Those that were given to it, else those of its invitation.

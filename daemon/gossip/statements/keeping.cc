@@ -105,6 +105,7 @@ void Keeping::restore(ByteView saved, Now now) {
     decisions_.for_each(About::host, [&](const SignedDecision& decision) {
         if (decision.says.is_out) verdicts_.push_back({key_of(decision.says), false});
     });
+    has_history_ = is_of_keeper || signer_ != nullptr;
     is_unjudged_ = true;
 }
 
@@ -248,6 +249,7 @@ void Keeping::handle_digest(Link& from, ByteView bytes, Now now) {
     if (keeper != keeper_) return note_claim(keeper, from.id());
     if (comparison_.handle_digest(from, theirs, wants_answer, now.monotonic))
         from.told = {};  // it may take now what it has refused
+    has_history_ |= comparison_.agrees_with(from);
 }
 
 // Of a network whose id proves no keeper: for people.
@@ -300,6 +302,7 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     const Bytes bytes = decision.encode();
     const Decision says = decision.says;
     const RolesBefore before = roles_before(says);
+    const Rights had = rights_given_by(says);
     if (!decisions_.add(std::move(decision))) return;
     if (says.about == About::roles) {
         tell_overruled(says, before, now);
@@ -309,7 +312,7 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     note_change(now.monotonic);
     if (says.about == About::host || says.about == About::admission)
         verdicts_.push_back({key_of(says), !says.is_out});
-    tell_event(says, now);
+    if (is_news(says, had, now)) tell_event(says);
     comparison_.note_change(now.monotonic);
     if (signer_ != nullptr && says.about == About::admission) look_at_ = now.monotonic;
     links_.for_each([&](Link& link) {
@@ -345,10 +348,25 @@ void Keeping::tell_overruled(const Decision& says, const RolesBefore& before, No
                   ") are overruled, and it has " + roles_text(says.roles));
 }
 
-// What the keeper's daemon lists by itself is no news.
-void Keeping::tell_event(const Decision& says, Now now) const {
-    const bool is_news = says.decided_ms + kNewsMs > now.wall.ms;
-    if (!is_news || (says.number == 0 && says.about != About::admission)) return;
+Keeping::Rights Keeping::rights_given_by(const Decision& says) const {
+    if (says.about != About::host && (says.about != About::roles || HostRoles::is_change(says)))
+        return {};
+    return {decisions_.standing_of(key_of(says)), decisions_.roles_of(key_of(says))};
+}
+
+// A stolen key can sign any date and number, so neither alone keeps a decision out of the log. Only
+// the history that a new host fetches is left out, and what a keeper's daemon lists without
+// changing anything.
+bool Keeping::is_news(const Decision& says, const Rights& before, Now now) const {
+    if (!has_history_ && says.decided_ms + kNewsMs <= now.wall.ms) return false;
+    if (says.about == About::roles && HostRoles::is_change(says)) return false;  // its list follows
+    if (says.number > 0) return true;
+    const bool is_listing =
+        says.about == About::host || says.about == About::roles || says.about == About::keeper;
+    return !is_listing || (has_history_ && rights_given_by(says) != before);
+}
+
+void Keeping::tell_event(const Decision& says) const {
     Event event;
     event.kind = EventKind::decided;
     event.name = says.name;
@@ -466,7 +484,7 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
             if constexpr (std::is_same_v<Kind, BanHost>)
                 return deciding.ban(seen(what.host));
             else if constexpr (std::is_same_v<Kind, AcceptHost>)
-                return deciding.accept(seen(what.host));
+                return deciding.accept({what.host, what.name.value_or(seen(what.host).name)});
             else if constexpr (std::is_same_v<Kind, SetRole>)
                 return deciding.set_role(seen(what.host), what.role, what.has_it, core_.self_id);
             else if constexpr (std::is_same_v<Kind, LimitTopics>)
@@ -623,7 +641,11 @@ KeepingSnapshot Keeping::snapshot() const {
                 {key_of(says), says.roles, says.decided_ms, says.limit, says.is_passing});
     });
     result.needs_recovery_line = keepers == 1 && !is_put_away;
-    for (const crypto::NodeId& id : hosts) result.hosts.push_back(describe(id));
+    std::set<crypto::NodeId> confirmed;
+    for (const auto& [name, id] : decisions_.confirmed_names()) confirmed.insert(id);
+    hosts.insert(confirmed.begin(), confirmed.end());
+    for (const crypto::NodeId& id : hosts)
+        result.hosts.emplace_back(describe(id)).is_confirmed = confirmed.contains(id);
     std::stable_sort(result.hosts.begin(), result.hosts.end(),
                      [](const auto& a, const auto& b) { return a.name < b.name; });
     for (const auto& [keeper, by] : claims_) result.claims.push_back({keeper, by});

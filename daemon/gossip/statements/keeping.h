@@ -123,7 +123,10 @@ private:
     void note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by);
     void adopt(const crypto::NodeId& keeper, Now now);
     void take(SignedDecision decision, LinkMask known_by, Now now);
-    void tell_event(const Decision& says, Now now) const;
+    using Rights = std::pair<Standing, std::vector<std::string>>;
+    Rights rights_given_by(const Decision& says) const;
+    bool is_news(const Decision& says, const Rights& before, Now now) const;
+    void tell_event(const Decision& says) const;
     struct RolesBefore {
         std::vector<std::string> listed;
         std::vector<std::string> overruled;
@@ -159,6 +162,7 @@ private:
     std::optional<std::string> refused_topic_;
     std::optional<Instant> save_at_;
     bool is_save_due_ = false;
+    bool has_history_ = false;        // it has once held all decisions of this network
     std::optional<Instant> look_at_;  // a keeper's
     std::optional<Instant> merge_at_;  // likewise
 };

@@ -35,12 +35,12 @@ Membership::Standing Membership::standing_of(const wire::BatchHeader& header) co
     return is_same ? Standing::known : Standing::stale;
 }
 
-bool Membership::accept(const Record& record, Now now) {
+bool Membership::accept(const Record& record, Now now, bool is_admitted) {
     switch (record.header.kind) {
         case wire::Kind::presence:
             return accept_presence(record, now);
         case wire::Kind::suspect:
-            return accept_suspect(record, now);
+            return accept_suspect(record, now, is_admitted);
         case wire::Kind::leave:
             return accept_leave(record, now);
         case wire::Kind::message:
@@ -91,11 +91,11 @@ bool Membership::accept_presence(const Record& record, Now now) {
     return true;
 }
 
-bool Membership::accept_suspect(const Record& record, Now now) {
+bool Membership::accept_suspect(const Record& record, Now now, bool is_admitted) {
     const auto suspect = decode_suspect(record.body);
     if (!suspect) return false;
     const crypto::NodeId& accuser = record.header.publisher;
-    const bool is_credible = accusations_.is_credible(accuser, now.monotonic);
+    const bool is_credible = is_admitted && accusations_.is_credible(accuser, now.monotonic);
     if (suspect->target == core_.self_id) {
         own_.refute(*suspect, now.monotonic);
         return true;

@@ -48,7 +48,8 @@ public:
     // Of a record that claims to be `header`, before its signature is looked at.
     Standing standing_of(const wire::BatchHeader& header) const;
     // A verified record. False when its body is none.
-    bool accept(const Record& record, Now now);
+    // `is_admitted`: a host that waits for admission, or is banned, accuses nobody.
+    bool accept(const Record& record, Now now, bool is_admitted = true);
     // Of a record, before it is accepted: nobody needs to hear of it from us.
     bool is_superfluous(const Record& record) const;
 
@@ -101,7 +102,7 @@ public:
 
 private:
     bool accept_presence(const Record& record, Now now);
-    bool accept_suspect(const Record& record, Now now);
+    bool accept_suspect(const Record& record, Now now, bool is_admitted);
     bool accept_leave(const Record& record, Now now);
     Member* get(const crypto::NodeId& id, Instant now);
     bool make_room(Instant now);

@@ -124,6 +124,15 @@ void ValueTable::erase_if(const std::function<bool(const Value&)>& is_gone) {
         held = is_gone(held->second.value.says) ? erase(held) : std::next(held);
 }
 
+const Value* ValueTable::last_of_fullest(const crypto::NodeId& own) const {
+    const auto fullest = std::ranges::max_element(
+        counts_, {}, [&](const auto& host) { return host.first == own ? 0 : host.second; });
+    if (fullest == counts_.end() || fullest->first == own) return nullptr;
+    const auto next = std::next(fullest);
+    const auto end = next == counts_.end() ? held_.end() : held_.lower_bound({next->first, {}});
+    return &std::prev(end)->second.value.says;
+}
+
 std::size_t ValueTable::count_of(const crypto::NodeId& host) const {
     const auto found = counts_.find(host);
     return found == counts_.end() ? 0 : found->second;

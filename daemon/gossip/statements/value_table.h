@@ -34,6 +34,11 @@ public:
     void put(SignedValue value);
     void erase_if(const std::function<bool(const Value&)>& is_gone);
 
+    // The last value of the host that has most, other than `own`; null: there is none. Takes time
+    // in the number of hosts.
+    const Value* last_of_fullest(const crypto::NodeId& own) const;
+    void erase(const Value& value) { erase(held_.find({value.host, value.key})); }
+
     std::size_t size() const { return held_.size(); }
     std::size_t bytes() const { return bytes_; }
     std::size_t count_of(const crypto::NodeId& host) const;

@@ -59,6 +59,8 @@ struct KeepingSnapshot {
         bool has_little_room = false;  // its version drops rules in force when its table is full
         HasSecret secret{};
         std::string listed_name = {};  // as the keeper key has signed it; empty: it has not
+        bool is_confirmed =
+            false;  // a person has given that name to this key, and to no other since
     };
     struct Rule {
         std::string pattern;             // of topics, with * and ?
@@ -102,6 +104,7 @@ struct BanHost {
 };
 struct AcceptHost {  // one that waits or is out; of any other it signs the name
     crypto::NodeId host;
+    std::optional<std::string> name = std::nullopt;  // in place of the one that it gives itself
 };
 struct SetRole {
     crypto::NodeId host;

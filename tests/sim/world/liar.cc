@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "daemon/gossip/statements/decision.h"
 #include "daemon/gossip/statements/presence.h"
+#include "daemon/gossip/statements/value_table.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::sim {
@@ -31,6 +33,8 @@ std::string_view name_of(Lie lie) {
         case Lie::boaster: return "boaster";
         case Lie::complainer: return "complainer";
         case Lie::hoarder: return "hoarder";
+        case Lie::counterfeiter:
+            return "counterfeiter";
     }
     return "unknown";
 }
@@ -87,7 +91,7 @@ std::optional<Bytes> Liar::rewrite(ByteView datagram) {
     while (true) {
         const auto step = reader.next(frame);
         if (step == wire::PlaintextReader::Step::extra)
-            writer.add_extra(reader.extra(), reader.extra_bytes());
+            pass_on(writer, reader.extra(), reader.extra_bytes());
         if (step == wire::PlaintextReader::Step::extra) continue;
         if (step != wire::PlaintextReader::Step::frame) break;
         if (keeps(frame)) writer.add(codec_, frame);
@@ -150,12 +154,38 @@ void Liar::add_lies(wire::PlaintextWriter& writer, wire::SessionId session) {
         case Lie::glutton: return want_all(writer);
         case Lie::boaster: return boast(writer);
         case Lie::complainer: return complain(writer);
+        case Lie::counterfeiter:
+            return counterfeit(writer);
         case Lie::vandal:
         case Lie::silent_relay:
         case Lie::hoarder:
         case Lie::censor:
         case Lie::flooder: return;
     }
+}
+
+void Liar::pass_on(wire::PlaintextWriter& writer, wire::Extra extra, ByteView bytes) {
+    using enum wire::Extra;
+    Bytes passed(bytes.begin(), bytes.end());
+    if (lie_ == Lie::counterfeiter && (extra == value || extra == decision || extra == kept_piece))
+        passed.back() ^= 1;
+    writer.add_extra(extra, passed);
+}
+
+// In the name of any member, and of the keeper, with the only key that it has.
+void Liar::counterfeit(wire::PlaintextWriter& writer) {
+    const crypto::NodeId victim = view_.members[random_.below(view_.members.size())].id;
+    if (victim == signer_.id()) return;
+    const gossip::Value value{victim, "key", "forged", now_.ms, now_.ms};
+    gossip::Decision ban;
+    ban.is_out = true;
+    ban.number = kVersionFirst;
+    ban.subject = gossip::subject_of(victim);
+    writer.add_extra(wire::Extra::value,
+                     gossip::SignedValue::make(value, signer_, network_).encode());
+    writer.add_extra(wire::Extra::decision,
+                     gossip::SignedDecision::make(ban, signer_, network_).encode());
+    lies_ += 2;
 }
 
 bool Liar::tell(wire::PlaintextWriter& writer, const wire::Frame& frame) {

@@ -31,8 +31,9 @@ enum class Lie : std::uint8_t {
     boaster,        // announces messages that nobody has
     complainer,     // tells of no room for anybody's messages
     hoarder,        // passes on the first piece of a large message, and no other
+    counterfeiter,  // alters and invents values, decisions and durable messages
 };
-inline constexpr std::size_t kLieCount = 15;
+inline constexpr std::size_t kLieCount = 15;  // those that need no keeper: all but the last
 std::string_view name_of(Lie lie);
 
 // What a liar puts on the wire instead of what its engine, which is a real one, says: every sealed
@@ -90,6 +91,8 @@ private:
 
     bool keeps(const wire::Frame& frame);
     void add_lies(wire::PlaintextWriter& writer, wire::SessionId session);
+    void pass_on(wire::PlaintextWriter& writer, wire::Extra extra, ByteView bytes);
+    void counterfeit(wire::PlaintextWriter& writer);
     void equivocate();
     void accuse(wire::PlaintextWriter& writer);
     void announce(wire::PlaintextWriter& writer);

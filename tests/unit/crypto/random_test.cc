@@ -1,6 +1,7 @@
 #include "crypto/random.h"
 
 #include <cmath>
+#include <cstring>
 #include <limits>
 #include <set>
 
@@ -155,6 +156,20 @@ TEST_CASE("bytes handed out are not kept") {
     const auto found = std::search(memory.begin(), memory.end(), drawn.view().begin(),
                                    drawn.view().end());
     CHECK(found == memory.end());
+}
+
+TEST_CASE("without a seed, the memory of a stream and of its forks computes nothing") {
+    REQUIRE(initialise());
+    Random random = Random().fork();
+    random.next();
+    alignas(Random) std::array<std::uint8_t, sizeof(Random)> stolen{};
+    std::memcpy(stolen.data(), static_cast<const void*>(&random), sizeof random);
+    Random& copy = *reinterpret_cast<Random*>(stolen.data());
+    CHECK(copy.next() == random.next());  // what is buffered
+    std::array<std::uint8_t, 512> skipped{};
+    random.fill(skipped);
+    copy.fill(skipped);
+    CHECK_FALSE(copy.secret().equals(random.secret()));
 }
 
 TEST_CASE("the operating system gives entropy, different each time") {

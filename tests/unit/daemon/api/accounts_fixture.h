@@ -95,6 +95,7 @@ struct AccountsFixture {
         host.id = member.id;
         host.name = name;
         host.listed_name = listed_name;
+        host.is_confirmed = !listed_name.empty();
         if (!listed_name.empty()) host.by = gossip::DecidedBy::person;
         return member.id;
     }

@@ -291,6 +291,7 @@ TEST_CASE("networks are made, joined and rotated through the API") {
           "bad_address");
     CHECK(f.ask(R"({"op":"network.rotate","step":"promote"})")["ok"] == true);
     CHECK(f.ask(R"({"op":"network.rotate","step":"twist"})")["error"]["code"] == "bad_request");
+    std::erase(f.target.calls, "trust 1000");
     CHECK(f.target.calls == std::vector<std::string>{"create office", "join tok 2", "rotate 1"});
     f.target.error = refusals::kAlreadyInNetwork;
     CHECK(f.ask(R"({"op":"network.open","name":"x"})")["error"]["code"] == "already_in_network");

@@ -50,6 +50,11 @@ public:
                                         const std::vector<config::HostPort>& seeds) override {
         return call("join " + std::string(token) + " " + std::to_string(seeds.size()));
     }
+    Result<std::string, Refusal> replace_network(std::string_view token,
+                                                 const std::vector<config::HostPort>&) override {
+        if (const auto refusal = call("replace " + std::string(token))) return *refusal;
+        return std::string("next");
+    }
     std::optional<Refusal> leave_network() override { return call("leave network"); }
     std::optional<Refusal> rotate_network(Rotation step) override {
         return call("rotate " + std::to_string(static_cast<int>(step)));

@@ -36,6 +36,7 @@ constexpr Allowed kAdministrators{"ab", "ab", "b", "", "a", "ab", "ab"};
 constexpr Allowed kKeepers{"ab", "b", "b", "", "b", "a", "ab"};
 constexpr Allowed kDbReaders{"ab", "ab", "ab", "ab", "ab", "b", "ab"};
 constexpr Allowed kDbWriters{"ab", "b", "ab", "ab", "a", "b", "abw"};
+constexpr Allowed kOnlyFiles{"f", "f", "f", "f", "f", "f", "f"};
 constexpr Allowed kFilesReaders{"abf", "abf", "abf", "abf", "abf", "abf", "abf"};
 
 struct RightsRow {
@@ -48,11 +49,10 @@ constexpr RightsRow kRightsRows[] = {
     {"publish", R"("topic":"t","size":0)", kPublishers},
     {"publish", R"("topic":"db/x","size":0)", kDbWriters},
     {"publish", R"("topic":"hearsay/run","size":0,"lifetime":86400)", kRunners},
-    {"publish", R"("topic":"hearsay/ran/1","size":0)", kRunners},
+    {"publish", R"("topic":"hearsay/ran/1","size":0)", {"", "", "", "", "", "", ""}},
+    {"publish", R"("topic":"hearsay/ran/1/stop","size":0)", kRunners},
     {"publish", R"("topic":"hearsay/files","size":0)", kPublishers},
-    {"publish",
-     R"("topic":"hearsay/files/whole","size":0)",
-     {"abf", "bf", "abf", "abf", "af", "af", "abwf"}},
+    {"publish", R"("topic":"hearsay/files/whole","size":0)", kOnlyFiles},
     {"publish.sealed", R"("topic":"t","to":["alpha"],"size":0)", kPublishers},
     {"publish.sealed", R"("topic":"hearsay/run","to":["alpha"],"size":0)", kRunners},
     {"ask", R"("topic":"t","size":0)", kPublishers},
@@ -64,8 +64,8 @@ constexpr RightsRow kRightsRows[] = {
     {"select", "", kAnybody},
     {"reply", R"("question":"none","size":0)", kAnybody},
     {"answer", R"("topics":["t"])", kAnswerers},
-    {"answer", R"("topics":["t","hearsay/run"])", {"ab", "b", "ab", "", "", "", "ab"}},
-    {"answer", R"("topics":["hearsay/files"])", {"abf", "bf", "abf", "abf", "af", "af", "abf"}},
+    {"answer", R"("topics":["t","hearsay/run"])", {"", "", "", "", "", "", ""}},
+    {"answer", R"("topics":["hearsay/files"])", kOnlyFiles},
     {"subscribe", R"("topics":["*"])", kReaders},
     {"subscribe", R"("topics":["t","db/*"])", kDbReaders},
     {"subscribe", R"("topics":["hearsay/run"])", kRunReaders},
@@ -76,7 +76,7 @@ constexpr RightsRow kRightsRows[] = {
     {"events", "", kAnybody},
     {"set", R"("key":"k","value":"v")", kPublishers},
     {"set", R"("key":"db/k","value":"v")", kDbWriters},
-    {"set", R"("key":"hearsay/files","value":"v")", {"f", "f", "f", "f", "f", "f", "f"}},
+    {"set", R"("key":"hearsay/files","value":"v")", kOnlyFiles},
     {"unset", R"("key":"db/k")", kDbWriters},
     {"get", "", kAnybody},
     {"get", R"("keys":["k"])", kReaders},
@@ -110,6 +110,7 @@ constexpr RightsRow kRightsRows[] = {
     {"network.rules", "", kAnybody},
     {"network.pin", "", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
     {"network.trust", "", {"", "", "b", "", "b", "", "ab"}},
+    {"network.replace", R"("token":"t")", {"", "", "b", "", "b", "", "ab"}},
     {"network.create", R"("name":"n")", kKeepers},
     {"network.open", R"("name":"n")", kKeepers},
     {"network.join", R"("token":"t")", kKeepers},
@@ -322,7 +323,7 @@ TEST_CASE("grants are suspended when a plain member changes a pinned network", "
     const auto is_trusted = [&] {
         return !f.as("bob").ask(R"({"op":"network.rules"})").contains("untrusted");
     };
-    f.as("ann").ask(create);
+    f.as("root").ask(create);
     f.as(kFilesUser).ask(R"({"op":"network.pin"})");
     CHECK(is_trusted());
     f.as("ann").ask(R"({"op":"network.join","token":"the same"})");
@@ -344,6 +345,33 @@ TEST_CASE("grants are suspended when a plain member changes a pinned network", "
         f.as("bob").ask(create);
     }
     CHECK(is_trusted());
+}
+
+TEST_CASE("a first grant does not go to a network that a plain member has chosen", "[rights]") {
+    AccountsFixture f;
+    CHECK_FALSE(f.as("ann").ask(R"({"op":"network.create","name":"mine"})").contains("warnings"));
+    f.as("root").ask(R"({"op":"network.pin"})");
+    CHECK_THAT(f.as("root").ask(R"({"op":"network.rules"})")["untrusted"].get<std::string>(),
+               Catch::Contains("ann"));
+}
+
+TEST_CASE("who may not publish asks for links without a payload", "[rights]") {
+    AccountsFixture f;
+    f.api().publishers = {"bob"};
+    CHECK(f.as("ann").refusal(R"({"op":"ask","topic":"hearsay/links","size":1})", "x") ==
+          "forbidden");
+    CHECK(f.target.published.empty());
+}
+
+TEST_CASE("the record of a run is its user's and root's to write", "[rights]") {
+    AccountsFixture f;
+    const std::string record = R"({"op":"run.record","run":"abcdef","command":["id"]})";
+    CHECK(f.as("ann").refusal(record).empty());
+    CHECK(f.as("bob").refusal(record) == "not_yours");
+    CHECK_THAT(f.audit.back(),
+               Catch::StartsWith("user=bob") && Catch::Contains("op=run.record run=abcdef"));
+    CHECK(f.as("ann").refusal(record).empty());
+    CHECK(f.as("root").refusal(record).empty());
 }
 
 TEST_CASE("a network is not changed if its grants cannot be suspended on disk", "[rights]") {

@@ -233,6 +233,14 @@ TEST_CASE("forgetting a network forgets its members and seeds, not the key", "[h
     REQUIRE(state.identity().equals(identity));
 }
 
+TEST_CASE("who changed the network is remembered, with or without a grant", "[host][state]") {
+    Fixture f;
+    for (const NetworkTrust& trust : {NetworkTrust{false, "ann"}, {}, {true, "ann"}, {true, ""}}) {
+        REQUIRE(f.open().save_trust(trust));
+        CHECK(f.open().trust() == trust);
+    }
+}
+
 TEST_CASE("seeds come back in their order", "[host][state]") {
     Fixture f;
     StateFolder state = f.open();

@@ -1,4 +1,5 @@
 #include "daemon/gossip/statements/board.h"
+#include "base/byte_io.h"
 
 #include <random>
 
@@ -49,6 +50,35 @@ TEST_CASE("a value is everywhere at once, and gone when it is unset", "[board]")
         CHECK(lan.put(host).count(EventKind::value_changed) == 3);
     CHECK(lan.engine(1).unset_value("db/primary", lan.now()) == refusals::kNotSet);
     CHECK(lan.engine(2).unset_value("db/primary", lan.now()) == refusals::kNotSet);
+}
+
+TEST_CASE("many identities cannot fill the table of values for another host", "[board]") {
+    // Each starts with its values stored, which is quicker than setting them.
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    lan.add(1);
+    const std::string text(Value::kSizeMax - 10, 'x');
+    for (unsigned number = 2; lan.counted(1, Counter::refused_values) == 0; ++number) {
+        REQUIRE(number < 60);
+        const sim::CheapSigner signer(ground::kCryptoSecret, number);
+        lan.add(number, [&](EngineSetup& setup) {
+            ByteWriter saved(setup.values);
+            saved.bytes(setup.network.id.view());
+            for (std::size_t i = 0; i < Board::kRecordsMax; ++i) {
+                const Value value{signer.id(), std::to_string(i), text, lan.now().wall.ms, 1};
+                const Bytes bytes = SignedValue::make(value, signer, setup.network.id).encode();
+                saved.u16(static_cast<std::uint16_t>(bytes.size()));
+                saved.bytes(bytes);
+            }
+        });
+        lan.loses = [](unsigned from, unsigned to, ByteView) { return from != 1 && to != 1; };
+        lan.run_for(1s);
+        lan.remove(number);
+    }
+    lan.add(100);
+    REQUIRE_FALSE(lan.engine(100).set_value({"db/primary", "db3", 0, false}, lan.now()));
+    lan.run_for(5s);
+    CHECK(std::ranges::count(lan.engine(1).values(lan.now()), "db3", &Value::text) == 1);
 }
 
 TEST_CASE("who comes later finds what is set, and not what was unset", "[board]") {

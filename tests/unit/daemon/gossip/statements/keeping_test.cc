@@ -231,6 +231,20 @@ TEST_CASE("who knows the secret of a closed network waits to be let in", "[keepi
     CHECK(lan.run_until([&] { return lan.hears(3, "thank you"); }, 1s));
 }
 
+TEST_CASE("a decision is told whatever its date, but not to a host that is new", "[keeping]") {
+    KeptLan lan;
+    lan.make_kept(3);
+    lan.run_for(2s);
+    Now dated = lan.now();
+    dated.wall.ms -= 3'600'000;
+    REQUIRE_FALSE(lan.engine(1).decide(SetRole{node_of(3), "ops", true}, dated));
+    CHECK(lan.run_until([&] { return lan.put(2).count(EventKind::decided) == 1; }, 2s));
+    lan.add_kept(4);
+    lan.run_for(3s);
+    CHECK(lan.host_at(4, 3)->roles.size() == 1);
+    CHECK(lan.put(4).count(EventKind::decided) == 0);
+}
+
 TEST_CASE("a new host knows that it waits though the keeper is the only other one", "[keeping]") {
     KeptLan lan;
     lan.make_kept(2);

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+
+#include "cli/shared/visit.h"
+#include "config/network_plan.h"
+
+// The hosts, names, roles and ACLs of a network as a file, from which another is created.
+namespace hearsay::client {
+
+// With comments that help to review it.
+std::string export_plan(Visit& visit);
+// This and apply_plan() throw Stop.
+config::NetworkPlan load_plan(const std::string& file);
+// To the network that this host has just created, which then admits nobody else. If anything is
+// refused the host leaves it again.
+void apply_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file);
+
+}  // namespace hearsay::client

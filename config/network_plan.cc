@@ -1,0 +1,128 @@
+#include "config/network_plan.h"
+
+#include <algorithm>
+#include <set>
+
+#include "config/parse.h"
+#include "config/text/encoding.h"
+#include "config/text/suggest.h"
+#include "config/text/toml.h"
+#include "config/text/typed.h"
+#include "config/toml_value.h"
+#include "crypto/ids.h"
+
+namespace hearsay::config {
+namespace {
+
+class PlanReading {
+public:
+    PlanReading(const std::string& file, std::vector<Problem>& problems)
+        : file_(file), problems_(problems) {}
+
+    void read(const Value& tables) {
+        if ((tables.name != "host" && tables.name != "acl") || tables.type != ValueType::list)
+            return report(tables, "this file has only [[host]] and [[acl]] tables");
+        for (const Value& table : tables.items)
+            tables.name == "host" ? read_host(table) : read_acl(table);
+    }
+
+    NetworkPlan take() { return std::move(plan_); }
+
+private:
+    void report(const Value& at, std::string what) {
+        problems_.push_back({file_, at.line, at.column, shown(at.name), std::move(what)});
+    }
+
+    void check_keys(const Value& table, const std::vector<std::string_view>& known) {
+        for (const Value& item : table.items)
+            if (std::ranges::count(known, item.name) == 0)
+                report(item, "is no key of this table" + did_you_mean(item.name, known));
+    }
+
+    std::string text_of(const Value& value) {
+        if (value.type != ValueType::string)
+            report(value, "is " + describe(value) + ", not a string");
+        return value.text;
+    }
+
+    std::string text_at(const Value& table, const std::string& key) {
+        const auto found = std::ranges::find(table.items, key, &Value::name);
+        return found == table.items.end() ? "" : text_of(*found);
+    }
+
+    std::vector<std::string> roles_in(const Value& table) {
+        std::vector<std::string> roles;
+        const auto found = std::ranges::find(table.items, "roles", &Value::name);
+        if (found == table.items.end()) return roles;
+        if (found->type != ValueType::list) report(*found, R"(is a list, such as ["ops"])");
+        roles.reserve(found->items.size());
+        for (const Value& item : found->items) roles.push_back(text_of(item));
+        return roles;
+    }
+
+    void require_once(const Value& table, const std::string& kind, const std::string& word) {
+        if (!word.empty() && !seen_.emplace(kind, word).second)
+            report(table, "the " + kind + " " + in_quotes(word) + " stands in two tables");
+    }
+
+    void read_host(const Value& table) {
+        check_keys(table, {"key", "name", "roles"});
+        NetworkPlan::Host host{small_letters(trimmed(text_at(table, "key"))),
+                               text_at(table, "name"), roles_in(table), table.line};
+        if (!crypto::node_id_from_text(host.key))
+            report(table, "a [[host]] needs its whole key, as `hearsay key show` prints it there");
+        require_once(table, "key", host.key);
+        require_once(table, "name", small_letters(host.name));
+        plan_.hosts.push_back(std::move(host));
+    }
+
+    void read_acl(const Value& table) {
+        check_keys(table, {"topic", "roles"});
+        NetworkPlan::Acl acl{text_at(table, "topic"), roles_in(table), table.line};
+        if (acl.topic.empty() || acl.roles.empty())
+            report(table, "an [[acl]] needs a topic and roles");
+        require_once(table, "topic", acl.topic);
+        plan_.acls.push_back(std::move(acl));
+    }
+
+    const std::string& file_;
+    std::vector<Problem>& problems_;
+    NetworkPlan plan_;
+    std::set<std::pair<std::string, std::string>> seen_;
+};
+
+std::string roles_line(const std::vector<std::string>& roles) {
+    std::string list;
+    for (const std::string& role : roles)
+        list.append(list.empty() ? "" : ", ").append(toml_string(role));
+    return roles.empty() ? "" : "roles = [" + list + "]\n";
+}
+
+}  // namespace
+
+NetworkPlan read_network_plan(std::string_view text, const std::string& file,
+                              std::vector<Problem>& problems) {
+    PlanReading reading(file, problems);
+    for (const toml::table& part : parse(text_of_file(text), file, problems))
+        for (const auto& [key, node] : part) {
+            Value tables = value_of(node);
+            tables.name = key.str();
+            reading.read(tables);
+        }
+    NetworkPlan plan = reading.take();
+    if (plan.hosts.empty() && problems.empty())
+        problems.push_back({file, 0, 0, "", "has no [[host]] table"});
+    return plan;
+}
+
+std::string to_text(const NetworkPlan::Host& host) {
+    return "[[host]]\nkey = " + toml_string(host.key) + "\n" +
+           (host.name.empty() ? "" : "name = " + toml_string(host.name) + "\n") +
+           roles_line(host.roles);
+}
+
+std::string to_text(const NetworkPlan::Acl& acl) {
+    return "[[acl]]\ntopic = " + toml_string(acl.topic) + "\n" + roles_line(acl.roles);
+}
+
+}  // namespace hearsay::config

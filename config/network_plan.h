@@ -1,0 +1,36 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "config/text/problem.h"
+
+namespace hearsay::config {
+
+// Who belongs to a network and who may say what, as a TOML file that a person reviews:
+// docs/ACCESS-CONTROL.md, "Recover from a stolen keeper key".
+struct NetworkPlan {
+    struct Host {
+        std::string key;
+        std::string name;  // empty: none is confirmed
+        std::vector<std::string> roles;
+        unsigned line = 0;
+    };
+    struct Acl {
+        std::string topic;
+        std::vector<std::string> roles;
+        unsigned line = 0;
+    };
+
+    std::vector<Host> hosts;
+    std::vector<Acl> acls;
+};
+
+// The plan is of no use if any problem was added.
+NetworkPlan read_network_plan(std::string_view text, const std::string& file,
+                              std::vector<Problem>& problems);
+// Each as one table of that file.
+std::string to_text(const NetworkPlan::Host& host);
+std::string to_text(const NetworkPlan::Acl& acl);
+
+}  // namespace hearsay::config
