@@ -16,7 +16,7 @@
 namespace hearsay::client {
 namespace {
 
-constexpr std::time_t kRecent = 7 * 24 * 3600;
+constexpr std::time_t kRecent = std::time_t{7} * 24 * 3600;
 constexpr std::size_t kNamed = 10;
 
 struct KeepingOptions {

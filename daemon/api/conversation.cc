@@ -43,8 +43,8 @@ bool only_warns_if_unsaved(const ApiRequest& request) {
 }
 
 bool may_change_network(const ApiRequest& request) {
-    constexpr std::array<std::string_view, 4> kNames{"network.create", "network.open",
-                                                     "network.join", "network.leave"};
+    constexpr std::array<std::string_view, 5> kNames{
+        "network.replace", "network.create", "network.open", "network.join", "network.leave"};
     if (request.op->name == "network.keeper")
         return right_for(request) == ApiRight::keep && request.step != "export";
     return std::ranges::count(kNames, request.op->name) > 0;

@@ -259,8 +259,8 @@ Result<std::string, Refusal> Node::replace_network(std::string_view token,
     if (!next) return refusals::kBadToken;
     Parts& p = *parts_;
     const std::string name = next->network.name;
-    if (p.move && p.move->network.id == next->network.id) return name;
-    if (p.move || !p.network || p.network->id == next->network.id) {
+    if (p.move && p.move->network.id != next->network.id) return refusals::kLeavingNetwork;
+    if (!p.network || p.network->id == next->network.id) {
         if (const auto refused = join_network(token, seeds)) return *refused;
         return std::string();
     }

@@ -406,6 +406,8 @@ void Node::Parts::begin_move() {
 void Node::Parts::finish_move() {
     Move next = *std::exchange(move, std::nullopt);
     network = std::move(next.network);
+    if (!trust.changed_by.empty())
+        node.set_trust({trust.is_pinned, {}});  // root has chosen this one
     start_engine();
     if (next.keeper) engine->follow_keeper(*next.keeper, Loop::both());
     for (const Endpoint& at : next.members) add_candidate(at, gossip::LearntFrom::remembered);

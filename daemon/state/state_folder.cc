@@ -94,7 +94,7 @@ struct StartProblem {
     int exit_code;
     std::string remedy;
 };
-// Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
+
 // Behind the user in `trust`. Release 0.2.0 takes it for a part of the name, which is safe.
 constexpr std::string_view kNotPinned = " (before any grant)";
 
@@ -103,6 +103,7 @@ bool stands_alone(std::string_view name) {
     return name == "members" || name == "decisions" || name == "values" || name == "hosts";
 }
 
+// Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
 StartProblem start_problem_of(int error) {
     switch (error) {
         case EACCES:

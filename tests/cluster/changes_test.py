@@ -81,7 +81,8 @@ def a_durable_message_counts_as_sent_while_others_publish(lab):
     start(lab)
     with busy.api() as api, concurrent.futures.ThreadPoolExecutor(1) as pool:
         api.publish("other", b"x", lifetime=7200)
-        stopped = pool.submit(lambda: distant.command("publish", "--lifetime", "2h", "own", "x") and unsent_at_stop(distant))
+        stopped = pool.submit(
+            lambda: distant.command("publish", "--lifetime", "2h", "own", "x") and unsent_at_stop(distant))
         while not stopped.done():
             api.publish("other", b"x", lifetime=7200)
             time.sleep(0.01)

@@ -7,7 +7,6 @@ import subprocess
 import unittest
 
 from support.api import Refused
-from support.harness import HEARSAY
 from support.host import ROOT
 from support.python_client import hearsay
 from support.runs import RunCase
@@ -64,18 +63,18 @@ class Bounds(RunCase):
 
     def test_a_sealed_order_near_the_limit_runs_or_is_refused_at_once(self):
         self.hosts("beta", "gamma")
-        self.a.call("network.accept", member="beta")
-        self.a.call("network.accept", member="gamma")
+        for name in ("beta", "gamma"):
+            self.a.call("network.role", member=name, name="db")
         codes = set()
         for short_by in (150, 200, 250, 300, 450):
-            done = subprocess.run([HEARSAY, "--socket", self.a.folder / "api", "run", "--sealed", "--stdin", "--to", "beta",
-                                   "--to", "gamma", "true"], input=bytes((1 << 20) - short_by), capture_output=True,
-                                  timeout=PATIENCE)
+            done = subprocess.run(self.a.command_line("run", "--sealed", "--stdin", "--to", "@db", "true"),
+                                  input=bytes((1 << 20) - short_by), capture_output=True, timeout=PATIENCE)
             self.assertTrue(done.returncode == 0 or b"at most 1 MiB" in done.stderr, done.stderr)
             codes.add(done.returncode == 0)
         self.assertEqual(codes, {True, False})
         with self.assertRaises((hearsay.Refused, ValueError)):
-            list(hearsay.run(["true"], to="beta", stdin=bytes((1 << 20) - 200), sealed=True, path=f"{self.a.folder}/api"))
+            list(hearsay.run(["true"], to="beta", stdin=bytes((1 << 20) - 200), sealed=True,
+                             path=f"{self.a.folder}/api"))
 
     def test_a_purge_in_another_root_touches_only_that(self):
         """rm is replaced, so that a fault here deletes nothing."""

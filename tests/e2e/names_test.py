@@ -2,7 +2,8 @@
 import unittest
 
 from support.api import Refused
-from support.harness import alive, key_of
+from support.bad_days import switch_off
+from support.harness import key_of
 from support.runs import RunCase
 from support.waiting import eventually
 
@@ -13,7 +14,8 @@ class Names(RunCase):
         host = self.daemon(f"host{len(self.daemons)}")
         host.name = name
         host.write_config()
-        host.start().call("network.join", token=token or self.a.call("network.token")["token"], seeds=[self.a.address()])
+        token = token or self.a.call("network.token")["token"]
+        host.start().call("network.join", token=token, seeds=[self.a.address()])
         eventually(lambda: any(one["id"] == key_of(host) for one in self.a.call("members")["members"]), "it to be met")
         return host
 
@@ -51,8 +53,8 @@ class Names(RunCase):
         other.name = "web1"
         other.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {port}\n')  # even at its address
         other.start().call("connect", address=self.a.address())
-        eventually(lambda: "web1" in alive(self.a) or any(one["id"] == key_of(other) and one["state"] == "alive"
-                                                          for one in self.a.call("members")["members"]), "it to be back")
+        eventually(lambda: {"id": key_of(other), "state": "alive"} in (
+            {key: one[key] for key in ("id", "state")} for one in self.a.call("members")["members"]), "it to be back")
         self.allow(other)
         for later in ([], ["--later", "2h"]):
             ran = self.a.command("run", "--to", "web1", *later, *self.script("echo ran >> $OUT"))
@@ -68,6 +70,29 @@ class Names(RunCase):
         web1.start().call("connect", address=self.a.address())
         eventually(lambda: web1.call("status")["links"], "the former owner to be back")
         self.assertEqual(self.selected("web1"), [successor])
+        self.a.call("network.ban", member=successor)
+        self.assertRaisesRegex(Refused, "confirm", self.sealed_for, "web1")
+
+    def test_each_way_to_confirm_a_name_does(self):
+        self.a, first = self.network_of("alpha", "web1")
+        second = self.join_as("WEB1", self.a.call("network.invite", roles=["db"])["token"])
+        eventually(lambda: self.selected("@db"), "its role")
+        self.a.call("network.role", member=key_of(second), name="db")
+        self.assertEqual(self.sealed_for("WEB1"), [key_of(second)])
+        for host in (first, second, first):
+            self.a.call("network.accept", member=key_of(host))
+            self.assertEqual(self.sealed_for("web*"), [key_of(host)])
+        self.assertEqual(self.selected("@db"), [key_of(second)])
+
+    def test_neither_a_short_name_nor_forgetting_gives_a_name_away(self):
+        self.a, *confirmed = self.network_of("alpha", "web1.example.com", "db1")
+        for host in confirmed:
+            self.a.call("network.accept", member=host.name)
+            switch_off(host, self.a)
+        self.a.call("member.forget", member="db1")
+        self.join_as("web1"), self.join_as("db1")
+        for word in ("web1", "db1", "db*"):
+            self.assertRaisesRegex(Refused, "network accept", self.selected, word)
 
     def test_a_handler_takes_a_confirmed_name_for_its_key_alone(self):
         self.a, ci = self.network_of("alpha", "ci")

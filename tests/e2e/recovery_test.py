@@ -41,7 +41,8 @@ class Recovery(RunCase):
         keeper, created = self.new_keeper("\n\n".join(table for table in tables if key_of(thief) not in table))
         self.assertEqual(created.returncode, 0, created.stderr)
         move = f"{HEARSAY} --socket {self.folder}/$HOST/api network join --replace --seed {keeper.address()}"
-        moved = typed(a, created.stdout, "run", "--sealed", "--later", "1d", "--stdin", "--to", "@front", *self.script(move))
+        moved = typed(a, created.stdout, "run", "--sealed", "--later", "1d", "--stdin", "--to", "@front",
+                      *self.script(move))
         self.assertEqual(moved.returncode, 1, moved)
         self.assertRegex(moved.stdout, r'(?s)web: exit 0.*moves to the network "second".*off, will run it: away')
         thief.call("network.ban", member="web")  # too late
@@ -66,7 +67,8 @@ class Recovery(RunCase):
         key = key_of(b)
         b.call("publish", b"old", topic="t", lifetime=86400)
         keeper, created = self.new_keeper(a.command("network", "export").stdout)
-        b.call("network.replace", token=created.stdout.strip(), seeds=[keeper.address()])
+        for seed in (a.address(), keeper.address()):  # the first is a mistake
+            b.call("network.replace", token=created.stdout.strip(), seeds=[seed])
         a.call("network.secret", step="offer")  # makes a member store its network anew
         eventually(lambda: b.call("network.show")["network"]["secrets"] == 2, "the old keeper's secret")
         b.stop(signal.SIGKILL)
@@ -87,9 +89,13 @@ class Recovery(RunCase):
     def test_a_wrong_file_names_its_line_and_creates_nothing(self):
         key = key_of(self.daemon("alpha").start())
         host = f'\n[[host]]\nkey = "{key}"\n'
-        for plan, said in (("", "no [[host]]"), (host + 'role = ["a"]', 'did you mean "roles"'), (host * 2, "two tables"),
-                           (host.replace(key, key[:16]), "plan.toml:2:"), (host + 'roles = ["Bad Role"]', "plan.toml:2:"),
-                           (host + 'roles = "ops"', "plan.toml:4:"), (host + "[[acl]]\ntopic = 't'", "needs a topic and roles")):
+        for plan, said in (("", "no [[host]]"),
+                           (host + 'role = ["a"]', 'did you mean "roles"'),
+                           (host * 2, "two tables"),
+                           (host.replace(key, key[:16]), "plan.toml:2:"),
+                           (host + 'roles = ["Bad Role"]', "plan.toml:2:"),
+                           (host + 'roles = "ops"', "plan.toml:4:"),
+                           (host + "[[acl]]\ntopic = 't'", "needs a topic and roles")):
             keeper, created = self.new_keeper(plan)
             self.assertEqual((created.returncode, created.stdout, network_of(keeper)), (1, "", None), plan)
             self.assertIn(said, created.stderr)

@@ -20,7 +20,8 @@ class FromAnotherMember(RunCase):
         return lambda: self.services["beta"].has_count(name, "denied", 1)
 
     def test_an_order(self):
-        self.liar.call("publish", order_text("start", words=self.script("echo ran >> $OUT")), topic="hearsay/run", lifetime=DAY)
+        order = order_text("start", words=self.script("echo ran >> $OUT"))
+        self.liar.call("publish", order, topic="hearsay/run", lifetime=DAY)
         eventually(self.denials("run"), "the refusal")
         self.assertEqual(self.written(), [])
 
@@ -47,7 +48,7 @@ class FromAnotherMember(RunCase):
         service = self.services["beta"]
         service.write_file("file", '[[on]]\nfile = "*"\nfrom = ["*"]\nuser = "nobody"\nrun = ["/bin/true"]\n')
         service.write("mark", "echo seen >> $OUT")
-        eventually(lambda: service.has_count("file", "runs", 0) and service.has_count("mark", "runs", 0), "the handlers")
+        eventually(lambda: all(service.has_count(name, "runs", 0) for name in ("file", "mark")), "the handlers")
         for topic in ("hearsay/files/whole", "t"):
             self.liar.call("publish", b"1", topic=topic, to=["beta"])
         eventually(lambda: service.has_count("mark", "runs", 1), "the later message")

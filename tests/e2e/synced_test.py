@@ -180,9 +180,10 @@ class Synced(RunCase):
         original = a.daemon.folder / "app.pkg"
         original.write_bytes(bytes(300_000))
         with self.trace(a.daemon.process, a.service, b.service) as disk:
-            with self.promise(disk, "share", "alpha/state/kept", "*/files/app.pkg", "beta/files/.hearsay/shares/*/record"):
+            record = "beta/files/.hearsay/shares/*/record"
+            with self.promise(disk, "share", "alpha/state/kept", "*/files/app.pkg", record):
                 a.do("share", original)
-            with self.promise(disk, "files --remove", "beta/files/app.pkg", "beta/files/.hearsay/shares/*/record"):
+            with self.promise(disk, "files --remove", "beta/files/app.pkg", record):
                 b.do("files", "--remove", "app.pkg")
 
     def test_a_drop_in_is_on_disk_with_its_new_directory(self):

@@ -16,7 +16,7 @@ import time
 import unittest
 
 from support.api import Refused
-from support.bad_days import DAY, findings, link
+from support.bad_days import findings, link
 from support.handlers import HandlersCase
 from support.kept import keep, kept
 from support.sharing import FileHost
@@ -59,7 +59,7 @@ class LoopDisk:
         os.close(top)
         for process in processes:
             process.wait(PATIENCE)
-        eventually(lambda: subprocess.run(["umount", self.top], capture_output=True).returncode == 0, "the disk to be free")
+        eventually(lambda: subprocess.run(["umount", self.top], capture_output=True).returncode == 0, "a free disk")
         assert not (problem := self.try_mount()), problem
 
     def fill(self):

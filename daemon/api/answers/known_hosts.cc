@@ -74,11 +74,6 @@ ApiError not_admitted(const std::string& word, const KnownHost& host) {
                                   crypto::short_text(host.member.id) + "` admits it"};
 }
 
-std::string how_to_move_name(const KnownHost& to) {
-    return "if it was reinstalled, `" + config::hint::sudo() + "hearsay network accept " +
-           crypto::short_text(to.member.id) + "` on a keeper moves the name";
-}
-
 // Puts the owner of each name in the place of those that only use it. Returns one of these that may
 // be the owner after a reinstall, or null.
 const KnownHost* yield_to_owners(std::vector<const KnownHost*>& hosts, std::string_view word) {
@@ -101,6 +96,14 @@ ApiError several_called(const std::string& word, const std::vector<const KnownHo
 }
 
 }  // namespace
+
+ApiError name_is_anothers(const std::string& word, const KnownHost& owner, const KnownHost& other) {
+    return {"ambiguous_member",
+            word + " is the confirmed name of " + described(owner) + ", and not of " +
+                described(other) +
+                "; give a key, or confirm it for that host on a keeper: " + config::hint::sudo() +
+                "hearsay network accept " + crypto::short_text(other.member.id)};
+}
 
 bool KnownHosts::Host::has_key_prefix(std::string_view word) const {
     return crypto::to_text(member.id).starts_with(config::small_letters(word));
@@ -272,15 +275,18 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
     if (!host.is_in() && needs_admission) return {nullptr, not_admitted(word, host)};
     const bool may_be_reinstalled = namesake != nullptr && host.member.is_gone();
     if (may_be_reinstalled && (use == Use::grant || !is_within_reach(host, use, word)))
-        return {nullptr, ApiError{"ambiguous_member",
-                                  word + " is the confirmed name of " + described(host) +
-                                      ", and not of " + described(*namesake) + "; give a key, or " +
-                                      how_to_move_name(*namesake)}};
+        return {nullptr, name_is_anothers(word, host, *namesake)};
     if (!is_within_reach(host, use, word))
         return {nullptr, ApiError{"no_such_member",
                                   word + " is the host " + described(host) +
                                       ", which is not among the members; see `hearsay members`"}};
     if (found.size() > 1) return {nullptr, ambiguous_member(found.size())};
+    // "web1" has meant web1.example.com until that went offline.
+    if (minds_owners && host.confirmed_name.empty() && word == host.member.name)
+        for (const Host& other : hosts_)
+            if (other.member.is_gone() &&
+                name_stem(other.confirmed_name) == config::small_letters(word))
+                return {nullptr, name_is_anothers(word, other, host)};
 
     // A banned host is settled, and one that only a keeper's daemon has seen once is not worth a
     // warning for ever.
@@ -325,7 +331,8 @@ KnownHosts::Found KnownHosts::find_proved(const std::string& word) const {
                 ". Give that key if `hearsay key show` prints it there, or confirm the name on a "
                 "keeper: " +
                 config::hint::sudo() + "hearsay network accept " +
-                crypto::short_text(called.front()->member.id)}};
+                crypto::short_text(called.front()->member.id) +
+                " (a keeper before 0.3.0 confirms it by giving it a role)"}};
 }
 
 }  // namespace hearsay::host

@@ -98,4 +98,7 @@ private:
     gossip::KeepingSnapshot keeping_;
 };
 
+ApiError name_is_anothers(const std::string& word, const KnownHosts::Host& owner,
+                          const KnownHosts::Host& other);
+
 }  // namespace hearsay::host

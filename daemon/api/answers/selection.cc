@@ -217,7 +217,10 @@ private:
     Hosts owners_of(Hosts hosts) {
         std::erase_if(hosts, [&](const Host* host) {
             if (host->name_owner == nullptr) return false;
-            if (!host->member.is_gone())
+            // A forgotten owner would not be missed, and the rest would look like success.
+            if (!host->member.is_gone() && host->name_owner->source == Host::Source::listed)
+                fail(name_is_anothers(host->member.name, *host->name_owner, *host));
+            else if (!host->member.is_gone())
                 selection_.warnings.push_back(host->label +
                                               " is left out, as its name is confirmed for another "
                                               "key. To move the name, on a keeper: " +

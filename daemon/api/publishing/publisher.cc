@@ -195,16 +195,22 @@ void Publisher::answer_if_complete(const ApiPublish& publish) {
     if (!publish.kept || publish.refused == publish.ids.size()) {
         output_.reply(reply_to(publish));
     } else {
-        node_.when_saved("kept", [this, alive = output_.lifetime(), send = output_.defer(),
-                                  publish](const std::string& problem) {
-            if (!alive.expired()) send(reply_to(publish, problem));
-        });
+        reply_when_saved(publish);
     }
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = now_().monotonic;
     questions_.asked().begin(*publish.ids[0], publish.topic, output_, publish.meant, now,
                              now + *publish.timeout);
 }
+
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
+void Publisher::reply_when_saved(const ApiPublish& publish) {
+    node_.when_saved("kept", [this, alive = output_.lifetime(), send = output_.defer(),
+                              publish](const std::string& problem) {
+        if (!alive.expired()) send(reply_to(publish, problem));
+    });
+}
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 // With a `disk_problem` the messages have been sent all the same, so their ids are given.
 std::string Publisher::reply_to(const ApiPublish& publish, const std::string& disk_problem) {

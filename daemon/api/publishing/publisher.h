@@ -82,6 +82,7 @@ private:
     void record_order(const ApiPublish& publish, gossip::PublishTicket ticket);
     void refuse_message(ApiError error);
     void answer_if_complete(const ApiPublish& publish);
+    void reply_when_saved(const ApiPublish& publish);
     std::string reply_to(const ApiPublish& publish, const std::string& disk_problem = "");
 
     Publishing& shared_;

@@ -1,6 +1,7 @@
 #include "daemon/gossip/statements/deciding.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 
 #include "config/text/typed.h"
@@ -75,12 +76,39 @@ std::string Deciding::name_to_sign(const SeenHost& host) const {
     return listed.empty() ? host.name : std::string(listed);
 }
 
+std::vector<crypto::NodeId> Deciding::owners_of(const std::string& name) const {
+    std::vector<crypto::NodeId> owners;
+    if (name.empty()) return owners;
+    const auto names = decisions_.confirmed_names();
+    const auto [first, last] = names.equal_range(config::small_letters(name));
+    std::transform(first, last, std::back_inserter(owners),
+                   [](const auto& each) { return each.second; });
+    return owners;
+}
+
+// The same decisions without the name. Else it would return there when its new owner is banned.
+void Deciding::take_name_from(const crypto::NodeId& host, std::vector<Decision>& decisions) const {
+    for (const About kind : {About::host, About::roles}) {
+        const SignedDecision* const known = decisions_.find(kind, subject_of(host));
+        if (known == nullptr || known->says.number == 0 || known->says.name.empty()) continue;
+        Decision next = kind == About::roles ? same_roles(host) : about(kind, subject_of(host));
+        next.name.clear();
+        next.decided_ms = known->says.decided_ms;
+        decisions.push_back(std::move(next));
+    }
+}
+
+Decision Deciding::same_roles(const crypto::NodeId& host) const {
+    Decision list = about(About::roles, subject_of(host));
+    decisions_.about_roles(list.subject).fill_list(list, decisions_.roles_of(host));
+    return list;
+}
+
 // A role confirms the name that the person sees, unless that is another host's.
 std::string Deciding::name_to_confirm(const SeenHost& host, bool gets_role) const {
     if (const Decision* const confirmed = decisions_.confirmation_of(host.id))
         return confirmed->name;
-    const bool is_free = !decisions_.confirmed_names().contains(config::small_letters(host.name));
-    return gets_role && is_free ? host.name : "";
+    return gets_role && owners_of(host.name).empty() ? host.name : "";
 }
 
 bool Deciding::has_room(About about, const crypto::NodeId& host, std::size_t most) const {
@@ -150,23 +178,18 @@ Deciding::Result Deciding::ban(const SeenHost& host) const {
 Deciding::Result Deciding::accept(const SeenHost& host) const {
     const SignedDecision* known = decisions_.find(About::host, subject_of(host.id));
     const bool is_listed = known != nullptr && !known->says.is_out;
-    // Signed again, it tells a reinstalled host from one that only has the same name.
-    bool confirms_name = false;
-    if (is_listed && !host.name.empty()) {
-        confirms_name = known->says.number == 0;
-        decisions_.for_each(About::host, [&](const SignedDecision& other) {
-            confirms_name |= other.says.name == host.name && &other != known &&
-                             other.says.decided_ms > known->says.decided_ms;
-        });
-    }
-    if (is_listed && !confirms_name && (host.name.empty() || host.name == known->says.name))
-        return std::vector<Decision>{};
+    const std::vector<crypto::NodeId> owners = owners_of(host.name);
+    const bool has_name = is_listed && known->says.number > 0 && known->says.name == host.name &&
+                          owners == std::vector{host.id};
+    if (is_listed && (has_name || host.name.empty())) return std::vector<Decision>{};
     if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
     Decision in = about(About::host, subject_of(host.id));
     in.name = host.name;
     std::vector<Decision> decisions{std::move(in)};
     list_roles(host, decisions);
+    for (const crypto::NodeId& owner : owners)
+        if (owner != host.id) take_name_from(owner, decisions);
     return decisions;
 }
 
@@ -199,6 +222,11 @@ Deciding::Result Deciding::set_role(const SeenHost& host, const std::string& rol
     std::vector<Decision> decisions;
     std::vector<std::string> roles = decisions_.roles_of(host.id);
     const bool had_it = std::erase(roles, role) > 0;
+    if (has_it && had_it && decisions_.confirmation_of(host.id) == nullptr) {
+        Decision list = same_roles(host.id);  // as those of an invitation
+        list.name = name_to_confirm(host, true);
+        if (!list.name.empty()) decisions.push_back(std::move(list));
+    }
     if (has_it ? had_it : !is_valid_role(role)) return decisions;
     if (has_it) {
         roles.push_back(role);

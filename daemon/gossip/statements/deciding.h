@@ -55,6 +55,9 @@ private:
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;
     std::size_t count_in() const;
     std::string name_to_sign(const SeenHost& host) const;
+    std::vector<crypto::NodeId> owners_of(const std::string& name) const;
+    void take_name_from(const crypto::NodeId& host, std::vector<Decision>& decisions) const;
+    Decision same_roles(const crypto::NodeId& host) const;
     std::string name_to_confirm(const SeenHost& host, bool gets_role) const;
 
     const Decisions& decisions_;

@@ -360,10 +360,11 @@ Keeping::Rights Keeping::rights_given_by(const Decision& says) const {
 bool Keeping::is_news(const Decision& says, const Rights& before, Now now) const {
     if (!has_history_ && says.decided_ms + kNewsMs <= now.wall.ms) return false;
     if (says.about == About::roles && HostRoles::is_change(says)) return false;  // its list follows
-    if (says.number > 0) return true;
     const bool is_listing =
         says.about == About::host || says.about == About::roles || says.about == About::keeper;
-    return !is_listing || (has_history_ && rights_given_by(says) != before);
+    if (says.number > 0 && (!says.name.empty() || !is_listing || says.about == About::keeper))
+        return true;
+    return !is_listing || ((has_history_ || says.number > 0) && rights_given_by(says) != before);
 }
 
 void Keeping::tell_event(const Decision& says) const {
