@@ -147,6 +147,15 @@ class Synced(RunCase):
         with self.trace(a.process) as disk, self.promise(disk, "stop", *(f"alpha/state/{file}" for file in files)):
             self.assertEqual(a.stop(), 0)
 
+    def test_a_confirmation_waits_for_the_record_of_the_delivery_too(self):
+        a, b = self.network_of("alpha", "beta")
+        keep(a, b"begins the pause between two syncs", "other")
+        with a.api() as reader, self.trace(a.process) as disk:
+            reader.call("subscribe", topics=["t"], name="worker")
+            with self.promise(disk, "confirm", "alpha/state/readers", "alpha/state/kept"):
+                keep(b, b"job")
+                a.call("confirm", message=reader.next_event("message")[0]["id"], name="worker")
+
     def test_runs_and_handlers_are_on_disk_on_both_hosts(self):
         b, c = self.hosts("beta", "gamma")
         service = self.services["beta"]

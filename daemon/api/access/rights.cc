@@ -1,5 +1,7 @@
 #include "daemon/api/access/rights.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 
 #include "api/names.h"
@@ -55,6 +57,15 @@ bool is_shown_by_web(std::string_view key) {
 
 }  // namespace
 
+// systemd gives a unit's StateDirectory= to its User=, which a drop-in may have changed.
+AccountNames AccountNames::of_system() {
+    return {Account::of_user, Account::of_group, [](const std::string& unit) {
+                struct stat status {};
+                const bool is_there = stat(("/var/lib/" + unit).c_str(), &status) == 0;
+                return is_there ? std::optional(status.st_uid) : std::nullopt;
+            }};
+}
+
 LocalRights::Entry LocalRights::look_up(const std::string& word, const AccountNames& names,
                                         const LocalRights* former) {
     const bool is_group = word.starts_with('@');
@@ -73,6 +84,7 @@ LocalRights::Entry LocalRights::look_up(const std::string& word, const AccountNa
 LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names,
                          const LocalRights* former)
     : own_user_(own_user),
+      user_of_unit_(names.user_of_unit),
       web_user_(look_up(kWebUser, names, former)),
       files_user_(look_up(kFilesUser, names, former)) {
     const auto list_of = [&](const std::vector<std::string>& words) {
@@ -95,7 +107,8 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
 Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view topic) const {
     if (is_privileged(peer) || right == ApiRight::inspect) return std::nullopt;
     if (peer.uid == files_user_.id()) return unless(is_needed_by_files(right, topic), kByService);
-    if (is_for_services(right, topic)) return "that is for hearsay's own services";
+    if (is_for_services(right, topic) && !runs_service(peer, topic))
+        return "that is for hearsay's own services";
     switch (right) {
         case ApiRight::inspect:
             break;
@@ -151,7 +164,7 @@ Denial LocalRights::deny_writing(const Peer& peer, ApiRight right, std::string_v
     if (verdict == Verdict::denied) return kByTopic;
     if (verdict == Verdict::named && !is_run) return std::nullopt;
     // Who announces the key of this host's service could fetch its sealed files.
-    if (right == ApiRight::set && topic == api::kFilesKey)
+    if (right == ApiRight::set && topic == api::kFilesKey && !runs_service(peer, topic))
         return "that key belongs to hearsay-files";
     return unless(is_admitted(peer, publishers_), kByPublishers);
 }
@@ -163,6 +176,11 @@ Denial LocalRights::deny_keeping(const Peer& peer) const {
     if (!administrators_.empty()) return std::nullopt;
     if (!is_admitted(peer, publishers_)) return kByPublishers;
     return unless(is_admitted(peer, runners_), kByRunners);
+}
+
+bool LocalRights::runs_service(const Peer& peer, std::string_view topic) const {
+    return user_of_unit_ &&
+           user_of_unit_(is_about_runs(topic) ? "hearsay-handlers" : "hearsay-files") == peer.uid;
 }
 
 bool LocalRights::is_named(const Peer& peer, const List& list) const {

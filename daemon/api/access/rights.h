@@ -26,8 +26,10 @@ struct Peer {
 struct AccountNames {
     std::function<Account(const std::string&)> user;
     std::function<Account(const std::string&)> group;
+    // The user of a unit such as "hearsay-files", if it has run.
+    std::function<std::optional<uid_t>(const std::string&)> user_of_unit = nullptr;
 
-    static AccountNames of_system() { return {Account::of_user, Account::of_group}; }
+    static AccountNames of_system();
 };
 
 // The users of hearsay-web and hearsay-files, which listen on TCP. They are in the socket's group
@@ -80,6 +82,8 @@ private:
     static Entry look_up(const std::string& word, const AccountNames& names,
                          const LocalRights* former);
     bool is_privileged(const Peer& peer) const { return peer.uid == 0 || peer.uid == own_user_; }
+    // Root has made it the user of the service that this topic or key belongs to.
+    bool runs_service(const Peer& peer, std::string_view topic) const;
     bool is_named(const Peer& peer, const List& list) const;
     // An empty list admits everybody but the web user.
     bool is_admitted(const Peer& peer, const List& list) const;
@@ -94,6 +98,7 @@ private:
     void for_each_list(const std::function<void(const std::string&, const List&)>& visit) const;
 
     uid_t own_user_;
+    decltype(AccountNames::user_of_unit) user_of_unit_;
     Entry web_user_;
     Entry files_user_;
     List publishers_;

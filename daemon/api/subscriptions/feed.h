@@ -10,10 +10,10 @@ namespace hearsay::host {
 // What subscribers and followers share: where messages come from, and the one written line of each.
 class Feed {
 public:
-    Feed(const NodeMessages& node, MemberNames& names, SealedOrders& sealed, const ApiClock& now)
+    Feed(NodeMessages& node, MemberNames& names, SealedOrders& sealed, const ApiClock& now)
         : node_(node), names_(names), sealed_(sealed), now_(now) {}
 
-    const NodeMessages& node() const { return node_; }
+    NodeMessages& node() const { return node_; }
     Now now() const { return now_(); }
     NamedReaders& readers() { return readers_; }
     Confirmations& confirmations() { return confirmations_; }
@@ -30,7 +30,7 @@ public:
     std::size_t follower_count() const { return follower_count_; }
 
 private:
-    const NodeMessages& node_;
+    NodeMessages& node_;
     MemberNames& names_;
     SealedOrders& sealed_;
     const ApiClock& now_;

@@ -98,13 +98,18 @@ void Follower::confirm(const ApiRequest& request) {
         request.name ? feed_.readers().find(output_.caller().peer().uid, *request.name) : named_;
     if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
         if (reader != named_) feed_.confirmations().urge_saving();
-        return feed_.confirmations().add(
-            [id = request.id, send = output_.defer()](const std::string& problem) {
-                std::string line;
-                problem.empty() ? append_ok(line, id)
-                                : append_error(line, id, error_of(refusals::kCannotWriteState));
-                send(line);
-            });
+        const OnSaved reply = [id = request.id,
+                               send = output_.defer()](const std::string& problem) {
+            std::string line;
+            problem.empty() ? append_ok(line, id)
+                            : append_error(line, id, error_of(refusals::kCannotWriteState));
+            send(line);
+        };
+        if (!reader->take_confirmed_kept()) return feed_.confirmations().add(reply);
+        // The place names a kept message by the number of its delivery, which is in that file.
+        return feed_.confirmations().add([&node = feed_.node(), reply](const std::string& problem) {
+            problem.empty() ? node.when_saved("kept", reply) : reply(problem);
+        });
     }
     output_.reply_error(
         request,

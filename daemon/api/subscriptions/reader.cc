@@ -133,6 +133,7 @@ bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
 void NamedReader::take_out(std::deque<Sent>::iterator taken) {
     const Sent sent = *taken;
     sent_bytes_ -= sent.size;
+    has_confirmed_kept_ |= sent.stream.publisher.is_zero();
     // Those of one batch stand together.
     const auto next = sent_.erase(taken);
     const bool has_earlier = next != sent_.begin() && std::prev(next)->number == sent.number;

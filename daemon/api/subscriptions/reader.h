@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "daemon/gossip/told/outputs.h"
@@ -96,6 +97,8 @@ public:
     }
     // That message and, unless `alone`, all that were sent before it. False: it is not among them.
     bool confirm(const gossip::MessageId& message, bool alone);
+    // True once after a kept message was confirmed.
+    bool take_confirmed_kept() { return std::exchange(has_confirmed_kept_, false); }
 
     Saved& saved() { return saved_; }
     const Saved& saved() const { return saved_; }
@@ -128,6 +131,7 @@ private:
     std::optional<gossip::ReplayPlace> place_;  // of this run of the daemon
     Gap last_gap_;                              // sent after the newest message
     bool is_gap_queued_ = false;  // behind unconfirmed messages, so perhaps never read
+    bool has_confirmed_kept_ = false;
     std::size_t finished_count_ = 0;
     bool was_evicted_ = false;
     bool is_read_ = false;

@@ -381,7 +381,7 @@ std::vector<std::size_t> ChurnPlan::victims(std::size_t count, bool prefers_hubs
     const auto spared = std::ranges::find_if(hosts, is_full);
     if (spared == hosts.end() || hosts.size() < 3) return {};
     hosts.erase(spared);
-    if (prefers_hubs) std::ranges::stable_partition(hosts, is_full);
+    if (prefers_hubs) std::stable_partition(hosts.begin(), hosts.end(), is_full);
     hosts.resize(std::min(hosts.size() - 1, count));
     return hosts;
 }

@@ -72,7 +72,10 @@ struct AccountsFixture {
         };
         return {[&self] { return self.now; },
                 900,
-                {user, group},
+                {user, group,
+                 [&self](const std::string& unit) {
+                     return unit == self.unit_of_bob ? std::optional<uid_t>(1001) : std::nullopt;
+                 }},
                 nullptr,
                 [&self](std::string_view line) { self.audit.emplace_back(line); },
                 name_of,
@@ -126,6 +129,7 @@ struct AccountsFixture {
         return letter;
     }
 
+    std::string unit_of_bob;
     FakeTarget target;
     Now now{Instant(std::chrono::hours(1)), WallTime{1'769'850'902'125}};
     std::vector<std::string> audit;

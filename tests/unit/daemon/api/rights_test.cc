@@ -355,6 +355,21 @@ TEST_CASE("a first grant does not go to a network that a plain member has chosen
                Catch::Contains("ann"));
 }
 
+TEST_CASE("a service that root runs under another user keeps its reserved names", "[rights]") {
+    const auto [unit, request] = GENERATE(table<std::string, std::string>(
+        {{"hearsay-handlers", R"({"op":"answer","topics":["hearsay/run"]})"},
+         {"hearsay-handlers", R"({"op":"publish","topic":"hearsay/ran/1","size":0})"},
+         {"hearsay-files", R"({"op":"answer","topics":["hearsay/files"]})"},
+         {"hearsay-files", R"({"op":"publish","topic":"hearsay/files/whole","size":0})"},
+         {"hearsay-files", R"({"op":"set","key":"hearsay/files","value":"v"})"}}));
+    AccountsFixture f;
+    f.unit_of_bob = unit == "hearsay-files" ? "hearsay-handlers" : "hearsay-files";
+    CHECK(f.as("bob").refusal(request) == "forbidden");
+    f.unit_of_bob = unit;
+    CHECK(f.as("bob").refusal(request).empty());
+    CHECK(f.as("ann").refusal(request) == "forbidden");
+}
+
 TEST_CASE("who may not publish asks for links without a payload", "[rights]") {
     AccountsFixture f;
     f.api().publishers = {"bob"};
