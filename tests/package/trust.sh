@@ -162,7 +162,7 @@ recovery() {
         printf "[node]\nname = \"keeper\"\nstate_dir = \"/root/second\"\n[listen]\nport = 4400\n[api]\nsocket = \"/root/second/api\"\n" \
             >/root/second.toml && systemd-run -u second hearsayd --config /root/second.toml' >/dev/null 2>&1
     expect "a new keeper creates a network from the export" soon on_root a \
-        "$second network create second --from /root/plan.toml >/root/token" || return 0
+        "$second network create office --from /root/plan.toml >/root/token" || return 0
     expect "a: one sealed run moves b" says 'moves to the network' on_root a \
         "hearsay run --sealed --stdin --to b -- hearsay network join --replace --seed \$(hostname -I | cut -d' ' -f1):4400 </root/token" ||
         return 0
@@ -171,7 +171,7 @@ recovery() {
     check "b: has not heard of it" on_root b '! hearsay network rules | grep thief'
     check "a: can run nothing on b" on_root a '! hearsay run --to b -- touch /root/taken'
     check "b: does not take the old key" refuses 'key' on_root b "hearsay network keeper import <<<$(on_root a 'cat /root/old-key')"
-    check "a: moves too" on_root a 'hearsay network join --replace --seed 127.0.0.1:4400 </root/token'
+    check "a: moves too" on_root a 'hearsay network join --replace </root/token'
     check "b: its grant to the role holds in the new network" wait_for 40 says uid=0 on_root a 'hearsay run --sealed --to b -- id'
     check "b: and its files service works" wait_for 30 on_root a 'hearsay share /etc/os-release --as moved --to b'
     expect "a: becomes the keeper" on_root a \
