@@ -93,6 +93,7 @@ class Names(RunCase):
         self.join_as("web1"), self.join_as("db1")
         for word in ("web1", "db1", "db*"):
             self.assertRaisesRegex(Refused, "network accept", self.selected, word)
+        self.assertEqual(len(self.selected("*")), 4)
 
     def test_a_handler_takes_a_confirmed_name_for_its_key_alone(self):
         self.a, ci = self.network_of("alpha", "ci")

@@ -98,8 +98,10 @@ class Synced(RunCase):
 
     @contextlib.contextmanager
     def promise(self, disk, what, *patterns):
-        """The block ends with the acknowledgement of files that match those patterns."""
-        disk.read().changed.clear()
+        """The block ends with the acknowledgement of files that match those patterns.
+
+        Receipts and reports of other hosts may change a file again by then, which nobody was promised."""
+        disk.forget_changes()
         yield
         disk.read()
         for pattern in patterns:
@@ -107,7 +109,7 @@ class Synced(RunCase):
             files = [file for file in files if not file.endswith(".new")]
             with self.subTest(what=what, file=pattern):
                 self.assertTrue(files, f"not among {sorted(disk.changed)}")
-                self.assertEqual([file for file in files if not disk.is_safe(file)], [])
+                self.assertEqual(set(files) - disk.saved, set())
 
     def test_the_table_has_every_operation(self):
         defined = re.findall(r'^ {8}\{"([a-z.]+)",', (ROOT / "daemon/api/operations.cc").read_text(), re.M)

@@ -38,6 +38,7 @@ class Disk:
         self.log, self.offset = pathlib.Path(log), 0
         self.data, self.entries = {}, {}  # path: when it was changed, if that has not been synced
         self.changed = set()
+        self.saved = set()  # those of them that have been safe since; they may have changed again
         self.syncs = []  # (thread, path)
 
     def read(self):
@@ -57,6 +58,7 @@ class Disk:
                 for path, when in list(dirty.items()):
                     if when <= began and (name == "syncfs" or owner(path) == opened):
                         del dirty[path]
+            self.saved.update(filter(self.is_safe, self.changed))
         elif "write" in name or name == "ftruncate":
             self.data[opened] = began
             self.changed.add(opened)
@@ -67,6 +69,10 @@ class Disk:
                 self.data[paths[-1]] = unsynced
             self.entries[paths[-1]] = began
             self.changed.update(paths)
+
+    def forget_changes(self):
+        self.read()
+        self.changed, self.saved = set(), set()
 
     def is_safe(self, path):
         """Its content, its name and the names of all folders above it."""

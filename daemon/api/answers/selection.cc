@@ -215,6 +215,7 @@ private:
 
     // Without the hosts that use another's confirmed name.
     Hosts owners_of(Hosts hosts) {
+        if (is_everybody_) return hosts;
         std::erase_if(hosts, [&](const Host* host) {
             if (host->name_owner == nullptr) return false;
             // A forgotten owner would not be missed, and the rest would look like success.
