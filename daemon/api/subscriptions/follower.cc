@@ -106,9 +106,10 @@ void Follower::confirm(const ApiRequest& request) {
             send(line);
         };
         if (!reader->take_confirmed_kept()) return feed_.confirmations().add(reply);
-        // The place names a kept message by the number of its delivery, which is in that file.
+        // The place names a kept message by the number of its delivery, which is in that file. If
+        // only that fails it is retried, and the worst that can come is a flagged repeat.
         return feed_.confirmations().add([&node = feed_.node(), reply](const std::string& problem) {
-            problem.empty() ? node.when_saved("kept", reply) : reply(problem);
+            node.when_saved("kept", [reply, problem](const std::string&) { reply(problem); });
         });
     }
     output_.reply_error(
