@@ -44,6 +44,9 @@ def jetstream(lab, namespace):
 
 
 def hearsay(lab, namespace):
+    """A new one each time, as a host may have 1,024 durable messages."""
+    for old in list(lab.hosts.values()):
+        lab.remove_host(old)
     system = Hearsay(lab, namespace, 1)
     system.start()
     host, = system.hosts
@@ -62,12 +65,14 @@ def seconds_for(publishers):
 
 
 def run(lab, namespace):
-    systems = {"hearsay": hearsay(lab, namespace)}
+    systems = {"hearsay": lambda: hearsay(lab, namespace)}
     if shutil.which("nats-server"):
-        systems["JetStream"] = jetstream(lab, namespace)
-    rounds = [{name: seconds_for(publishers) for name, (_, publishers) in systems.items()} for _ in range(ROUNDS)]
+        stream = jetstream(lab, namespace)
+        systems["JetStream"] = lambda: stream
+    rounds = [{name: seconds_for(system()[1]) for name, system in systems.items()} for _ in range(ROUNDS)]
     rows = []
-    for name, (process, publishers) in systems.items():
+    for name, system in systems.items():
+        process, publishers = system()
         with Trace(lab.folder / "strace", [process], "delay_enter=1us") as disk:
             seconds_for(publishers)
         took = [each[name] for each in rounds]
