@@ -12,6 +12,8 @@ namespace {
 constexpr std::string_view kNameCharacters =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789";
 
+constexpr std::uint64_t kWaitMaxSeconds = UINT32_MAX / 1000;  // what a plan can ask for
+
 // Another host wrote it.
 std::optional<std::string> utf8_of(std::string_view value) {
     auto text = json_text(value);
@@ -73,6 +75,49 @@ bool read_map(std::string_view object, std::map<std::string, Value>& map, Read r
         map[std::string(name)] = *value;
     }
     return scanner.is_whole();
+}
+
+void add_conditions(std::string& head, const RunConditions& conditions) {
+    add(head, "wait",
+        R"({"reboot":)" + std::string(conditions.reboot ? "true" : "false") + R"(,"healthy":)" +
+            json_of(conditions.service) + R"(,"timeout":)" + std::to_string(conditions.timeout_s) +
+            "}",
+        conditions.is_set());
+}
+
+RunConditions conditions_in(std::string_view head) {
+    const std::string_view wait = json_member(head, "wait");
+    const RunConditions found{flag_at(wait, "reboot"), text_in(wait, "healthy"),
+                              std::min(number_in(wait, "timeout"), kWaitMaxSeconds)};
+    return found.is_set() ? found : RunConditions{};
+}
+
+void add_files(std::string& head, const std::vector<RunFile>& files) {
+    std::string list;
+    for (const RunFile& file : files) {
+        list += (list.empty() ? R"([{"id":)" : R"(,{"id":)") + json_of(file.id);
+        add_text(list, "name", file.name);
+        add_text(list, "created", file.created);
+        add(list, "to", json_list_of(file.to), !file.to.empty());
+        list += '}';
+    }
+    add(head, "files", list + "]", !files.empty());
+}
+
+std::vector<std::string> utf8_list_in(std::string_view head, std::string_view key) {
+    std::vector<std::string> texts;
+    ListScanner list(json_member(head, key));
+    for (std::string_view text; list.next(text);) texts.push_back(utf8_of(text).value_or(""));
+    return texts;
+}
+
+std::vector<RunFile> files_in(std::string_view head) {
+    std::vector<RunFile> files;
+    ListScanner list(json_member(head, "files"));
+    for (std::string_view file; list.next(file);)
+        files.push_back({text_in(file, "id"), text_in(file, "name"), text_in(file, "created"),
+                         utf8_list_in(file, "to")});
+    return files;
 }
 
 // Moves the last bytes of `body` to `part`: as many as `size` says, if it is there.
@@ -139,6 +184,8 @@ std::string RunOrder::text() const {
     add(all, "reboots", "true", reboots);
     add(all, "recorded", "true", is_recorded);
     add_map(all, "hosts", hosts);
+    add_conditions(all, conditions);
+    add_files(all, files);
     add_map(all, "offsets", offsets);
     add_number(all, "max", read_max);
     all += "}\n";
@@ -158,6 +205,8 @@ std::optional<RunOrder> RunOrder::read(std::string_view text) {
     order.is_live = json_member(head, "live") == "true";
     order.reboots = json_member(head, "reboots") == "true";
     order.is_recorded = json_member(head, "recorded") == "true";
+    order.conditions = conditions_in(head);
+    order.files = files_in(head);
     order.read_max = number_in(head, "max");
     if (!read_exec_parts(head, text, order) ||
         !read_map(json_member(head, "hosts"), order.hosts, utf8_of) ||
@@ -187,6 +236,9 @@ std::string RunReport::text() const {
     if (size) add(head, "size", std::to_string(*size), true);
     add_number(head, "capped_timeout", capped_timeout_s);
     add(head, "receipt", "true", is_receipt);
+    add_conditions(head, conditions);
+    add(head, "own_shutdown", "true", is_own_shutdown);
+    add(head, "poweroff", "true", powers_off);
     if (!chunk) return head + "}\n" + output;
     add(head, "at", json_of(chunk->at), true);
     add_number(head, "stderr", chunk->err.size());
@@ -200,9 +252,10 @@ std::optional<RunReport> RunReport::read(std::string_view text) {
                      code <= 255 ? static_cast<int>(code) : -1, text_in(head, "user")};
     if (report.status > RunState::skipped) return std::nullopt;
     report.cause = text_in(head, "cause");
-    ListScanner names(json_member(head, "features"));
-    for (std::string_view name; names.next(name);)
-        report.features.push_back(utf8_of(name).value_or(""));
+    report.features = utf8_list_in(head, "features");
+    report.conditions = conditions_in(head);
+    report.is_own_shutdown = flag_at(head, "own_shutdown");
+    report.powers_off = flag_at(head, "poweroff");
     report.boot = text_in(head, "boot");
     report.began_boot = text_in(head, "began_boot");
     report.size = json_number(json_member(head, "size"));

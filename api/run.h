@@ -69,6 +69,34 @@ struct RunOffsets {
     bool operator==(const RunOffsets&) const = default;
 };
 
+// What has to hold after a command before its host counts as done: the --wait options.
+struct RunConditions {
+    bool reboot = false;
+    std::string service = {};  // that has to be healthy
+    std::uint64_t timeout_s = 0;
+
+    bool is_set() const { return reboot || !service.empty(); }
+    // Of a host whose command has succeeded, until it is seen to meet them.
+    RunState pending_state() const { return reboot ? RunState::rebooting : RunState::checking; }
+    bool operator==(const RunConditions&) const = default;
+
+    static void fields(auto& field, auto& self) {
+        field.required("reboot", self.reboot);
+        field.required("healthy", self.service);
+        field.required("timeout", self.timeout_s);
+    }
+};
+
+// A file offer that stood when its sender queued an order.
+struct RunFile {
+    std::string id;    // of its message
+    std::string name;  // empty if it is sealed
+    std::string created;
+    std::vector<std::string> to;  // keys, tags and roles; empty: all hosts
+
+    bool operator==(const RunFile&) const = default;
+};
+
 // Preconditions of text(): every string but `words`, `script` and `input` is UTF-8, and no word has
 // a NUL.
 struct RunOrder {
@@ -88,6 +116,8 @@ struct RunOrder {
     bool reboots = false;      // after it, start nothing until the host has rebooted
     bool is_recorded = false;  // the sender's daemon stores the reports as they arrive
     std::map<std::string, std::string> hosts = {};  // promised ones: label by key
+    RunConditions conditions = {};                  // the target only repeats them in its report
+    std::vector<RunFile> files = {};                // a queued order waits for them
 
     // For "read": what the asker has, by key or its first kRunKeyPrefixMin characters.
     std::map<std::string, RunOffsets> offsets = {};
@@ -133,7 +163,14 @@ struct RunReport {
     std::uint64_t capped_timeout_s = 0;      // the host's limit, if the order asked for more
     bool is_receipt = false;                 // a kept report whose output has been dropped
     std::optional<RunChunk> chunk = {};
+    RunConditions conditions = {};  // of its order
+    bool is_own_shutdown = false;   // with the cause "shutdown": the command had asked for it
+    bool powers_off = false;        // with the cause "shutting_down": it is known to be no reboot
 
+    // Whether the host is `ok` if it meets these conditions, and only then.
+    bool depends_on(const RunConditions& wanted) const {
+        return wanted.is_set() && (status == RunState::ok || (wanted.reboot && is_own_shutdown));
+    }
     bool has_feature(std::string_view name) const;
 
     std::string text() const;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "api/reply.h"
+#include "api/run.h"
 
 namespace hearsay::api {
 
@@ -41,6 +42,7 @@ struct Run {
     std::uint64_t host_count = 0;
     Entries<std::uint64_t> states;
     std::optional<std::vector<RunHost>> hosts = {};  // only if one run was asked for
+    std::optional<RunConditions> conditions = {};
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
@@ -54,6 +56,7 @@ struct Run {
         field.required("command_cut", self.is_command_cut);
         field.required("host_count", self.host_count);
         field.required("states", self.states);
+        field.sparse("wait", self.conditions);
         field.sparse("hosts", self.hosts);
     }
 };

@@ -14,6 +14,7 @@ struct SelectedHost {
     Entries<std::string> tags;
     std::string word;  // addresses it by key, and its successor by name
     bool takes_lists = false;
+    bool is_secondhand = false;  // its name and tags are another host's claim
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -25,6 +26,7 @@ struct SelectedHost {
         field.required("tags", self.tags);
         field.required("word", self.word);
         field.required("takes_lists", self.takes_lists);
+        field.sparse("secondhand", self.is_secondhand);
         field.source(self.json);
     }
 };
@@ -49,6 +51,8 @@ struct Selection {
     Texts unmatched;
     std::vector<ReplacedHost> replaced;
     Texts warnings = {};
+    // About an exception that matches nobody and looks mistyped. What changes hosts refuses then.
+    std::string mistake = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -56,6 +60,7 @@ struct Selection {
         field.required("unmatched", self.unmatched);
         field.required("replaced", self.replaced);
         field.sparse("warnings", self.warnings);
+        field.sparse("mistake", self.mistake);
         field.source(self.json);
     }
 };
@@ -80,10 +85,12 @@ struct Recipients {
 
     Texts warnings = {};
     std::vector<Recipient> hosts;
+    std::string mistake = {};  // as of a Selection
 
     static void fields(auto& field, auto& self) {
         field.sparse("warnings", self.warnings);
         field.required("recipients", self.hosts);
+        field.sparse("mistake", self.mistake);
     }
 };
 

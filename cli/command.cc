@@ -223,10 +223,17 @@ std::string slip_around_command(const std::vector<std::string>& words, const CLI
     const bool is_parted = word != words.end() && *word == "--";
     if (name != "run")
         return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
-    for (; !is_parted && word != words.end(); ++word)
-        if (word->starts_with("--") && has_option(verb, *word))
+    // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
+    constexpr std::array kRefused{"--to",      "--later", "--at-once", "--timeout",
+                                  "--results", "--stop",  "--json",    "--help"};
+    for (; !is_parted && word != words.end(); ++word) {
+        if (!word->starts_with("--") || !has_option(verb, *word)) continue;
+        if (std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0)
             return "is " + printable(*word) +
                    " for hearsay or for the command? Part them: hearsay run OPTIONS -- COMMAND";
+        warn_once(printable(*word) +
+                  " is passed to the command; options of hearsay go before the command");
+    }
     return "";
 }
 

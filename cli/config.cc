@@ -28,6 +28,7 @@ std::string usual_file() { return Installation::current().config_file(); }
 
 struct ConfigOptions {
     std::string file;
+    std::string kind;  // of --as
     bool is_json = false;
 };
 
@@ -188,6 +189,20 @@ void add_service_files(const std::string& place, config::Loaded& loaded,
     }
 }
 
+// A file of conf.d, or a draft under another name, is checked without them.
+void add_folders_beside(const std::string& file, config::Loaded& loaded,
+                        std::vector<std::string>& warnings) {
+    const std::filesystem::path path(file);
+    if (!file.empty() && path.filename() != "hearsay.toml") return;
+    const Installation& own = Installation::current();
+    const std::string services =
+        file.empty() ? own.services_folder() : (path.parent_path() / "services.d").string();
+    if (access(services.c_str(), F_OK) == 0) add_service_files(services, loaded, warnings);
+    add_handler_folder(
+        file.empty() ? own.handlers_folder() : (path.parent_path() / "handlers.d").string(), loaded,
+        warnings);
+}
+
 void check(const ConfigOptions& options) {
     const std::string main_file = config::main_file_of(options.file);
     config::Loaded loaded;
@@ -196,9 +211,11 @@ void check(const ConfigOptions& options) {
         if (access(options.file.c_str(), F_OK) != 0)
             throw Stop{kExitRefused, printable(options.file) + ": " + std::strerror(errno)};
         add_handler_folder(options.file, loaded, warnings);
-    } else if (!options.file.empty() && is_handler_file(options.file)) {
+    } else if (options.kind == "handlers" ||
+               (options.kind.empty() && !options.file.empty() && is_handler_file(options.file))) {
         add_handler_files({config::load_handler_file(options.file)}, loaded, warnings);
-    } else if (!options.file.empty() && is_of_services(options.file)) {
+    } else if (options.kind == "service" ||
+               (!options.file.empty() && is_of_services(options.file))) {
         add_service_files(options.file, loaded, warnings);
     } else {
         // A file of conf.d is judged as what it is: a part of the whole.
@@ -207,11 +224,7 @@ void check(const ConfigOptions& options) {
                      : config::load_files(main_file, config::MainFile::optional);
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
-        const std::string services = Installation::current().services_folder();
-        if (options.file.empty() && access(services.c_str(), F_OK) == 0)
-            add_service_files(services, loaded, warnings);
-        if (options.file.empty())
-            add_handler_folder(Installation::current().handlers_folder(), loaded, warnings);
+        add_folders_beside(options.file, loaded, warnings);
     }
     if (options.is_json) {
         Json problems = Json::array();
@@ -283,6 +296,10 @@ void add_config(CLI::App& app, Globals& globals) {
     auto check_options = std::make_shared<ConfigOptions>();
     CLI::App& check_verb = *parent.add_subcommand("check", "Validate the configuration files");
     check_verb.add_option("FILE", check_options->file, usual_file());
+    check_verb.add_option("--as", check_options->kind, "FILE is for handlers.d, or for services.d")
+        ->type_name("handlers|service")
+        ->check(CLI::IsMember({"handlers", "service"}).description(""))
+        ->needs("FILE");
     add_json_flag(check_verb, check_options->is_json);
     on_run(check_verb, check_options, check);
 

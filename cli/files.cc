@@ -32,6 +32,7 @@ struct ShareOptions {
     std::string lifetime = "7d";
     bool is_sealed = false;
     bool is_forced = false;
+    bool is_in_place = false;
     bool is_dry_run = false;
     bool is_detached = false;
     bool is_json = false;
@@ -112,7 +113,8 @@ bool is_narrowed(const std::vector<std::string>& words) {
 
 std::vector<std::string> words_for_hosts(const api::Selection& selected) {
     std::vector<std::string> words;
-    for (const api::SelectedHost& host : selected.hosts) words.push_back(host.word);
+    for (const api::SelectedHost& host : selected.hosts)
+        if (!host.is_secondhand) words.push_back(host.word);
     if (words.empty()) throw Stop{kExitRefused, "no host is selected"};
     return words;
 }
@@ -123,7 +125,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     const std::string name =
         typed_file_name(options.name.empty() ? last_name_in(options.path) : options.name);
     const Recipients recipients =
-        options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
+        options.is_sealed ? resolve_recipients(visit, options.to, true) : Recipients();
     if (recipients.size() > files::kRecipientsMax)
         throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
                                      " hosts, and a sealed share is for at most " +
@@ -131,12 +133,15 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                                      ": share it once for each part of them"};
     std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
     if (options.is_sealed) std::ranges::sort(to);
+    if (options.is_dry_run && is_narrowed(to))
+        refuse_mistake(select_hosts(visit, to, true).mistake);
     if (options.is_dry_run) return print_selection(visit, to, options.is_json, true);
     FilesDesk desk(visit.client());
     const std::string own_key = visit.ask("key").at("node");
     // Words are asked one by one if an offline host is among them, which only suits a few.
     const bool is_listed = is_narrowed(to) || (!options.is_sealed && to.size() > kWordsAskedMax);
     const api::Selection selected = is_listed ? select_hosts(visit, to, true) : api::Selection{};
+    refuse_mistake(selected.mistake);
     if (is_narrowed(to)) to = words_for_hosts(selected);
     Arrival arrival = options.is_sealed ? Arrival(visit, recipients)
                       : is_listed       ? Arrival::of_selected(visit, selected)
@@ -162,6 +167,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     Json offer = words.at("offer");
     raise_version(visit, offer, versions);
     if (options.is_forced) offer["force"] = true;
+    if (options.is_in_place) offer["in_place"] = true;
     if (is_held) to.push_back(own_key);  // its own service has to hear of it
     // The daemon takes the own key for a second word, and would warn of what is refused below.
     if (options.to.size() == 1)
@@ -290,6 +296,8 @@ void add_share(CLI::App& app, Globals& globals) {
     verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
     verb.add_flag("--force", options->is_forced,
                   "Hosts that have this content write it again and run their handlers");
+    verb.add_flag("--in-place", options->is_in_place,
+                  "Update file by file, so that bind mounts and working directories follow");
     verb.add_flag("--no-wait", options->is_detached, "End as soon as it is on its way");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {

@@ -106,8 +106,11 @@ void start_run(const Globals& globals, const RunOptions& options) {
     const std::string script = options.script.empty() ? "" : read_run_script(options.script);
     if (options.is_dry_run) {
         Visit visit(globals);
+        if (!options.is_sealed)
+            refuse_mistake(select_hosts(visit, options.to, !options.later.empty()).mistake);
         return print_selection(
-            visit, options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
+            visit,
+            options.is_sealed ? keys_of(resolve_recipients(visit, options.to, true)) : options.to,
             options.is_json, !options.later.empty());
     }
     if (script.empty())

@@ -1,4 +1,8 @@
 // What hosts say to all: set, get, unset.
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
 #include <cstdio>
 #include <map>
 
@@ -44,6 +48,9 @@ void set(const Globals& globals, const SetOptions& options) {
     const hearsay_set_options how = set_options(options);
     const std::string key = typed_text(options.key);
     const std::string value = typed_text(options.value);
+    if (struct stat input{}; value == "-" && fstat(STDIN_FILENO, &input) == 0 &&
+                             (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
+        warn_once(R"-(the value is "-": standard input is not read; for that, write "$(cat)")-");
     Visit visit(globals);
     visit.use([&](Client& client) { client.set(key, value, how); });
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", value}});
@@ -95,10 +102,6 @@ void print_values(const std::vector<api::Value>& values, const Globals& globals,
 
 void print_change(const api::Value& change, const Globals& globals, const GetOptions& options) {
     if (options.is_json) return print_value_json(change);
-    if (options.is_raw) {
-        if (change.text) std::printf("%s\n", change.text->c_str());
-        return;
-    }
     const std::string value =
         change.text ? printable(*change.text) : globals.paint(Color::dim, "(unset)");
     std::printf("%s %s %s\n", globals.paint(Color::bold, label_of(change)).c_str(),
@@ -150,6 +153,25 @@ private:
     Clock::time_point settled_at_;
 };
 
+// For `--raw --watch`: the last line of a key is always a value that stands, or empty.
+class RawValues {
+public:
+    void print(const api::Value& change) {
+        std::vector<api::Value>& values = by_key_[change.key];
+        const bool was_shown = !values.empty() && values.back().host == change.host;
+        std::erase_if(values, [&](const api::Value& old) { return old.host == change.host; });
+        if (change.text)
+            values.insert(std::ranges::upper_bound(values, change.since, {}, &api::Value::since),
+                          change);
+        if (was_shown || (change.text && values.back().host == change.host))
+            std::printf("%s\n", values.empty() ? "" : values.back().text.value_or("").c_str());
+        if (values.empty()) by_key_.erase(change.key);
+    }
+
+private:
+    std::map<std::string, std::vector<api::Value>> by_key_;  // the newest last
+};
+
 // First what there is, then each change.
 void watch(const Globals& globals, const GetOptions& options,
            const std::vector<std::string>& keys) {
@@ -157,12 +179,16 @@ void watch(const Globals& globals, const GetOptions& options,
     visit.client().set_reconnect(options.reconnects);
     visit.use([&](Client& client) { client.watch(keys); });
     ShownValues shown;
+    RawValues raw;
+    const auto print = [&](const api::Value& change) {
+        options.is_raw ? raw.print(change) : print_change(change, globals, options);
+    };
     while (true) {
         const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
             if (client.fd() < 0) shown.note_restart();
-            for (const api::Value& gone : shown.take_gone()) print_change(gone, globals, options);
+            for (const api::Value& gone : shown.take_gone()) print(gone);
             std::fflush(stdout);
             wait_for_daemon(client, wait_ms(shown.deadline()));
             return client.next(0);
@@ -170,7 +196,7 @@ void watch(const Globals& globals, const GetOptions& options,
         if (item && item->kind == HEARSAY_GAP) shown.note_restart();
         if (item && item->kind == HEARSAY_VALUE) {
             const auto change = api::read_leniently<api::Value>(item->line);
-            if (shown.note(change)) print_change(change, globals, options);
+            if (shown.note(change)) print(change);
         }
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
     }

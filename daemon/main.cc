@@ -83,7 +83,7 @@ void run(const config::Config& config, const std::string& config_file) {
     Control control(
         loop, node, config, [&node](std::string_view text) { node.log().warning("api", text); },
         [&node](std::string_view text) { node.log().audit(text); }, config_file);
-    Service service(loop, node, SdNotify::from_environment(), [&] { control.take_no_more(); });
+    Service service(loop, node, os::SdNotify::from_environment(), [&] { control.take_no_more(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
         node.log().warning(
             "", "programs look for another daemon unless they are told: export HEARSAY_SOCKET='" +

@@ -24,7 +24,7 @@ Duration monotonic_time() {
 
 }  // namespace
 
-Service::Service(Loop& loop, Node& node, SdNotify notify, std::function<void()> on_stop)
+Service::Service(Loop& loop, Node& node, os::SdNotify notify, std::function<void()> on_stop)
     : node_(node),
       notify_(std::move(notify)),
       on_stop_(std::move(on_stop)),

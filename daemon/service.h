@@ -5,7 +5,7 @@
 
 #include "daemon/loop/loop.h"
 #include "daemon/node/node.h"
-#include "daemon/sd_notify.h"
+#include "os/sd_notify.h"
 
 namespace hearsay::host {
 
@@ -15,7 +15,7 @@ namespace hearsay::host {
 class Service {
 public:
     // `on_stop` is called once, when the node has been told to stop.
-    Service(Loop& loop, Node& node, SdNotify notify, std::function<void()> on_stop);
+    Service(Loop& loop, Node& node, os::SdNotify notify, std::function<void()> on_stop);
 
     // To be called once everything is bound.
     void ready();
@@ -27,7 +27,7 @@ private:
     void see_to_unsent();
 
     Node& node_;
-    SdNotify notify_;
+    os::SdNotify notify_;
     std::function<void()> on_stop_;
     std::string told_;
     bool is_stopping_ = false;

@@ -32,6 +32,10 @@ void HealthReport::set_problems(std::vector<Problem> problems) {
     advance();
 }
 
+void HealthReport::set_cause(const std::string& cause) {
+    if (std::exchange(cause_, cause) != cause) report_at_ = {};
+}
+
 void HealthReport::advance() {
     const Moment now = moment_now();
     if (now < report_at_) return;
@@ -39,8 +43,9 @@ void HealthReport::advance() {
     lines.reserve(problems_.size());
     for (const Problem& problem : problems_)
         lines.push_back(problem.code + ": " + problem.text.substr(0, kReportedTextMax));
-    report_at_ =
-        now + (send(request().texts("problems", lines), 0) ? kReportPause : kReportRetryPause);
+    Fields report = request().texts("problems", lines);
+    if (!cause_.empty()) report.text("cause", cause_);
+    report_at_ = now + (send(report, 0) ? kReportPause : kReportRetryPause);
 }
 
 void HealthReport::fail(const std::string& why) {

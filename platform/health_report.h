@@ -29,6 +29,8 @@ public:
 
     // Replaces the former ones. The first 16 are sent.
     void set_problems(std::vector<Problem> problems);
+    // Of hearsay-handlers: why it takes no remote commands; empty: it takes them.
+    void set_cause(const std::string& cause);
     // From the main loop, at least every 3 seconds, so that a loop that hangs is noticed.
     void advance();
     // Before the program exits with an error. Waits up to a second for the daemon.
@@ -42,6 +44,7 @@ private:
     std::string component_;
     std::string run_ = random_token();
     std::vector<Problem> problems_;
+    std::string cause_;
     client::Connection connection_;
     Moment report_at_;
     bool has_failed_ = false;

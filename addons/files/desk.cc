@@ -3,6 +3,7 @@
 #include "addons/files/store/draft.h"
 #include "api/names.h"
 #include "config/text/escape.h"
+#include "config/text/timestamp.h"
 #include "os/clock.h"
 #include "os/service_log.h"
 
@@ -61,6 +62,7 @@ Json take_copy(Line& line, Store& store, Offer offer, const Json& request) {
         store.reserve(offer.draft, request.at("room"));
         reply(line, Json::object());
         offer.shape = receive_copy(line, store, offer.draft, places);
+        store.finish_draft(offer);
     } catch (const std::exception&) {
         store.end_draft(offer.draft, 0s);
         throw;
@@ -95,6 +97,10 @@ Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets
                 const Caller& caller) {
     const Json request = Json::parse(std::string(text_of(line.receive(kRequestSizeMax))));
     const std::string op = request.at("op");
+    if (op == "arrival")
+        return store.arrival(request.at("message"), request.at("name"),
+                             config::parse_timestamp(request.value("created", "")).value_or(0),
+                             request.at("offered"));
     if (op == "list") {
         const bool reads_sealed = caller.owns_store() || caller.is_in(store.reader_group());
         store.inspector().inspect(Inspector::Depth::quick);

@@ -97,6 +97,8 @@ bool Service::turn() {
         hear(*item);
         next_check_ = {};
     }
+    // Before anything is judged by what another disk has.
+    if (store_.work_folder().is_replaced()) return false;
     // Permission is checked afresh before a file lands and before a transfer starts.
     const std::vector<Store::Wanted> whole = fetches_.collect();
     if (Clock::now() >= next_check_ || !whole.empty() || fetches_.has_due()) {

@@ -16,7 +16,7 @@ class Service {
 public:
     Service(std::string socket, const config::Config& config, Health& health);
 
-    // Returns when the configuration asks for a new start.
+    // Returns when the configuration or a mount over its folder asks for a new start.
     void run();
 
 private:

@@ -56,14 +56,14 @@ bool is_run_question(const Event& event) {
 }  // namespace
 
 Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
-               const std::string& state, const std::string& socket)
+               const std::string& state, const std::string& run_folder, const std::string& socket)
     : client_(client),
       journal_(journal),
       system_(system),
       authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
       denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
-      orders_(client, journal, pool_, system, state, [this](const std::string& id) {
+      orders_(client, journal, pool_, system, state, run_folder, [this](const std::string& id) {
           const auto found = open_.find(id);
           return found != open_.end() && found->second->is_open_order;
       }) {}
@@ -444,6 +444,8 @@ bool Runner::waits_for_boot(const Rule& rule, const Event& event) {
 void Runner::try_start(Rule& rule) {
     if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
         return retry_in(pause);
+    if (rule.handler.takes_orders && orders_.is_awaiting_files(*rule.waiting.front()))
+        return retry_in(kRetryPause);
     if (!drop_stale(rule)) return set_unavailable(rule, kNoAnswer);
     if (rule.waiting.empty()) return;
     if (waits_for_boot(rule, *rule.waiting.front()))
@@ -451,8 +453,13 @@ void Runner::try_start(Rule& rule) {
     // Also before the claim: what this host takes, no other runs.
     if (rule.bids && (!is_next_allowed(rule, authorizer_.cached()) || !is_next_ours(rule))) return;
     const Event& next = *rule.waiting.front();
-    if (!is_next_allowed(rule, authorizer_.fresh_for(next))) return;
-    if (rule.handler.takes_orders && !orders_.recall(next)) return set_unavailable(rule, kNoAnswer);
+    const AccessView& view = authorizer_.fresh_for(next);
+    if (!is_next_allowed(rule, view)) return;
+    if (rule.handler.takes_orders) {
+        const std::string why =
+            orders_.recall(next) ? orders_.await_files(next, view.network()) : kNoAnswer;
+        if (!why.empty()) return set_unavailable(rule, why);
+    }
     start(rule);
 }
 
@@ -567,7 +574,11 @@ void Runner::advance(bool may_start) {
 void Runner::shut_down() {
     const bool is_stopping =
         !pool_.is_idle() && (system_.is_stopping_now() || system_.is_going_down(Clock::now()));
-    if (is_stopping) wait_for_commands(Clock::now() + kShutdownGrace);
+    if (is_stopping) {
+        orders_.note_shutdown();
+        wait_for_commands(Clock::now() + kShutdownGrace);
+        orders_.note_shutdown();
+    }
     is_ending_ = true;
     orders_.set_ending(is_stopping ? "shutdown" : "interrupted");
     pool_.stop_all();

@@ -45,7 +45,7 @@ public:
     static constexpr std::chrono::seconds kShutdownGrace{2};
 
     Runner(client::Client& client, Journal& journal, SystemState& system, const std::string& state,
-           const std::string& socket);
+           const std::string& run_folder, const std::string& socket);
 
     // What waits for a handler that was edited gets the new command, behind the one that runs. What
     // waits for one that is there no more does not run.

@@ -76,7 +76,7 @@ Service::Service(const Places& places, platform::HealthReport& health)
       folder_(places.handlers, places.state),
       journal_(places.state + "/runs", unix_ms()),
       system_(places.system_root, places.state),
-      runner_(client_, journal_, system_, places.state, places.socket) {}
+      runner_(client_, journal_, system_, places.state, places.run, places.socket) {}
 
 void Service::run() try { serve(); } catch (const os::JobPool::Terminated&) {
     runner_.shut_down();
@@ -135,6 +135,7 @@ void Service::look_around() {
     }
     if (!runner_.owes_missed()) folder_.settle();
     journal_.retry();
+    health_.set_cause(answered.contains(api::kRunTopic) ? "" : "no_run_table");
     health_.set_problems(health_problems(runner_, folder_, journal_));
     if (!journal_.problem().empty())
         os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");

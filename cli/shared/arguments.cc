@@ -28,6 +28,17 @@ bool take(const char*& text, const char* pattern, std::tm& parts) {
     return true;
 }
 
+// Of a time that comes twice when the clocks go back, the first: it is the one that has come.
+std::time_t local_moment(std::tm parts) {
+    std::tm summer = parts;
+    summer.tm_isdst = 1;
+    parts.tm_isdst = -1;
+    const std::time_t any = mktime(&parts);
+    const std::time_t first = mktime(&summer);
+    const bool is_same_reading = summer.tm_hour == parts.tm_hour && summer.tm_min == parts.tm_min;
+    return is_same_reading ? std::min(any, first) : any;
+}
+
 // ISO 8601 as people and --json write it, in small letters: date, time of day or both, with or
 // without seconds, fraction and zone. "today" and "yesterday" are dates.
 std::optional<std::time_t> parse_moment(const std::string& text) {
@@ -51,8 +62,7 @@ std::optional<std::time_t> parse_moment(const std::string& text) {
     const bool has_zone = has_time && (take(rest, "%z", zone) || take(rest, " z", zone) ||
                                        take(rest, " utc", zone) || take(rest, " gmt", zone));
     if (*rest != '\0') return std::nullopt;
-    parts.tm_isdst = -1;
-    return has_zone ? timegm(&parts) - zone.tm_gmtoff : mktime(&parts);
+    return has_zone ? timegm(&parts) - zone.tm_gmtoff : local_moment(parts);
 }
 
 // "5 minutes ago", "an hour ago" and "-5min", as journalctl and date take them.

@@ -12,7 +12,9 @@ using api::Recipient;
 using Recipients = std::vector<Recipient>;
 
 // The hosts that the words of --to select now. Never empty.
-Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to);
+// `changes_hosts`: see refuse_mistake().
+Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to,
+                              bool changes_hosts = false);
 // Those of `keys` that can still be sealed to. Warns of the others: banned or forgotten hosts.
 Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& keys);
 

@@ -98,6 +98,10 @@ api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
     return visit.ask<api::Selection>(request);
 }
 
+void refuse_mistake(const std::string& mistake) {
+    if (!mistake.empty()) throw Stop{kExitRefused, printable(mistake)};
+}
+
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept) {
     const api::Selection reply = select_hosts(visit, words, is_kept);

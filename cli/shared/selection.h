@@ -23,6 +23,8 @@ Json selection_json(const std::vector<std::string>& words);
 // for a message that lives for more than an hour.
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept = false);
+// Stops unless it is empty. For verbs that change hosts: see api::Selection::mistake.
+void refuse_mistake(const std::string& mistake);
 // The reply of the operation `select`.
 api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
                             bool is_kept = false);

@@ -1391,28 +1391,52 @@ class _Plan:
         """Whether each online host is told individually when to start, also with `later`."""
         return bool(self.at_once or self.wait_reboot or self.service)
 
-    def is_reboot(self) -> bool:
+    def is_power_command(self) -> bool:
         """Whether the program itself takes its host down."""
-        words = list(itertools.dropwhile(lambda word: os.path.basename(word) in (b"sudo", b"env"), self.words))
-        if self.script or not words:
-            return False
-        program, rest = os.path.basename(words[0]), set(words[1:])
-        if rest & {b"--help", b"--version", b"--dry-run", b"--when=cancel", b"--when=show"}:
-            return False
-        if program in (b"reboot", b"poweroff", b"halt"):
-            return not rest & {b"-w", b"--wtmp-only"}
-        if program == b"shutdown":
-            return not rest & {b"-c", b"-k", b"--show"}
-        if program in (b"init", b"telinit"):
-            return bool(rest & {b"0", b"6"})
-        verb = next((word for word in words[1:] if not word.startswith(b"-")), None)
-        return program == b"systemctl" and verb in _POWER_WORDS
+        return not self.script and _power_action(self.words) is not None
 
     def mentions_reboot(self) -> bool:
-        return self.is_reboot() or any(word in text for word in _POWER_WORDS for text in (self.script, *self.words))
+        return self.is_power_command() or any(word in text for word in _POWER_WORDS
+                                              for text in (self.script, *self.words))
+
+    def conditions(self) -> dict[str, Any]:
+        """As "wait" of an order, a report or a record. Empty: there are none."""
+        if not self.wait_reboot and not self.service:
+            return {}
+        return {"reboot": self.wait_reboot, "healthy": self.service, "timeout": math.ceil(self.wait_timeout)}
+
+    def powers_off(self) -> bool:
+        """Whether the command takes its host down for good, and no option waits for a return."""
+        if self.conditions():
+            return False
+        if self.is_power_command():
+            return _power_action(self.words) == "off"
+        text = b"\n".join((*self.words, self.script))
+        actions = {_power_action([word for word in command.split() if word not in (b"then", b"else", b"do", b"exec")])
+                   for command in re.split(rb"[;&|()\n]", text)}
+        return "off" in actions and "reboot" not in actions and b"reboot" not in text
 
     def must_reboot(self) -> bool:
-        return self.wait_reboot or self.is_staged() and self.is_reboot()
+        return self.wait_reboot or self.is_staged() and self.is_power_command() and not self.powers_off()
+
+
+def _power_action(command: list[bytes]) -> str | None:
+    """"reboot" or "off" if the program itself does that, as in api/power.h."""
+    words = list(itertools.dropwhile(lambda word: os.path.basename(word) in (b"sudo", b"env"), command))
+    program, rest = os.path.basename(words[0]) if words else b"", set(words[1:])
+    if rest & {b"--help", b"--version", b"--dry-run", b"--when=cancel", b"--when=show"}:
+        return None
+    if program in (b"reboot", b"poweroff", b"halt") and not rest & {b"-w", b"--wtmp-only"}:
+        reboots = (program == b"reboot" or b"--reboot" in rest) and not rest & {b"-p", b"--poweroff", b"--halt"}
+        return "reboot" if reboots else "off"
+    if program == b"shutdown" and not rest & {b"-c", b"-k", b"--show"}:
+        return "reboot" if any(re.match(rb"-.*r", word) for word in rest - {b"--poweroff"}) else "off"
+    if program in (b"init", b"telinit"):
+        return "reboot" if b"6" in rest else "off" if b"0" in rest else None
+    verb = next((word for word in words[1:] if not word.startswith(b"-")), None)
+    if program != b"systemctl" or verb not in _POWER_WORDS:
+        return None
+    return "off" if verb in (b"poweroff", b"halt") else "reboot"
 
 
 @dataclasses.dataclass
@@ -1458,6 +1482,9 @@ class _RunHost:
     is_queued: bool = False    # an order that still stood is addressed to it
     lacks_order: bool = False  # it has not acknowledged that
     is_reinstalled: bool = False
+    is_secondhand: bool = False  # only other hosts have seen it, so no order names its key
+    conditions: dict[str, Any] = dataclasses.field(default_factory=dict)  # of the run
+    recorded_at: float = 0.0
     is_cancelled: bool = False
     obeys_cancel: bool = True
     # What it has said.
@@ -1483,11 +1510,23 @@ class _RunHost:
         self.missing_since = self.missing_since or time.monotonic()
         return _has_passed(self.missing_since + seconds)
 
+    def open_conditions(self, said: Result) -> _Plan | None:
+        """What it has yet to be seen to meet, after this result of an earlier run."""
+        wanted = self.conditions or said.fields.get("wait")  # a host without the record has them from the report
+        if not isinstance(wanted, dict) or self.recorded and _has_ended(self.recorded):
+            return None
+        timeout = wanted.get("timeout")
+        plan = _Plan([], False, wait_reboot=wanted.get("reboot") is True, service=str(wanted.get("healthy") or ""),
+                     wait_timeout=min(timeout, _KEPT_MAX) if isinstance(timeout, int) else _RUN_WAIT_TIMEOUT)
+        return plan if plan.conditions() and _Recovery.is_needed(plan, said, False) else None
+
     def state_heard(self, said: Result) -> Result:
         """Only the record knows whether the host came back afterwards, and it outlasts the host's report."""
         known = self.recorded
-        if known and known.status in ("rebooting", "checking"):
+        if known and _is_recovering(known):
             return known
+        if wanted := self.open_conditions(said):
+            return self.result("rebooting" if wanted.wait_reboot else "checking")
         if not known or not _has_ended(known) or known.status == said.status and said.cause != "forgotten":
             return said
         return dataclasses.replace(known, output=said.output, head=said.head)
@@ -1532,22 +1571,29 @@ class _Recovery:
     @staticmethod
     def is_needed(plan: _Plan, result: Result, others_wait: bool) -> bool:
         if result.status == "ok":
-            return bool(plan.must_reboot() or plan.service or plan.at_once and others_wait)
-        # A reboot often kills the command that has asked for it.
-        is_cut_off = result.cause == "interrupted" or not result.cause and result.why.startswith("was cut off")
-        return (result.status == "failed" and plan.must_reboot()
-                and (result.cause == "shutdown" or is_cut_off and plan.is_reboot()))
+            return not (plan.powers_off() and plan.is_power_command()) and bool(
+                plan.must_reboot() or plan.service or plan.at_once and others_wait)
+        if result.status != "failed" or not plan.is_staged():
+            return False
+        # A shutdown often kills the command that has asked for it. Any other may have been half done.
+        if result.fields.get("own_shutdown"):
+            return plan.must_reboot() or plan.powers_off()
+        is_cut_off = (result.cause in ("shutdown", "interrupted")
+                      or not result.cause and result.why.startswith("was cut off"))
+        return is_cut_off and plan.is_power_command()
 
-    def __init__(self, plan: _Plan, result: Result, boot: str, epoch: int) -> None:
+    def __init__(self, plan: _Plan, result: Result, boot: str, epoch: int, ended_at: float) -> None:
+        self.service = plan.service
         self._plan, self._result, self._epoch = plan, result, epoch
         self._boot = result.fields.get("began_boot") or boot
         settle = _RUN_SETTLE_AFTER_MENTION if plan.mentions_reboot() else 0 if boot else _RUN_SETTLE_OF_OLDER
         self._settle = min(settle, plan.wait_timeout / 2)
-        self._deadline = time.monotonic() + plan.wait_timeout
-        self._has_rebooted = self._has_restarted = self._went_down = self._is_shutting_down = self._is_healthy = False
+        self._ended_at = ended_at
+        self._stays_off = plan.powers_off()  # then it is done once it goes down
+        self._went_down = self._stays_off and result.status != "ok"
+        self._has_rebooted = self._has_restarted = self._is_shutting_down = self._is_healthy = False
         self._up_since: float | None = None
         self._up_for = 0.0
-        self._healthy_since: float | None = None
         self._first_change: str | None = None
         self._problem = "has not been checked"
 
@@ -1558,29 +1604,35 @@ class _Recovery:
         if said.cause in ("shutting_down", "shutdown_scheduled"):
             self.miss()
             self._is_shutting_down = True
+            self._stays_off |= bool(said.fields.get("poweroff")) and not self._plan.conditions()
             return
         self._up_since = self._up_since or time.monotonic()
         self._up_for = time.monotonic() - self._up_since
 
     def miss(self) -> None:
         self._went_down, self._is_shutting_down, self._is_healthy = True, False, False
-        self._up_since = self._healthy_since = None
+        self._up_since = None
 
     def see(self, problem: str, change: str, notice: float) -> None:
-        """A check from before the command says nothing: it has to have changed since, or stood for `notice`."""
+        """A check from before the command says nothing: it has to have changed since, or `notice` to be over."""
         if self._first_change is None:
             self._first_change = change
         self._problem = problem
-        self._healthy_since = None if problem or not self._up_since else self._healthy_since or time.monotonic()
-        self._is_healthy = self._healthy_since is not None and (
-            self._first_change not in ("", change) or self._has_rebooted or _has_passed(self._healthy_since + notice))
+        self._is_healthy = not problem and self._up_since is not None and (
+            self._first_change not in ("", change) or self._has_rebooted or _has_passed(self._ended_at + notice))
+
+    def is_settling(self) -> bool:
+        """Nothing is wrong with the host, and only some seconds have to pass to be sure of that."""
+        return (self._up_since is not None and (self._has_rebooted or not self._plan.must_reboot())
+                and not (self.service and self._problem))
 
     def state(self) -> Result:
         result, is_back = self._result, self._is_back()
-        if is_back and (not self._plan.service or self._is_healthy):
+        if self._stays_off and self._went_down or is_back and (not self._plan.service or self._is_healthy):
+            why = ("powered off" if self._stays_off else "rebooted") + ", which ended the command"
             return result if result.status == "ok" else dataclasses.replace(
-                result, status="ok", exit_code=None, why="rebooted, which ended the command")
-        if not _has_passed(self._deadline):
+                result, status="ok", exit_code=None, why=why)
+        if not _has_passed(self._ended_at + self._plan.wait_timeout):
             is_away = not is_back and (self._plan.must_reboot() or self._went_down and not self._up_since)
             return Result(result.host, result.label,
                           "rebooting" if is_away else "checking" if self._plan.service else "running")
@@ -1608,11 +1660,13 @@ class _Rollout:
         self._at_once = max(1, _quota_of(plan.at_once or 1, len(self._hosts)))
         self._failures_max = _quota_of(plan.max_failures, len(self._hosts))
         self._pause, self._last = plan.pause, last
+        # A host may power off before it has answered.
+        self._no_failures = ("ok", "skipped", "lost") if plan.powers_off() else ("ok", "skipped")
         self._idle_since: float | None = None
 
     def is_halted(self) -> bool:
         """One that was ready and is unreachable now has failed too: the change may have taken it down."""
-        return self._failures_max < sum(host.step == "done" and host.state.status not in ("ok", "skipped")
+        return self._failures_max < sum(host.step == "done" and host.state.status not in self._no_failures
                                         for host in self._hosts)
 
     def admit(self) -> list[_RunHost]:
@@ -1641,6 +1695,7 @@ class _Promise:
         self.is_narrowed = False  # to other hosts than the run's own
         self.is_recorded = self.is_active = False
         self.sealed = plan.sealed
+        self.conditions: dict[str, Any] = {}
         self._former_keys: set[str] = set()
         self._plan, self._path = plan, path
         self._had_daemon = False  # once it has answered, a missing daemon is taken to be restarting
@@ -1661,6 +1716,7 @@ class _Promise:
     def make(self) -> None:
         """For a new run. It selects once, so that who gets a tag or a role meanwhile is sent nothing."""
         self.is_recorded = self.call_if_known("runs", brief=True) is not None
+        self.conditions = self._plan.conditions()
         self._add_selected(self._plan.to)
 
     def find(self, run_id: str) -> None:
@@ -1669,6 +1725,7 @@ class _Promise:
         self.id = record["id"] if record else run_id
         if record:
             self.is_recorded, self.is_active = True, record["active"]
+            self.conditions = record.get("wait", {})
             self.known = {one["id"]: _recorded_host(one) for one in record["hosts"]}
         self._read_kept()
         self._learn_replacements()
@@ -1695,13 +1752,16 @@ class _Promise:
         if self.to_discover or not to:
             return to
         words = [] if self.sealed or any(word.startswith(("&", "!")) for word in to) else to
-        return words + [host.word or key for key, host in self.hosts.items()] or to
+        return words + [host.word or key for key, host in self.hosts.items() if not host.is_secondhand] or to
 
     def queue(self, to: list[str]) -> _QueuedOrder:
         promised = {key: host.label for key, host in self.hosts.items()}
-        order = self._plan.order("", recorded=self.is_recorded, hosts=promised)
+        files = self._standing_offers()
+        while files and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
+            del files[0]
+        order = self._plan.order("", recorded=self.is_recorded, files=files, hosts=promised)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
-            order = self._plan.order("", recorded=self.is_recorded)
+            order = self._plan.order("", recorded=self.is_recorded, files=files)
         try:
             reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
                               lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
@@ -1713,6 +1773,18 @@ class _Promise:
         self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])),
                                   reply["too_old"])
         return self.order
+
+    def _standing_offers(self) -> list[dict[str, Any]]:
+        """This host's file offers, oldest first: a target has to know of those that have ended by its return."""
+        own_key = self.call("key")["node"]
+        files = []
+        for kept in self.call("kept", topics=["hearsay/files"], payloads=True)["kept"]:
+            offer = {} if kept.get("sealed") else _head_of(base64.b64decode(kept["payload_base64"] or ""))
+            if kept["publisher"] == own_key and not offer.get("remove"):
+                has_more = not kept.get("sealed") and len(kept["to"]) >= 16  # further keys travel outside `to`
+                files.append({"id": kept["id"], "name": offer.get("name", ""), "created": kept["created"],
+                              "to": kept["to"] + (kept["waiting_ids"] if has_more else [])})
+        return files
 
     def await_withdrawal(self) -> None:
         """If the order has been withdrawn, returns when this is on disk: an earlier try may have failed."""
@@ -1734,19 +1806,21 @@ class _Promise:
     def _add_selected(self, words: list[str], may_be_gone: bool = False) -> None:
         try:
             if self._plan.sealed and words is self._plan.to:
-                hosts = self.call("recipients", **_selection(words, sealed=True))["recipients"]
-            elif reply := self.call_if_known("select", **_selection(words or None),
-                                              lifetime=_KEPT_MIN if self._plan.later else None):
-                hosts = reply["hosts"]
+                reply = self.call("recipients", **_selection(words, sealed=True))
             else:
-                self.to_discover.append(words)
-                return
+                reply = self.call_if_known("select", **_selection(words or None),
+                                           lifetime=_KEPT_MIN if self._plan.later else None) or {}
         except Refused as error:  # a host that was forgotten long ago must not hide the others
             if not may_be_gone or error.code != "no_such_member":
                 raise
             return
-        for one in hosts:
-            self.add(one["id"], one["label"]).word = "" if self.sealed else one.get("word", "")
+        if not reply:
+            self.to_discover.append(words)
+        if reply.get("mistake") and self._plan.words:
+            raise Refused("no_such_member", reply["mistake"])
+        for one in reply.get("recipients", reply.get("hosts", ())):
+            host = self.add(one["id"], one["label"])
+            host.word, host.is_secondhand = "" if self.sealed else one.get("word", ""), one.get("secondhand", False)
             if self._plan.sealed and one["too_old"]:
                 self.too_old.add(one["id"])
 
@@ -1762,7 +1836,8 @@ class _Promise:
     def _read_kept(self) -> None:
         for kept in self.call("kept", message=self.id, payloads=True)["kept"][:1]:
             if kept["topic"] == _RUN_TOPIC:
-                promised = _head_of(base64.b64decode(kept["payload_base64"] or "")).get("hosts")
+                head = _head_of(base64.b64decode(kept["payload_base64"] or ""))
+                promised, self.conditions = head.get("hosts"), self.conditions or head.get("wait", {})
                 self.id = kept["id"]
                 self.order = _QueuedOrder(
                     self.id, kept["to"], kept.get("sealed", False), kept["publisher"] == self.call("key")["node"],
@@ -1793,6 +1868,8 @@ class _Promise:
         known, order = self.known.get(host.key), self.order
         if known:
             host.recorded, host.reported, host.is_reinstalled = known.recorded, known.reported, known.is_reinstalled
+            host.recorded_at = known.recorded_at
+        host.conditions = self.conditions
         if order:
             host.lacks_order = host.key in order.waiting
             host.is_queued |= (host.lacks_order or order.names(host.key)
@@ -1839,9 +1916,9 @@ class _RunLine:
         return (self.is_online(key) or member.get("state") == "left" and member["age"] < _RUN_DAEMON_BACK
                 or not _has_passed(self._missed_at + _RUN_DAEMON_BACK))
 
-    def health_of(self, key: str) -> tuple[str, str, float]:
-        """Of the plan's service there: its problem, what differs once that has changed, and how long that takes."""
-        name = "service/" + self._plan.service
+    def health_of(self, key: str, service: str) -> tuple[str, str, float]:
+        """Of that service there: its problem, what differs once that has changed, and how long that takes."""
+        name = "service/" + service
         try:
             values = {one["key"]: one for one in self._call("get", keys=[name, "services"])["values"]
                       if one["host"] == key}
@@ -1859,6 +1936,15 @@ class _RunLine:
         return (problem, f"{offer.get('run')} {offer.get('since')}",
                 notice / 1000 if isinstance(notice, int) and notice > 0 else _RUN_NOTICE_OF_OLDER)
 
+    def _write_conditions(self) -> None:
+        try:
+            if conditions := self._plan.conditions():
+                self._call("run.record", run=self._promise.id, wait=False,
+                           **{"wait_" + key: value for key, value in conditions.items()})
+        except Refused as error:
+            if error.code != "bad_request":  # an older daemon does not know these keys
+                raise
+
     def write_record(self, waits_for_disk: bool) -> None:
         plan, promise = self._plan, self._promise
         if not promise.is_recorded or not self.has_id or not (promise.hosts or promise.order):
@@ -1867,6 +1953,7 @@ class _RunLine:
             command = [word.decode("utf-8", "replace") for word in plan.words[:1 if plan.sealed else None]]
             self._call("run.record", run=promise.id, command=_storable(command), to=_storable(plan.to),
                        sealed=plan.sealed, wait=False)
+            self._write_conditions()
             self._is_driving = True
             self.unwritten |= promise.hosts.keys()  # it may have crashed before writing
         by_state: dict[tuple[str, int | None, str, str], list[_RunHost]] = {}
@@ -1935,7 +2022,7 @@ class Run(Iterator[Result]):
             order = promise.queue(promise.audience())
             promise.known = {key: _RunHost(key, label) for key, label in order.waiting.items()}
             for host in self._hosts.values():
-                host.is_queued, host.lacks_order = True, host.key in order.waiting
+                host.is_queued, host.lacks_order = not host.is_secondhand or order.is_open(), host.key in order.waiting
                 if host.label in order.too_old:
                     self._set(host, "done", host.result("too_old"))
         elif plan.later:
@@ -1956,7 +2043,8 @@ class Run(Iterator[Result]):
         self._line.has_id = False  # the order, if there is one, gives the run its id
         while self._with("look"):
             collections.deque(self._round(), 0)
-        offline = [host for host in self._hosts.values() if host.state.status in ("off", "silent")]
+        offline = [host for host in self._hosts.values()
+                   if host.state.status in ("off", "silent") and not host.is_secondhand]
         too_old = self._promise.queue([host.word or host.key for host in offline]).too_old if offline else []
         self._line.has_id = True
         for host in offline:
@@ -2195,7 +2283,7 @@ class Run(Iterator[Result]):
         if host.is_cancelled and host.step != "stop":
             self._set(host, "stop", host.state)
         elif host.is_cancelled or not self._plan.words:
-            self._give_up(host, "off" if is_shutting_down and host.is_queued else "skipped")
+            self._give_up(host, "off" if host.is_queued and said.cause in ("shutting_down", "files") else "skipped")
         elif self._plan.step() == "exec" and "exec" not in features:
             self._set(host, "done", host.result(
                 "too_old", "", "its hearsay-handlers takes no input, script, directory or variables"))
@@ -2208,7 +2296,7 @@ class Run(Iterator[Result]):
             if is_looked_at:
                 self._set(host, "follow", host.result("running"))
             elif host.is_missing_for(_RUN_LOST):
-                self._set(host, "done", host.result("later"))
+                self._set(host, "done", host.result("later", "", said.why))
         elif host.step == "look":
             self._set(host, "wait", host.result("waiting"))
         elif is_looked_at:
@@ -2228,12 +2316,21 @@ class Run(Iterator[Result]):
             self._set(host, "stop" if host.is_cancelled else "done" if only_looks else
                       "start" if repeats_start else "follow", said)
         elif only_looks:
-            self._set(host, "done", host.state_heard(said))
+            self._judge_earlier(host, said)
         elif host.is_cancelled or not _Recovery.is_needed(self._plan, said, bool(self._with("wait"))):
             self._set(host, "done", said)
         else:
-            host.recovery = _Recovery(self._plan, said, host.boot, host.epoch)
+            host.recovery = _Recovery(self._plan, said, host.boot, host.epoch, time.monotonic())
             self._set(host, "probe", host.recovery.state())
+
+    def _judge_earlier(self, host: _RunHost, said: Result) -> None:
+        """The run's own client may have ended, or the host was offline, before its conditions were met."""
+        wanted = None if self._promise.is_active or host.is_cancelled else host.open_conditions(said)
+        if wanted is not None:
+            has_waited = host.recorded is not None and _is_recovering(host.recorded)
+            host.recovery = _Recovery(wanted, said, host.boot, host.epoch,
+                                      host.recorded_at if has_waited else time.monotonic())
+        self._set(host, "done" if wanted is None else "probe", host.state_heard(said))
 
     def _miss(self, host: _RunHost, how: str, text: str = "") -> None:
         """It has said nothing of the run. `how` is the status of an Answer."""
@@ -2244,7 +2341,8 @@ class Run(Iterator[Result]):
         elif host.step not in ("look", "recheck"):
             host.may_have_started |= not host.is_queued
             # A host may reboot before it has said how the command ended.
-            may_reboot = plan.is_staged() and not host.is_cancelled and (plan.wait_reboot or plan.mentions_reboot())
+            may_reboot = (plan.is_staged() and not host.is_cancelled and not plan.powers_off()
+                          and (plan.wait_reboot or plan.mentions_reboot()))
             if host.is_missing_for(plan.wait_timeout if may_reboot else _RUN_LOST):
                 self._set(host, "done", host.result("lost", "", "" if how == "nobody" else text))
         elif how == "silent":
@@ -2257,7 +2355,7 @@ class Run(Iterator[Result]):
             self._give_up(host, "too_old")
         elif _has_passed(host.refuse_at):
             causes = {"stopped": ("not_running", "hearsay-handlers is not running"),
-                      "no_run_table": ("no_run_table", "no file in handlers.d has a [[run]] table")}
+                      "no_run_table": ("no_run_table", "no file in handlers.d has a valid [[run]] table")}
             self._give_up(host, "refused", *(causes.get(text, ("", "")) if how == "nobody" else ("", text)))
 
     def _recover(self, host: _RunHost, said: Result | None) -> None:
@@ -2266,10 +2364,11 @@ class Run(Iterator[Result]):
             recovery.miss()
         else:
             recovery.hear(said, self._line.members.get(host.key, {}).get("epoch", 0))
-        if self._plan.service:
-            recovery.see(*self._line.health_of(host.key))
+        if recovery.service:
+            recovery.see(*self._line.health_of(host.key, recovery.service))
         state = recovery.state()
-        self._set(host, "done" if _has_ended(state) else "probe", state)
+        is_done = _has_ended(state) or not self._plan.words and not recovery.is_settling()
+        self._set(host, "done" if is_done else "probe", state)
 
     # ---- states
 
@@ -2285,8 +2384,11 @@ class Run(Iterator[Result]):
         else:
             self._ended.pop(host.key, None)
         # A look at an earlier run adds only what is certain, and leaves an active run to its client.
+        # A condition that is not met today may be met at the next look.
+        is_final = state.status == "ok" if host.recovery else _has_ended(state) or state.cause == "cancelled"
         is_news = (host.recorded is not None and not _has_ended(host.recorded) and step == "done"
-                   and not self._promise.is_active and (_has_ended(state) or state.cause == "cancelled"))
+                   and not self._promise.is_active
+                   and (is_final or _is_recovering(state) and not _is_recovering(host.recorded)))
         if is_change and (self._plan.words or is_news):
             self._line.unwritten.add(host.key)
 
@@ -2319,7 +2421,8 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     plan.wait_reboot, plan.service, plan.wait_timeout = wait_reboot, wait_healthy or "", wait_timeout
     plan.head = {key: value for key, value in {
         "timeout": math.ceil(timeout or 0), "script": len(plan.script), "stdin": len(plan.input),
-        "chdir": chdir and os.fspath(chdir), "env": dict(env or {}), "reboots": wait_reboot}.items() if value}
+        "chdir": chdir and os.fspath(chdir), "env": dict(env or {}), "reboots": wait_reboot,
+        "wait": plan.conditions()}.items() if value}
     if any(limit is not None and limit <= 0 for limit in (timeout, wait_timeout)):
         raise ValueError("`timeout` and `wait_timeout` are more than 0")
     _check_plan(plan)
@@ -2405,7 +2508,12 @@ def _result_in(host: str, label: str, report: bytes) -> Result | None:
 def _recorded_host(line: dict[str, Any]) -> _RunHost:
     key, label = line["id"], line["label"]
     return _RunHost(key, label, reported=_result_in(key, label, base64.b64decode(line["report_base64"] or "")),
-                    recorded=Result(key, label, line["state"], line["exit"], line["why"] or "", cause=line["cause"]))
+                    recorded=Result(key, label, line["state"], line["exit"], line["why"] or "", cause=line["cause"]),
+                    recorded_at=time.monotonic() - max(0, time.time() - _time_of(line["at"]).timestamp()))
+
+
+def _is_recovering(result: Result) -> bool:
+    return result.status in ("rebooting", "checking")
 
 
 def _has_ended(result: Result) -> bool:

@@ -40,7 +40,7 @@ RunReport refusal_by_daemon(const std::string& how, const std::string& text) {
                                  "hearsay-handlers is not running");
     if (text == "no_run_table")
         return report_with_cause(RunState::refused, text,
-                                 "no file in handlers.d has a [[run]] table");
+                                 "no file in handlers.d has a valid [[run]] table");
     return {RunState::refused};
 }
 
@@ -74,6 +74,7 @@ RunCourse::RunCourse(const hearsay_client& owner, runs::Plan plan) : plan_(std::
 // ---- beginning and stopping
 
 void RunCourse::begin() {
+    plan_.order.conditions = plan_.conditions();
     plan_.check();
     plan_.order.id = runs::new_run_id();
     has_records_ = runs::RecordWriter::is_supported(client_);
@@ -125,7 +126,7 @@ void RunCourse::queue_for_all() {
     for (const auto& [id, label] : order.waiting) promise_.known.try_emplace(id, Host{id, label});
     for (auto& [id, host] : hosts_) {
         promise_.inform(host);
-        host.is_queued = true;
+        host.is_queued = !host.is_secondhand || order.is_open();
         if (std::ranges::count(order.too_old, host.label) > 0)
             set(host, Step::done, {RunState::too_old});
     }
@@ -146,6 +147,7 @@ void RunCourse::queue_for_offline_hosts() {
     std::vector<std::string> words;
     for (auto& [id, host] : hosts_) {
         if (host.report.status != RunState::off && host.report.status != RunState::silent) continue;
+        if (host.is_secondhand) continue;
         offline.push_back(&host);
         words.push_back(host.word.empty() ? id : host.word);
     }
@@ -540,7 +542,8 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
     const bool is_looked_at = host.step == Step::look || host.step == Step::recheck;
     if (host.is_cancelled && host.step != Step::stop) return set(host, Step::stop, host.report);
     if (only_looks_ || host.is_cancelled) {
-        const bool is_deferred = report.cause == "shutting_down" && host.is_queued;
+        const bool is_deferred =
+            host.is_queued && (report.cause == "shutting_down" || report.cause == "files");
         return give_up(host, {is_deferred ? RunState::off : RunState::skipped});
     }
     if (const std::string why = missing_feature(plan_, report); !why.empty())
@@ -550,7 +553,7 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
     if (host.is_queued) {  // the order is on its way there
         if (is_looked_at) return set(host, Step::follow, {RunState::running});
         host.ask_at = Clock::now() + kRetry;
-        if (is_missing_for(host, kLostAfter)) set(host, Step::done, {RunState::later});
+        if (is_missing_for(host, kLostAfter)) set(host, Step::done, {RunState::later, report.why});
     } else if (host.step == Step::look) {
         set(host, Step::wait, {RunState::waiting});
     } else if (is_looked_at) {
@@ -583,11 +586,26 @@ void RunCourse::hear_of_command(Host& host, RunReport report) {
                                                                       : Step::follow;
         return set(host, step, std::move(report));
     }
-    if (only_looks_) return set(host, Step::done, host.state_heard(std::move(report)));
+    if (only_looks_) return judge_earlier(host, std::move(report));
     if (host.is_cancelled || !runs::Recovery::is_needed(plan_, report, has_step(Step::wait)))
         return set(host, Step::done, std::move(report));
     host.recovery.emplace(plan_, std::move(report), host.before, Clock::now());
     set(host, Step::probe, host.recovery->report(Clock::now()));
+}
+
+// The run's own client may have ended, or the host was offline, before its conditions were met.
+void RunCourse::judge_earlier(Host& host, RunReport report) {
+    const auto open = host.open_conditions(report);
+    if (!open || promise_.is_active || host.is_cancelled)
+        return set(host, Step::done, host.state_heard(std::move(report)));
+    runs::Plan plan;
+    plan.waits_for_reboot = open->reboot;
+    plan.service = open->service;
+    plan.wait_timeout = std::chrono::seconds(open->timeout_s);
+    const bool has_waited = host.recorded && runs::is_recovering(*host.recorded);
+    host.recovery.emplace(plan, std::move(report), host.before,
+                          has_waited ? host.recorded_at : Clock::now());
+    set(host, Step::probe, {open->pending_state()});
 }
 
 // Takes the output out of the report of a live run.
@@ -626,7 +644,7 @@ void RunCourse::miss(Host& host, const std::string& how, const std::string& text
         host.may_have_started |= !host.is_queued;
         // A host may reboot before it has said how the command ended.
         const bool may_reboot =
-            plan_.is_staged() && !host.is_cancelled &&
+            plan_.is_staged() && !host.is_cancelled && !plan_.powers_off() &&
             (plan_.waits_for_reboot || runs::disruption_of(plan_.order) != runs::Disruption::none);
         if (is_missing_for(host, may_reboot ? plan_.wait_timeout : kLostAfter))
             set(host, Step::done, {RunState::lost, how != "nobody" && is_utf8(text) ? text : ""});
@@ -652,11 +670,11 @@ void RunCourse::recover(Host& host, const RunReport* answer) {
         recovery.hear(*answer, roster_.member_now(host.id).epoch, Clock::now());
     else
         recovery.miss();
-    if (!plan_.service.empty())
-        recovery.see(roster_.health_of(host.id, plan_.service), Clock::now());
+    if (!recovery.service().empty())
+        recovery.see(roster_.health_of(host.id, recovery.service()), Clock::now());
     RunReport report = recovery.report(Clock::now());
-    const Step step = runs::is_result(report) ? Step::done : Step::probe;
-    set(host, step, std::move(report));
+    const bool is_done = runs::is_result(report) || (only_looks_ && !recovery.is_settling());
+    set(host, is_done ? Step::done : Step::probe, std::move(report));
 }
 
 bool RunCourse::is_missing_for(Host& host, Span time) {
@@ -679,9 +697,14 @@ void RunCourse::set(Host& host, Step step, RunReport report) {
     if (!is_change) return;
     changed_.insert(host.id);
     // A look at an earlier run adds only what is certain, and leaves an active run to its client.
-    const bool is_news = host.recorded && !runs::is_result(*host.recorded) && host.is_over() &&
-                         !promise_.is_active &&
-                         (runs::is_result(host.report) || host.report.cause == "cancelled");
+    // A condition that is not met today may be met at the next look.
+    const bool is_final = host.recovery
+                              ? host.report.status == RunState::ok
+                              : runs::is_result(host.report) || host.report.cause == "cancelled";
+    const bool is_news =
+        host.recorded && !runs::is_result(*host.recorded) && host.is_over() &&
+        !promise_.is_active &&
+        (is_final || (runs::is_recovering(host.report) && !runs::is_recovering(*host.recorded)));
     if (!only_looks_ || is_news) record_.note(host);
 }
 

@@ -64,6 +64,7 @@ private:
     void hear(Host& host, RunReport report);
     void hear_new(Host& host, const RunReport& report);
     void hear_of_command(Host& host, RunReport report);
+    void judge_earlier(Host& host, RunReport report);
     void pass_output(Host& host, RunReport& report);
     void miss(Host& host, const std::string& how, const std::string& text);
     void recover(Host& host, const RunReport* answer);

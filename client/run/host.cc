@@ -9,11 +9,6 @@ RunReport with_cause(RunState status, const char* cause, std::string why) {
     return report;
 }
 
-// A record has these states only while the run's client is still waiting for the host.
-bool is_recovering(const RunReport& report) {
-    return report.status == RunState::rebooting || report.status == RunState::checking;
-}
-
 bool was_told_to_start(const RunReport& report) {
     return report.status == RunState::running || report.status == RunState::lost;
 }
@@ -60,6 +55,7 @@ RunReport Host::state_unheard(RunReport seen) const {
 // Only the record knows whether the host came back afterwards, and it outlasts the host's report.
 RunReport Host::state_heard(RunReport said) const {
     if (recorded && is_recovering(*recorded)) return *recorded;
+    if (const auto open = open_conditions(said)) return {open->pending_state()};
     if (!recorded || !is_result(*recorded)) return said;
     if (recorded->status == said.status && said.cause != "forgotten") return said;
     said.status = recorded->status;
@@ -67,6 +63,13 @@ RunReport Host::state_heard(RunReport said) const {
     said.cause = recorded->cause;
     said.exit_code = recorded->exit_code;
     return said;
+}
+
+std::optional<api::RunConditions> Host::open_conditions(const RunReport& said) const {
+    // A host without the record has them from the report.
+    const api::RunConditions& wanted = conditions.is_set() ? conditions : said.conditions;
+    if ((recorded && is_result(*recorded)) || !said.depends_on(wanted)) return std::nullopt;
+    return wanted;
 }
 
 }  // namespace hearsay::client::runs

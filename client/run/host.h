@@ -36,6 +36,9 @@ struct Host {
     bool is_queued = false;                  // an order that still stood is addressed to it
     bool lacks_order = false;                // it has not acknowledged that
     bool is_reinstalled = false;             // the order was for its former key
+    api::RunConditions conditions = {};      // of the run
+    Clock::time_point recorded_at = {};
+    bool is_secondhand = false;  // only other hosts have seen it, so no order names its key
 
     bool is_cancelled = false;
     bool obeys_cancel = true;
@@ -64,10 +67,17 @@ struct Host {
     RunReport state_unheard(RunReport seen) const;
     // Its state when it has said this about an earlier run.
     RunReport state_heard(RunReport said) const;
+    // What it has yet to be seen to meet, after this result of an earlier run.
+    std::optional<api::RunConditions> open_conditions(const RunReport& said) const;
 };
 
 using Hosts = std::map<std::string, Host>;  // by key
 
 inline bool is_result(const RunReport& report) { return api::is_result(report.status); }
+
+// Its command has ended, and the host has not been seen to meet the --wait options.
+inline bool is_recovering(const RunReport& report) {
+    return report.status == RunState::rebooting || report.status == RunState::checking;
+}
 
 }  // namespace hearsay::client::runs

@@ -1,48 +1,13 @@
 #include "client/run/plan.h"
 
-#include <algorithm>
-#include <array>
 #include <random>
-#include <span>
 
+#include "api/power.h"
 #include "base/utf8.h"
 #include "client/hearsay.hpp"
 
 namespace hearsay::client::runs {
 namespace {
-
-using Words = std::span<const std::string>;
-
-constexpr std::array kPowerWords{"reboot", "poweroff", "halt", "kexec", "soft-reboot", "shutdown"};
-
-std::string_view program_of(std::string_view path) { return path.substr(path.rfind('/') + 1); }
-
-bool has_any(Words words, std::initializer_list<std::string_view> wanted) {
-    return std::ranges::find_first_of(words, wanted) != words.end();
-}
-
-bool takes_host_down(Words words) {
-    while (!words.empty() && (program_of(words[0]) == "sudo" || program_of(words[0]) == "env"))
-        words = words.subspan(1);
-    if (words.empty()) return false;
-    const std::string_view program = program_of(words[0]);
-    const Words rest = words.subspan(1);
-    if (has_any(rest, {"--help", "--version", "--dry-run", "--when=cancel", "--when=show"}))
-        return false;
-    if (program == "reboot" || program == "poweroff" || program == "halt")
-        return !has_any(rest, {"-w", "--wtmp-only"});
-    if (program == "shutdown") return !has_any(rest, {"-c", "-k", "--show"});
-    if (program == "init" || program == "telinit") return has_any(rest, {"0", "6"});
-    const auto verb =
-        std::ranges::find_if(rest, [](const std::string& word) { return !word.starts_with('-'); });
-    return program == "systemctl" && verb != rest.end() &&
-           std::ranges::count(kPowerWords, *verb) > 0;
-}
-
-bool mentions_power(std::string_view text) {
-    return std::ranges::any_of(kPowerWords,
-                               [&](const char* word) { return text.find(word) != text.npos; });
-}
 
 void require(bool is_true, const char* text) {
     if (!is_true) throw Error(HEARSAY_BAD_ARGUMENT, text, "");
@@ -51,10 +16,21 @@ void require(bool is_true, const char* text) {
 }  // namespace
 
 Disruption disruption_of(const RunOrder& order) {
-    if (order.script.empty() && takes_host_down(order.words)) return Disruption::certain;
-    return mentions_power(order.script) || std::ranges::any_of(order.words, mentions_power)
-               ? Disruption::possible
-               : Disruption::none;
+    if (order.script.empty() && api::power_action_of(order.words) != api::PowerAction::none)
+        return Disruption::certain;
+    return api::mentions_power(api::shell_text_of(order)) ? Disruption::possible : Disruption::none;
+}
+
+bool Plan::powers_off() const {
+    if (conditions().is_set()) return false;
+    return disruption_of(order) == Disruption::certain
+               ? api::power_action_of(order.words) == api::PowerAction::power_off
+               : api::mentions_only_power_off(api::shell_text_of(order));
+}
+
+api::RunConditions Plan::conditions() const {
+    const auto timeout = std::chrono::ceil<std::chrono::seconds>(wait_timeout);
+    return {waits_for_reboot, service, static_cast<std::uint64_t>(timeout.count())};
 }
 
 void Plan::check() const {

@@ -62,6 +62,9 @@ struct Plan {
     bool is_rolling() const { return at_once.is_set(); }
     // Whether each online host is told individually when to start, also with `later_ms`.
     bool is_staged() const { return is_rolling() || waits_for_reboot || !service.empty(); }
+    // The command takes its host down for good, and no option waits for a return.
+    bool powers_off() const;
+    api::RunConditions conditions() const;
     // Throws Error if it cannot be run.
     void check() const;
 };

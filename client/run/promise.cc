@@ -11,6 +11,7 @@ void add_selection(Promise& promise, const Selection& selection, Secrecy secrecy
     for (const Selection::Host& selected : selection.hosts) {
         Host& host = promise.add(selected.id, selected.label, secrecy);
         host.word = selected.word;
+        host.is_secondhand = selected.is_secondhand;
         if (!selected.is_too_old) continue;
         host.report = host.state_unheard({RunState::too_old});
         host.step = Step::done;
@@ -82,6 +83,7 @@ void learn_replacements(Promise& promise, Roster& roster) {
 
 Promise Promise::of_new_run(Roster& roster, const Plan& plan) {
     Promise promise;
+    promise.conditions = plan.conditions();
     const auto selection = plan.secrecy == Secrecy::sealed
                                ? roster.recipients(plan.to)
                                : roster.select(plan.to, plan.later_ms != 0);
@@ -89,6 +91,8 @@ Promise Promise::of_new_run(Roster& roster, const Plan& plan) {
         promise.to_discover.push_back(plan.to);
         return promise;
     }
+    if (!selection->mistake.empty())
+        throw Error(HEARSAY_REFUSED, selection->mistake.c_str(), "no_such_member");
     add_selection(promise, *selection, plan.secrecy);
     promise.warnings = selection->warnings;
     return promise;
@@ -104,8 +108,10 @@ Promise Promise::of_earlier_run(Client& daemon, Roster& roster, const Plan& plan
         promise.known = record->hosts;
         promise.is_recorded = true;
         promise.is_active = record->is_active;
+        promise.conditions = record->conditions;
     }
     if (promise.order) {
+        if (!record) promise.conditions = promise.order->conditions;
         learn_names(promise.known, promise.order->promised);
         learn_names(promise.known, promise.order->waiting);
     }
@@ -142,7 +148,8 @@ std::vector<std::string> Promise::audience(const Plan& plan) const {
     });
     std::vector<std::string> words;
     if (!is_filtered && plan.secrecy == Secrecy::plain) words = plan.to;
-    for (const auto& [key, host] : hosts) words.push_back(host.word.empty() ? key : host.word);
+    for (const auto& [key, host] : hosts)
+        if (!host.is_secondhand) words.push_back(host.word.empty() ? key : host.word);
     return words.empty() ? plan.to : words;
 }
 
@@ -173,9 +180,11 @@ void Promise::inform(Host& host) const {
     const auto found = known.find(host.id);
     if (found != known.end()) {
         host.recorded = found->second.recorded;
+        host.recorded_at = found->second.recorded_at;
         host.reported = found->second.reported;
         host.is_reinstalled = found->second.is_reinstalled;
     }
+    host.conditions = conditions;
     host.lacks_order = order && order->waiting.contains(host.id);
     host.is_queued = order && (host.lacks_order || order->names(host.id) ||
                                (host.recorded && host.recorded->status == RunState::later) ||

@@ -22,6 +22,7 @@ struct Promise {
     bool is_narrowed = false;           // to other hosts than the run's own
     bool is_recorded = false;
     bool is_active = false;  // another client is driving the run
+    api::RunConditions conditions;
     std::vector<std::string> warnings;
 
     // Both throw Error.

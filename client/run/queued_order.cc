@@ -14,6 +14,9 @@ namespace {
 
 constexpr std::uint32_t kKeptMinMs = 3'601'000;  // what lives shorter is not kept
 constexpr std::uint32_t kKeptMaxMs = 30 * 86'400'000U;
+constexpr std::size_t kWordsListedMax = 16;  // further keys travel outside `to`
+// Of an order with its list of files, which leaves room to seal it for some hundred hosts.
+constexpr std::size_t kOrderWithFilesMax = api::kRunKeptOrderMax / 2;
 
 std::map<std::string, std::string> labels_by_key(const api::Texts& labels, const api::Texts& ids) {
     std::map<std::string, std::string> found;
@@ -27,6 +30,24 @@ bool is_key_word(const std::string& word) {
            word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") == word.npos;
 }
 
+// This host's file offers that stand, oldest first. A target finds them by itself while they last;
+// the order tells it of those that have ended by its return.
+std::vector<api::RunFile> standing_offers(Client& daemon) {
+    const std::string self = text_at(daemon.request(R"({"op":"key"})"), "node");
+    const auto kept = ask_for<api::Kept>(
+        daemon, R"("payloads":true,"topics":)" + json_list_of({api::kOffersTopic}));
+    std::vector<api::RunFile> files;
+    for (const api::KeptMessage& offer : kept.messages) {
+        const std::string payload = offer.is_sealed ? "" : api::decoded(offer.payload_base64);
+        if (offer.publisher != self || flag_at(payload, "remove")) continue;
+        std::vector<std::string> to = offer.to;
+        if (!offer.is_sealed && to.size() >= kWordsListedMax)
+            to.insert(to.end(), offer.waiting_ids.begin(), offer.waiting_ids.end());
+        files.push_back({offer.id, text_at(payload, "name"), offer.created, std::move(to)});
+    }
+    return files;
+}
+
 }  // namespace
 
 QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
@@ -35,6 +56,9 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     RunOrder order = plan.order;
     order.id.clear();
     order.is_recorded = is_recorded;
+    order.files = standing_offers(daemon);
+    while (!order.files.empty() && order.text().size() > kOrderWithFilesMax)
+        order.files.erase(order.files.begin());
     for (const auto& [id, host] : promised) order.hosts[id] = host.label;
     if (order.text().size() > api::kRunKeptOrderMax)
         order.hosts.clear();  // the record still has them
@@ -73,7 +97,9 @@ std::optional<QueuedOrder> QueuedOrder::find(Client& daemon, const std::string& 
                        found.publisher == self,
                        order.value_or(RunOrder{}).hosts,
                        labels_by_key(found.waiting, found.waiting_ids),
-                       found.too_old};
+                       found.too_old,
+                       std::nullopt,
+                       order.value_or(RunOrder{}).conditions};
 }
 
 Hosts QueuedOrder::reports(Client& daemon, const std::string& id) {
@@ -102,7 +128,6 @@ std::vector<std::string> QueuedOrder::open_words() const {
 }
 
 bool QueuedOrder::is_only_for(const Hosts& hosts) const {
-    constexpr std::size_t kWordsListedMax = 16;  // further keys travel outside `to`
     const auto is_one_of_them = [&](const std::string& word) {
         const auto host = hosts.lower_bound(word);
         return is_key_word(word) && host != hosts.end() && host->first.starts_with(word);

@@ -22,6 +22,7 @@ struct QueuedOrder {
     std::map<std::string, std::string> waiting;   // for these it has not been acknowledged
     std::vector<std::string> too_old;             // labels of hosts that it cannot reach
     std::optional<Error> unsaved = {};  // it has been sent, but is not on this host's disk
+    api::RunConditions conditions = {};
 
     // `to` empty: all hosts.
     static QueuedOrder publish(Client& daemon, const Plan& plan, const std::vector<std::string>& to,

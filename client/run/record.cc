@@ -1,6 +1,7 @@
 #include "client/run/record.h"
 
 #include <algorithm>
+#include <ctime>
 
 #include "api/json/writer.h"
 #include "api/runs.h"
@@ -57,12 +58,21 @@ bool is_too_old_for_records(const Error& error) {
     return error.name() == "unknown_op" || error.name() == "bad_request";
 }
 
+// How long ago a time of the daemon was, which has this host's clock.
+Span age_of(const std::string& time) {
+    std::tm parts{};
+    if (strptime(time.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) return Span(0);
+    // The fraction is not read, so the end of that second counts.
+    return std::chrono::seconds(std::max<std::time_t>(0, std::time(nullptr) - timegm(&parts) - 1));
+}
+
 Host recorded_host(const api::RunHost& entry) {
     Host host{entry.id, entry.label};
     const std::uint64_t code = entry.exit_code.value_or(UINT64_MAX);
     host.recorded = {api::from_word<RunState>(entry.state), entry.why.value_or(""),
                      code <= 255 ? static_cast<int>(code) : -1};
     host.recorded->cause = entry.cause;
+    host.recorded_at = Clock::now() - age_of(entry.at);
     host.reported = RunReport::read(api::decoded(entry.report_base64));
     return host;
 }
@@ -73,7 +83,8 @@ std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) tr
     const auto reply = ask_for<api::Runs>(daemon, R"("payloads":true,"run":)" + json_of(id));
     if (reply.runs.empty()) return std::nullopt;
     const api::Run& found = reply.runs[0];
-    Recorded run{found.id, found.to, found.is_sealed, found.is_active, {}};
+    Recorded run{found.id,        found.to, found.is_sealed,
+                 found.is_active, {},       found.conditions.value_or(api::RunConditions{})};
     for (const api::RunHost& entry : found.hosts.value_or(std::vector<api::RunHost>()))
         run.hosts.emplace(entry.id, recorded_host(entry));
     return run;
@@ -93,6 +104,7 @@ bool RecordWriter::is_supported(Client& daemon) try {
 void RecordWriter::drive(const Plan& plan) {
     id_ = plan.order.id;
     is_staged_ = plan.is_staged();
+    conditions_ = plan.conditions();
     const std::vector<std::string>& words = plan.order.words;
     opening_ = R"("to":)" + storable_list(plan.to) + R"(,"command":)" +
                (plan.secrecy == Secrecy::sealed ? storable_list({words[0]}) + R"(,"sealed":true)"
@@ -108,6 +120,7 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
     if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
     if (!is_driving()) {
         send(opening_ + R"(,"wait":false)");
+        send_conditions();
         driving_connection_ = daemon_.get()->opened_at;
         for (const auto& [id, host] : hosts) note(host);  // it may have crashed before writing
     }
@@ -133,6 +146,16 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
     if (error.name() != "cannot_write_state") throw;
     unwritten_.clear();  // only the last request waits for the disk
     return false;
+}
+
+// By themselves, because an older daemon refuses these keys.
+void RecordWriter::send_conditions() try {
+    if (!conditions_.is_set()) return;
+    send(R"("wait":false,"wait_reboot":)" + std::string(conditions_.reboot ? "true" : "false") +
+         R"(,"wait_healthy":)" + json_of(conditions_.service) + R"(,"wait_timeout":)" +
+         std::to_string(conditions_.timeout_s));
+} catch (const Error& error) {
+    if (!is_too_old_for_records(error)) throw;
 }
 
 void RecordWriter::release() {

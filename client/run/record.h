@@ -17,6 +17,7 @@ struct Recorded {
     bool is_sealed = false;
     bool is_active = false;  // a client is still driving it
     Hosts hosts;
+    api::RunConditions conditions;
 
     // Nullopt: it has none, or is too old to record. Throws Error.
     static std::optional<Recorded> read(Client& daemon, const std::string& id);
@@ -43,11 +44,13 @@ public:
 
 private:
     void send(const std::string& members);
+    void send_conditions();
 
     Client& daemon_;
     std::string id_;       // empty: nothing is recorded
     std::string opening_;  // makes a connection the driver
     bool is_staged_ = false;
+    api::RunConditions conditions_;
     std::optional<Clock::time_point> driving_connection_;
     std::set<std::string> unwritten_;
 };

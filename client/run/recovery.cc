@@ -10,17 +10,18 @@ constexpr Span kSettleOfOlder = std::chrono::seconds(2);  // handlers that never
 
 bool must_reboot(const Plan& plan) {
     return plan.waits_for_reboot ||
-           (plan.is_staged() && disruption_of(plan.order) == Disruption::certain);
+           (plan.is_staged() && disruption_of(plan.order) == Disruption::certain &&
+            !plan.powers_off());
 }
 
-// A reboot often kills the command that has asked for it. A crash proves nothing about a longer
-// command, which may have been half done.
-bool is_ended_by_own_reboot(const Plan& plan, const RunReport& result) {
-    if (result.status != RunState::failed || !must_reboot(plan)) return false;
-    const bool is_cut_off = result.cause == "interrupted" ||
+// A shutdown often kills the command that has asked for it. Any other command that is cut off may
+// have been half done.
+bool is_ended_by_own_shutdown(const Plan& plan, const RunReport& result) {
+    if (result.status != RunState::failed || !plan.is_staged()) return false;
+    if (result.is_own_shutdown) return must_reboot(plan) || plan.powers_off();
+    const bool is_cut_off = result.cause == "shutdown" || result.cause == "interrupted" ||
                             (result.cause.empty() && result.why.starts_with("was cut off"));
-    return result.cause == "shutdown" ||
-           (is_cut_off && disruption_of(plan.order) == Disruption::certain);
+    return is_cut_off && disruption_of(plan.order) == Disruption::certain;
 }
 
 Span settle_time(const Plan& plan, bool announces_shutdown) {
@@ -31,19 +32,23 @@ Span settle_time(const Plan& plan, bool announces_shutdown) {
 }  // namespace
 
 bool Recovery::is_needed(const Plan& plan, const RunReport& result, bool others_wait) {
-    if (result.status != RunState::ok) return is_ended_by_own_reboot(plan, result);
+    if (result.status != RunState::ok) return is_ended_by_own_shutdown(plan, result);
+    if (plan.powers_off() && disruption_of(plan.order) == Disruption::certain) return false;
     return must_reboot(plan) || !plan.service.empty() || (plan.is_rolling() && others_wait);
 }
 
-Recovery::Recovery(const Plan& plan, RunReport result, Before before, Clock::time_point now)
+Recovery::Recovery(const Plan& plan, RunReport result, Before before, Clock::time_point ended_at)
     : result_(std::move(result)),
       before_(std::move(before)),
       service_(plan.service),
       must_reboot_(must_reboot(plan)),
       needs_boot_id_(plan.waits_for_reboot),
+      may_stay_off_(!plan.conditions().is_set()),
+      stays_off_(plan.powers_off()),
       settle_(settle_time(plan, !before_.boot.empty())),
       timeout_(plan.wait_timeout),
-      deadline_(now + plan.wait_timeout) {
+      ended_at_(ended_at) {
+    went_down_ = result_.status != RunState::ok && stays_off_;
     if (!result_.began_boot.empty()) before_.boot = result_.began_boot;
     settle_ = std::min(settle_, timeout_ / 2);
 }
@@ -57,6 +62,7 @@ void Recovery::hear(const RunReport& answer, std::uint64_t epoch, Clock::time_po
     if (answer.cause == "shutting_down" || answer.cause == "shutdown_scheduled") {
         miss();
         is_shutting_down_ = true;
+        stays_off_ |= may_stay_off_ && answer.powers_off;
         return;
     }
     if (!up_since_) up_since_ = now;
@@ -67,22 +73,21 @@ void Recovery::miss() {
     went_down_ = true;
     is_shutting_down_ = false;
     up_since_.reset();
-    healthy_since_.reset();
     is_healthy_ = false;
 }
 
 void Recovery::see(const ServiceHealth& health, Clock::time_point now) {
     if (!first_change_) first_change_ = health.change;
     problem_ = health.problem;
-    if (!problem_.empty() || !up_since_)
-        healthy_since_.reset();
-    else if (!healthy_since_)
-        healthy_since_ = now;
     // A result from before the command says nothing. One that has changed since is fresh, unless it
     // is only a record that came late.
     const bool is_fresh = !first_change_->empty() && health.change != *first_change_;
-    is_healthy_ =
-        healthy_since_ && (is_fresh || has_rebooted_ || now - *healthy_since_ >= health.notice);
+    is_healthy_ = problem_.empty() && up_since_ &&
+                  (is_fresh || has_rebooted_ || now - ended_at_ >= health.notice);
+}
+
+bool Recovery::is_settling() const {
+    return up_since_ && (has_rebooted_ || !must_reboot_) && (service_.empty() || problem_.empty());
 }
 
 bool Recovery::is_back() const {
@@ -92,15 +97,16 @@ bool Recovery::is_back() const {
 }
 
 RunReport Recovery::report(Clock::time_point now) const {
-    if (is_back() && (service_.empty() || is_healthy_)) {
+    if ((stays_off_ && went_down_) || (is_back() && (service_.empty() || is_healthy_))) {
         RunReport done = result_;
         if (done.status == RunState::ok) return done;
         done.status = RunState::ok;
-        done.why = "rebooted, which ended the command";
+        done.why =
+            std::string(stays_off_ ? "powered off" : "rebooted") + ", which ended the command";
         done.exit_code = -1;
         return done;
     }
-    if (now < deadline_) {
+    if (now < ended_at_ + timeout_) {
         if (!is_back() && (must_reboot_ || (went_down_ && !up_since_)))
             return {RunState::rebooting};
         return {service_.empty() ? RunState::running : RunState::checking};

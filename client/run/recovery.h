@@ -29,7 +29,7 @@ public:
     // Whether this result of a command calls for a Recovery. `others_wait`: for their turn.
     static bool is_needed(const Plan& plan, const RunReport& result, bool others_wait);
 
-    Recovery(const Plan& plan, RunReport result, Before before, Clock::time_point now);
+    Recovery(const Plan& plan, RunReport result, Before before, Clock::time_point ended_at);
 
     // The answer to a probe. `epoch` is that of the host's daemon.
     void hear(const RunReport& answer, std::uint64_t epoch, Clock::time_point now);
@@ -38,6 +38,9 @@ public:
 
     // "running", "rebooting" or "checking" while it goes on, then "ok" or "failed".
     RunReport report(Clock::time_point now) const;
+    // Nothing is wrong with the host, and only some seconds have to pass to be sure of that.
+    bool is_settling() const;
+    const std::string& service() const { return service_; }
     // For a wait that is stopped.
     RunReport abandoned() const;
 
@@ -50,9 +53,11 @@ private:
     std::string service_;
     bool must_reboot_;
     bool needs_boot_id_;
+    bool may_stay_off_;  // no option waits for its return
+    bool stays_off_;     // it powers off, so it is done once it goes down
     Span settle_;
     Span timeout_;
-    Clock::time_point deadline_;
+    Clock::time_point ended_at_;  // of the command
 
     bool has_rebooted_ = false;   // by its boot id
     bool has_restarted_ = false;  // its daemon
@@ -63,7 +68,6 @@ private:
 
     std::optional<std::string> first_change_;
     std::string problem_ = "has not been checked";
-    std::optional<Clock::time_point> healthy_since_;
     bool is_healthy_ = false;
 };
 

@@ -23,6 +23,7 @@ Rollout::Rollout(const Plan& plan, const Hosts& hosts, std::string last)
     : order_(ready_by_name(hosts, last)),
       at_once_(std::max<std::size_t>(1, plan.at_once.of(order_.size()))),
       failures_max_(plan.max_failures.of(order_.size())),
+      powers_off_(plan.powers_off()),
       pause_(plan.pause),
       last_(std::move(last)) {}
 
@@ -48,6 +49,8 @@ std::vector<std::string> Rollout::admit(const Hosts& hosts, Clock::time_point no
 bool Rollout::is_halted(const Hosts& hosts) const {
     const auto failures = std::ranges::count_if(order_, [&](const std::string& id) {
         const Host& host = hosts.at(id);
+        // A host may power off before it has answered.
+        if (powers_off_ && host.report.status == RunState::lost) return false;
         return host.is_over() && host.report.status != RunState::ok &&
                host.report.status != RunState::skipped;
     });

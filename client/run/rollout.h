@@ -27,6 +27,7 @@ private:
     std::size_t next_ = 0;
     std::size_t at_once_;
     std::size_t failures_max_;
+    bool powers_off_;
     Span pause_;
     std::string last_;
     std::optional<Clock::time_point> idle_since_;

@@ -43,9 +43,10 @@ std::optional<Selection> Roster::select(const std::vector<std::string>& words, b
     if (code == HEARSAY_REFUSED && handle->error_code == "unknown_op") return std::nullopt;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Selection>(handle->reply);
-    Selection selection{{}, reply.warnings, {}};
+    Selection selection{{}, reply.warnings, {}, reply.mistake};
     for (const api::SelectedHost& host : reply.hosts)
-        selection.hosts.push_back({host.id, host.label, host.word, false, host.takes_lists});
+        selection.hosts.push_back(
+            {host.id, host.label, host.word, false, host.takes_lists, host.is_secondhand});
     for (const api::ReplacedHost& host : reply.replaced)
         selection.replaced[host.id] = host.successor.value_or("");
     return selection;
@@ -61,7 +62,7 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
                : HEARSAY_BAD_ARGUMENT;
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Recipients>(handle->reply);
-    Selection selection{{}, reply.warnings, {}};
+    Selection selection{{}, reply.warnings, {}, reply.mistake};
     for (const api::Recipient& host : reply.hosts)
         selection.hosts.push_back({host.id, host.label, "", host.is_too_old});
     return selection;

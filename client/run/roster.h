@@ -18,10 +18,12 @@ struct Selection {
         std::string word = {};     // addresses it by key, and its successor by name
         bool is_too_old = false;   // to open what is sealed
         bool takes_lists = false;  // came with the same release as cancelling for some hosts
+        bool is_secondhand = false;
     };
     std::vector<Host> hosts;
     std::vector<std::string> warnings;
     std::map<std::string, std::string> replaced;  // the new key of a reinstalled host, by its old
+    std::string mistake = {};                     // see api::Selection
 };
 
 // What this host's daemon knows about the others. Throws Error unless a method says otherwise.

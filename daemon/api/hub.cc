@@ -33,7 +33,9 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
       components_(now().monotonic) {
     questions_.answering().why_nobody = [this](std::string_view topic) -> std::string_view {
         if (topic != api::kRunTopic) return "";
-        return look_at_component("handlers", environment_.places, target_.config()).is_configured
+        const bool is_configured =
+            look_at_component("handlers", environment_.places, target_.config()).is_configured;
+        return is_configured && components_.cause_of("handlers", now().monotonic).empty()
                    ? "stopped"
                    : "no_run_table";
     };

@@ -65,6 +65,12 @@ bool Components::take(const std::string& name, Report report, Instant now) {
     return true;
 }
 
+std::string_view Components::cause_of(std::string_view name, Instant now) const {
+    const auto state = reported_state(name, true, now);
+    if (!state || state->state != "running") return {};
+    return heard_.find(name)->second.report.cause;
+}
+
 std::optional<Components::State> Components::reported_state(std::string_view name,
                                                             bool is_configured, Instant now) const {
     const auto found = heard_.find(name);

@@ -30,6 +30,7 @@ public:
         std::vector<std::string> problems;  // "CODE: TEXT"; of a failure, its cause
         bool is_stopping = false;
         bool has_failed = false;
+        std::string cause = {};  // why it takes no remote commands
     };
     struct Problem {
         std::string code;
@@ -48,6 +49,8 @@ public:
 
     // False: no component of this name reports.
     bool take(const std::string& name, Report report, Instant now);
+    // Report::cause of one that runs, else empty.
+    std::string_view cause_of(std::string_view name, Instant now) const;
     // Of those that run or should run.
     std::vector<State> states(const Look& look, Instant now) const;
 

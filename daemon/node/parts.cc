@@ -159,6 +159,7 @@ void Node::Parts::end_turn() {
 }
 
 void Node::Parts::run_engine() {
+    exchange_rolls();
     int rounds = 0;
     while (rounds < kRoundsMax && run_round()) ++rounds;
     if (rounds == kRoundsMax) next_due = Instant{};
@@ -221,6 +222,7 @@ void Node::Parts::start_engine() {
     setup.has_lost_kept = found.is_damaged || saved.was_cut_off;
     saved_roll = state.hosts();
     roll = Roll(saved_roll);
+    setup.roll_since_day = roll.last_day();
     name = node_name(config);
     setup.self = {name, tags, software_name(), sockets.port()};
     setup.saved = std::move(saved.bytes);
@@ -322,6 +324,19 @@ void Node::Parts::save_roll() {
     if (bytes == saved_roll) return;
     state.save_hosts(bytes);
     saved_roll = std::move(bytes);
+}
+
+void Node::Parts::exchange_rolls() {
+    const gossip::RollNews news = engine->take_roll_news();
+    if (news.wanted.empty() && news.told.empty()) return;
+    const gossip::Snapshot members = call_roll();
+    for (const auto& [neighbour, day] : news.wanted)
+        engine->tell_roll(neighbour, roll.offline_since(day, members));
+    const auto is_unwanted = [&](const crypto::NodeId& id) {
+        return id == members.self || engine->is_unlisted(id);
+    };
+    for (const Bytes& part : news.told)
+        are_members_dirty |= roll.learn(part, is_unwanted, Loop::wall());
 }
 
 void Node::Parts::keep_house() {

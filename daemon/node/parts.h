@@ -53,6 +53,7 @@ struct Node::Parts {
     void write_kept();
     gossip::Snapshot call_roll();
     void save_roll();
+    void exchange_rolls();
 
     // Networks and tokens.
     std::optional<Refusal> enter(crypto::Network entered);

@@ -3,6 +3,8 @@
 #include <set>
 
 #include "base/byte_io.h"
+#include "config/text/escape.h"
+#include "config/validate.h"
 #include "daemon/loop/unset_clock.h"
 
 // As bytes, each text with its size u8 in front:
@@ -17,6 +19,12 @@ constexpr unsigned kRollIsReplaced = 4;
 constexpr unsigned kRollHasLeft = 8;
 constexpr unsigned kRollReadsMoreHosts = 16;
 constexpr unsigned kRollHasRunBesideNamesake = 32;
+constexpr unsigned kRollIsSecondhand = 64;
+
+constexpr std::uint64_t kDayMs = 86'400'000;
+// One extra, and a quarter of a link's queue of them: about 1,000 hosts.
+constexpr std::size_t kRollPartSizeMax = 1100;
+constexpr std::size_t kRollPartsToldMax = 64;
 
 // After a start, the last records of both keys of a reinstalled host arrive about together. A
 // guess.
@@ -38,40 +46,89 @@ Roll::Roll(ByteView saved) {
         host.has_left = (flags & kRollHasLeft) != 0;
         host.reads_more_hosts = (flags & kRollReadsMoreHosts) != 0;
         host.has_run_beside_namesake = (flags & kRollHasRunBesideNamesake) != 0;
+        host.is_secondhand = (flags & kRollIsSecondhand) != 0;
         host.name = text();
         for (int left = reader.u8(); left > 0; --left) host.tags.push_back({text(), text()});
         if (reader.ok()) hosts_[id] = std::move(host);
     }
 }
 
-Bytes Roll::encode() const {
-    Bytes bytes;
+void Roll::write(Bytes& bytes, const crypto::NodeId& id, const Host& host) {
     ByteWriter writer(bytes);
-    const auto write = [&](const std::string& text) {
+    const auto write_text = [&](const std::string& text) {
         writer.u8(static_cast<std::uint8_t>(text.size()));
         writer.bytes(bytes_of(text));
     };
-    for (const auto& [id, host] : hosts_) {
-        writer.bytes(id.view());
-        writer.u64(host.day);
-        writer.u8(static_cast<std::uint8_t>(
-            (host.keeps_messages ? kRollKeepsMessages : 0) |
-            (host.opens_sealed ? kRollOpensSealed : 0) | (host.is_replaced ? kRollIsReplaced : 0) |
-            (host.has_left ? kRollHasLeft : 0) | (host.reads_more_hosts ? kRollReadsMoreHosts : 0) |
-            (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0)));
-        write(host.name);
-        writer.u8(static_cast<std::uint8_t>(host.tags.size()));
-        for (const config::Tag& tag : host.tags) {
-            write(tag.key);
-            write(tag.value);
-        }
+    writer.bytes(id.view());
+    writer.u64(host.day);
+    writer.u8(static_cast<std::uint8_t>(
+        (host.keeps_messages ? kRollKeepsMessages : 0) |
+        (host.opens_sealed ? kRollOpensSealed : 0) | (host.is_replaced ? kRollIsReplaced : 0) |
+        (host.has_left ? kRollHasLeft : 0) | (host.reads_more_hosts ? kRollReadsMoreHosts : 0) |
+        (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0) |
+        (host.is_secondhand ? kRollIsSecondhand : 0)));
+    write_text(host.name);
+    writer.u8(static_cast<std::uint8_t>(host.tags.size()));
+    for (const config::Tag& tag : host.tags) {
+        write_text(tag.key);
+        write_text(tag.value);
     }
+}
+
+Bytes Roll::encode() const {
+    Bytes bytes;
+    for (const auto& [id, host] : hosts_) write(bytes, id, host);
     return bytes;
+}
+
+std::uint64_t Roll::last_day() const {
+    std::uint64_t day = 0;
+    for (const auto& [id, host] : hosts_)
+        if (!host.is_secondhand) day = std::max(day, host.day);
+    return day;
+}
+
+std::vector<Bytes> Roll::offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const {
+    std::set<crypto::NodeId> living;
+    for (const gossip::MemberSnapshot& member : snapshot.members)
+        if (!member.is_gone()) living.insert(member.id);
+    std::vector<Bytes> parts;
+    for (const auto& [id, host] : hosts_) {
+        if (host.day < day || host.is_replaced || living.contains(id)) continue;
+        Bytes entry;
+        write(entry, id, host);
+        if (entry.size() > kRollPartSizeMax) continue;  // larger than any presence
+        if (parts.empty() || parts.back().size() + entry.size() > kRollPartSizeMax) {
+            if (parts.size() == kRollPartsToldMax) break;
+            parts.emplace_back();
+        }
+        ByteWriter(parts.back()).bytes(entry);
+    }
+    return parts;
+}
+
+bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
+    const std::size_t before = hosts_.size();
+    auto count = static_cast<std::size_t>(std::ranges::count_if(
+        hosts_, [](const auto& entry) { return entry.second.is_secondhand; }));
+    for (auto& [id, host] : Roll(part).hosts_) {
+        if (count >= kSecondhandMax || hosts_.size() >= kCountMax) break;
+        const auto is_text = [](const config::Tag& tag) {
+            return config::is_valid_tag_key(tag.key) && config::printable(tag.value) == tag.value;
+        };
+        if (hosts_.contains(id) || is_unwanted(id) || !config::is_valid_node_name(host.name) ||
+            !std::ranges::all_of(host.tags, is_text))
+            continue;
+        host.day = std::min(host.day, now.ms / kDayMs);
+        host.is_secondhand = true;
+        hosts_[id] = std::move(host);
+        ++count;
+    }
+    return hosts_.size() > before;
 }
 
 void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
                 const std::set<crypto::NodeId>& doubted) {
-    constexpr std::uint64_t kDayMs = 86'400'000;
     const std::uint64_t today = now.ms / kDayMs;
     std::set<crypto::NodeId> living;
     std::multimap<std::string, const gossip::MemberSnapshot*> taken_names;
@@ -119,6 +176,7 @@ void Roll::note_member(const gossip::MemberSnapshot& member, std::uint64_t today
         host.is_replaced = false;
     }
     if (member.name.empty()) return;  // only its goodbye is known
+    host.is_secondhand = false;
     host.name = member.name;
     host.tags = member.tags;
     host.keeps_messages = member.keeps_messages;
@@ -149,6 +207,7 @@ std::vector<RememberedHost> Roll::all() const {
         member.opens_sealed = host.opens_sealed;
         member.reads_more_hosts = host.reads_more_hosts;
         remembered.is_replaced = host.is_replaced;
+        remembered.is_secondhand = host.is_secondhand;
     }
     return all;
 }

@@ -12,11 +12,15 @@ namespace hearsay::host {
 struct RememberedHost {
     gossip::MemberSnapshot member;  // as failed or left
     bool is_replaced = false;       // another host has taken its name while it was offline
+    bool is_secondhand = false;     // only a neighbour has seen it
 };
 
 // Every host that this one has seen, with name and tags, until a person forgets or bans it: those
 // that a selection names as offline and that a kept message waits for. The list of members drops an
 // offline host after a day, and with every restart.
+//
+// A host that came and went while this one was offline is learnt from neighbours. Their word is not
+// signed by that host, so it only gets the host named as offline.
 //
 // Bound: kCountMax hosts; the one that has been offline longest makes room.
 class Roll {
@@ -24,6 +28,7 @@ public:
     // A replaced key is worth a warning for as long as a message for it can live.
     static constexpr std::uint64_t kReplacedDays = 30;
     static constexpr std::size_t kCountMax = 8192;
+    static constexpr std::size_t kSecondhandMax = 1024;
     // Whom a person has put out or forgotten.
     using IsUnlisted = std::function<bool(const crypto::NodeId&)>;
 
@@ -41,6 +46,14 @@ public:
     // The living members of `snapshot`, and as failed or left ones those that may come back.
     gossip::Snapshot with_absent(gossip::Snapshot snapshot) const;
 
+    // The last day on which another host was seen; 0: never. Whoever went offline before that is
+    // known here, or was forgotten on purpose.
+    std::uint64_t last_day() const;
+    // For a neighbour: those that are offline in `snapshot` and were alive on that day or later.
+    std::vector<Bytes> offline_since(std::uint64_t day, const gossip::Snapshot& snapshot) const;
+    // One of those parts. False: it had no news.
+    bool learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now);
+
 private:
     struct Host {
         std::string name;
@@ -52,8 +65,10 @@ private:
         bool has_left = false;
         bool reads_more_hosts = false;
         bool has_run_beside_namesake = false;
+        bool is_secondhand = false;
     };
 
+    static void write(Bytes& bytes, const crypto::NodeId& id, const Host& host);
     void note_member(const gossip::MemberSnapshot& member, std::uint64_t today);
     bool make_room(std::uint64_t today);
 

@@ -92,6 +92,17 @@ void Child::kill_unsupervised() const {
     while (kill_session(supervisor_) && monotonic_now() < until) poll(nullptr, 0, 10);
 }
 
+CommandLines Child::command_lines() const {
+    std::set<pid_t> family{supervisor_};
+    CommandLines lines;
+    for (const Descendant& each : find_descendants(nullptr).value_or(std::vector<Descendant>()))
+        if (family.contains(each.parent)) {
+            family.insert(each.pid);
+            lines.push_back(each.words());
+        }
+    return lines;
+}
+
 std::optional<ChildExit> Child::exit() {
     read_reports();
     return has_exited_ ? std::optional(exit_) : std::nullopt;

@@ -10,6 +10,8 @@
 // threads.
 namespace hearsay::os {
 
+using CommandLines = std::vector<std::vector<std::string>>;
+
 struct ChildExit {
     int code = 0;                   // as a shell gives it
     int signal = 0;                 // that ended it; 0: it exited
@@ -31,6 +33,9 @@ public:
     // SIGTERM and SIGKILL to every process in its scope.
     void terminate() const { order(SIGTERM); }
     void kill() const { order(SIGKILL); }
+
+    // The command lines of the processes below its supervisor, parents first.
+    CommandLines command_lines() const;
 
     // Readable when exit() or is_over() have news.
     int fd() const { return socket_.get(); }

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,10 +21,6 @@ enum class Scope {
     job,
 };
 
-// Above the descriptors that scripts use for themselves, and where bash puts its own `<(...)`.
-inline constexpr int kScriptDescriptor = 63;
-inline constexpr const char* kScriptPath = "/dev/fd/63";
-
 struct ChildOptions {
     Scope scope;
     std::vector<std::string> words = {};
@@ -40,7 +35,6 @@ struct ChildOptions {
     bool has_shell_fallback = false;          // see exec_program()
     bool explains_exec_error = true;          // on `errors`; else the caller does
     std::string directory = {};               // entered last, with the rights of `user`
-    std::optional<std::string> script = {};   // a text that the program can open as kScriptPath
 };
 
 }  // namespace hearsay::os

@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <map>
 #include <optional>
 #include <string>
@@ -59,6 +60,13 @@ std::multimap<pid_t, Descendant> processes_by_parent() {
 }
 
 }  // namespace
+
+std::vector<std::string> Descendant::words() const {
+    std::ifstream file("/proc/" + std::to_string(pid) + "/cmdline");
+    std::vector<std::string> all;
+    for (std::string word; std::getline(file, word, '\0');) all.push_back(word);
+    return all;
+}
 
 void Descendant::send(int signal) const {
     const FileDescriptor folder = open_process(std::to_string(pid));

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace hearsay::os {
@@ -19,6 +20,8 @@ struct Descendant {
     bool is_zombie = false;
     bool is_user_switch = false;  // su, runuser or sudo
 
+    // Its command line; empty if it has ended.
+    std::vector<std::string> words() const;
     // Never reaches another process that has got the same pid since.
     void send(int signal) const;
 };

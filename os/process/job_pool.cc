@@ -85,6 +85,11 @@ void JobPool::stop(const std::string& about) {
         if (running.about == about && !running.is_stopped) escalate(running);
 }
 
+CommandLines JobPool::command_lines_of(const std::string& about) const {
+    const auto found = std::ranges::find(running_, about, &Running::about);
+    return found == running_.end() ? CommandLines() : found->child->command_lines();
+}
+
 void JobPool::stop_all() {
     for (Running& running : running_) escalate(running);
 }

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -13,7 +12,6 @@
 #include <system_error>
 
 #include "config/text/escape.h"
-#include "os/atomic_file.h"
 #include "os/clock.h"
 #include "os/process/descendants.h"
 #include "os/process/program.h"
@@ -76,15 +74,6 @@ void enter(const std::string& directory) {
                             "cannot enter " + config::printable(directory));
 }
 
-// In memory: nothing is left on disk, and a file system without the right to execute is no matter.
-void provide_script(const std::string& text) {
-    const FileDescriptor file(checked(memfd_create("hearsay-script", 0)));
-    if (const std::error_code error = write_all(file.get(), text))
-        throw std::system_error(error, "cannot store the script");
-    checked(static_cast<int>(lseek(file.get(), 0, SEEK_SET)));
-    checked(dup2(file.get(), kScriptDescriptor));
-}
-
 int run_program(const ChildOptions& options, int socket) try {
     setpgid(0, 0);
     report(socket, ReportKind::started, getpid());
@@ -102,7 +91,6 @@ int run_program(const ChildOptions& options, int socket) try {
     for (const auto& [name, value] : options.environment)
         checked(setenv(name.c_str(), value.c_str(), 1));
     if (!options.directory.empty()) enter(options.directory);
-    if (options.script) provide_script(*options.script);
     if (options.function) return options.function();
     const int error = exec_program(options.words, options.has_shell_fallback);
     report(socket, ReportKind::exec_failed, error);

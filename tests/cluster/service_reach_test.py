@@ -115,6 +115,28 @@ class Reach(Served):
         until(lambda: a.leads("udp") and a.leads("log"), "the names")
         self.assertEqual({line.split()[0] for line in lines_of(a.names) if line.endswith("udp")}, {"log", "udp"})
 
+    @needs("nft")
+    def test_loopback_behind_dnat_is_published_and_a_container_bridge_is_not(self):
+        a, b = self.lan(2, starts=False)
+        for words in ("link add docker0 type bridge", "link add veth0 master docker0 up type veth peer inner",
+                      "link set inner up", "link set docker0 up", "addr add fd00:d0c::1/64 dev docker0 nodad"):
+            self.assertEqual(a.run("ip", *words.split()).returncode, 0, words)
+        a.run("sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet")
+        a.run("nft", "add table ip t; add chain ip t n { type nat hook prerouting priority -100; };"
+              "add rule ip t n tcp dport 8000 dnat to 127.0.0.1")
+        self.listen(a, "127.0.0.1", 8000)
+        self.listen(a, "::", 8001)
+        offers = {"forwarded": {"port": 8000, "check": None}, "url": {"port": 8000, "check": "tcp://127.0.0.1:8000"},
+                  "chosen": {"port": 8000, "check": None, "address": a.address},
+                  "both": {"port": 8001, "check": None}, "both-command": {"port": 8001}, "no-socket": {"port": 8002}}
+        for name, keys in offers.items():
+            a.offer(name, **keys)
+        self.lab.start_all()
+        a.serve()
+        self.assertEqual(self.verdicts(b, len(offers)), dict.fromkeys(offers, {a.address}))
+        with self.lab.inside(b.host.namespace):
+            socket.create_connection((a.address, 8000), 5).close()
+
     def serve_site(self, machine, port, tls=None):
         with self.lab.inside(machine.host.namespace):
             server = self.enterContext(http.server.ThreadingHTTPServer(("0.0.0.0", port), Site, False))

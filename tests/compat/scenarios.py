@@ -9,6 +9,7 @@ import tempfile
 
 from closed_network import kept_state, places_and_journal, roles_and_rules, secret_over_the_network
 from conversation import broken_answers
+from earlier_setups import earlier_setups
 from exit_codes import exit_codes
 from file_store import file_store
 from floods import floods_in_both_codecs
@@ -129,7 +130,8 @@ def programs(old: Build, new: Build) -> str:
             "not compiled anew), new ones at the old daemon")
 
 
-SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, changing_the_secret, commands,
+SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, earlier_setups,
+             changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
              leaf_of_release, sealed, selection, file_store, floods_in_both_codecs]

@@ -25,6 +25,19 @@ class Commands(HandlersCase):
         (self.handlers.files / name).write_text(text)
         return self.a.command("config", "check", str(self.handlers.files / name))
 
+    def test_config_check_reads_the_folders_beside_a_main_file_and_a_draft_of_either_kind(self):
+        folder = self.a.folder / "staged"
+        for kind, below, good in (("handlers", "handlers.d", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n'),
+                                  ("service", "services.d", "port = 80\n")):
+            (folder / below).mkdir(parents=True)
+            (folder / "hearsay.toml").touch()
+            for text, code in ((good + "prot = 1\n", 1), (good, 0)):
+                for file in (folder / below / "one.toml", folder / "source"):
+                    file.write_text(text)
+                for words in ([f"{folder}/hearsay.toml"], ["--as", kind, f"{folder}/source"]):
+                    done = self.a.command("config", "check", *words)
+                    self.assertEqual(done.returncode, code, done)
+
     def test_it_reaches_the_processes_of_the_host_and_leaves_none_of_its_own(self):
         server = subprocess.Popen(["sleep", "60"])
         self.addCleanup(server.kill)

@@ -3,12 +3,12 @@ import os
 import unittest
 
 from support.module_runs import ThroughModule
-from support.run_scenarios import LostHosts, Reboots
+from support.run_scenarios import Conditions, LostHosts, Reboots, Selections
 from support.run_story import RunStory
 from support.runs import RunCase
 
 
-class Scenarios(ThroughModule, LostHosts, Reboots, RunCase):
+class Scenarios(ThroughModule, LostHosts, Reboots, Conditions, Selections, RunCase):
     pass
 
 

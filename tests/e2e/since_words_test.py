@@ -44,6 +44,18 @@ class Words(Case):
             self.assertEqual(done.returncode, 2, words)
             self.assertIn("'5 minutes ago'", done.stderr)
 
+    def test_the_repeated_hour_of_autumn_has_come_once_it_has_come_once(self):
+        a = self.daemon("alpha").start()
+        a.call("network.create", name="office")
+        a.call("publish", b"x", topic="t")
+        # Summer time is two hours ahead, and ends within the next hour.
+        ends = time.gmtime(time.time() + 3 * 3600)
+        zone = f"STD0DST-2,{(ends.tm_yday + 180) % 365},{ends.tm_yday - 1}/{ends.tm_hour}"
+        typed = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() + 2 * 3600 - 60))
+        done = subprocess.run(a.command_line("subscribe", "t", "--since", typed, "--count", "1", "--raw"), text=True,
+                              env={**os.environ, "TZ": zone}, capture_output=True, timeout=PATIENCE, check=False)
+        self.assertEqual((done.returncode, done.stdout), (0, "x\n"), done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -28,6 +28,11 @@ answers_dns() {
     wait_for 20 on b "dig +short @127.0.0.1 -p 4353 $web | grep 10.43.27.1"
 }
 
+recovers_from_a_hang() {
+    on_root b 'systemctl kill --signal=STOP hearsay-dns' &&
+        wait_for 30 on b "dig +short +time=1 +tries=1 @127.0.0.1 -p 4353 $web | grep 10.43.27.1"
+}
+
 hosts_are_up || exit 0
 for name in a b; do
     cp "$@" "${disk[$name]}/root/"
@@ -39,4 +44,5 @@ expect "a: config check reads the file" on_root a 'hearsay config check --json |
 expect "b: anybody finds it by its name" wait_for 30 on b "getent hosts $web | grep 10.43.27.1" || true
 expect "b: the checker is on, DNS off" on_root b 'systemctl is-enabled hearsay-services && ! systemctl is-enabled hearsay-dns' || true
 expect "b: DNS answers when it is wanted" answers_dns || true
+[ "$mode" != booted ] || expect "b: a DNS server that hangs is restarted" recovers_from_a_hang || true
 expect "b: purged, nsswitch.conf is as before" on_root b 'dpkg --purge hearsay-services && diff /root/nsswitch.conf /etc' || true

@@ -19,6 +19,9 @@ class ThroughModule:
             else usual(verb, *words))
         return others
 
+    def excepting(self, word):
+        return [f"--to=!{word}"]
+
 
 def seconds(text):
     return float(text[:-1]) * {"s": 1, "h": 3600, "d": 86400}[text[-1]]
@@ -31,7 +34,7 @@ def quota(text):
 def main():
     parser = argparse.ArgumentParser(argument_default=argparse.SUPPRESS)
     parser.add_argument("--to", action="append")
-    for name in ("json", "wait-reboot"):
+    for name in ("json", "wait-reboot", "sealed"):
         parser.add_argument(f"--{name}", action="store_true")
     for name, kind in {"path": str, "results": str, "stop": str, "wait-healthy": str, "later": seconds,
                        "pause": seconds, "wait-timeout": seconds, "at-once": quota, "max-failures": quota}.items():

@@ -15,6 +15,14 @@ ANNOUNCE = ("S=$(dirname $OUT)/$HOST/system; mkdir -p $S/usr/bin $S/run/systemd/
             "printf '#!/bin/sh\\necho SystemState=stopping\\n' > $S/usr/bin/systemctl; chmod +x $S/usr/bin/systemctl")
 
 
+def stand_in(case, name, text):
+    """A program of that name, which runs `text` in a shell."""
+    program = pathlib.Path(case.folder) / name
+    program.write_text(f"#!/bin/sh\n{text}\n")
+    program.chmod(0o755)
+    return str(program)
+
+
 class QueuedRuns:
     def test_a_host_that_has_lost_its_tag_is_still_named_and_still_runs_it(self):
         _, gamma = self.hosts("beta", "gamma")
@@ -138,10 +146,7 @@ class Reboots:
 
     def test_a_program_called_reboot_is_waited_for_though_the_host_announces_nothing(self):
         hosts = self.hosts("beta", "gamma")
-        stand_in = pathlib.Path(self.folder) / "reboot"
-        stand_in.write_text(f"#!/bin/sh\n{self.script('echo $HOST >> $OUT')[2]}\n")
-        stand_in.chmod(0o755)
-        run = self.assert_one_at_a_time(hosts, str(stand_in))
+        run = self.assert_one_at_a_time(hosts, stand_in(self, "reboot", self.script("echo $HOST >> $OUT")[2]))
         self.await_states(beta="ok", gamma="rebooting")
         self.reboot(hosts[1])
         self.assertEqual(run.wait(PATIENCE), 0)
@@ -149,8 +154,9 @@ class Reboots:
     def test_online_hosts_reboot_and_get_healthy_in_turn_and_an_offline_one_runs_it_on_return(self):
         beta, gamma, offline = self.hosts("beta", "gamma", "aaa")
         self.switch_off(offline)
+        hanging = stand_in(self, "reboot", "sleep 60")
         run = self.begin("--json", "--at-once", "50%", "--wait-reboot", "--wait-healthy", "web", "--later", "7d",
-                         *self.script(f"echo $HOST >> $OUT; {ANNOUNCE}; [ $HOST != gamma ] || exec sleep 60"))
+                         *self.script(f"echo $HOST >> $OUT; {ANNOUNCE}; [ $HOST != gamma ] || {hanging}"))
         self.await_states(beta="rebooting", gamma="waiting", aaa="later")
         self.reboot(beta)
         with beta.api() as offer:
@@ -167,6 +173,89 @@ class Reboots:
         self.assertEqual(sorted((line["label"], line["status"]) for line in lines[:-1]),
                          [("aaa", "later"), ("beta", "ok"), ("gamma", "ok")])
         self.switch_on(offline)
-        self.await_states(beta="ok", gamma="ok", aaa="ok")
+        self.await_states(beta="ok", gamma="ok", aaa="rebooting")
+        results = ["--results", self.last_run(), "--to", "aaa"]
+        self.assertEqual(self.states(*results), (1, {"aaa": "rebooting"}))
+        self.switch_off(offline, signal.SIGTERM)
+        self.assertEqual(self.states(*results), (1, {"aaa": "rebooting"}))
+        self.switch_on(offline)
+        eventually(lambda: self.states(*results) == (1, {"aaa": "checking"}), "aaa to be back")
+        with offline.api() as offer:
+            offer.call("set", key="service/web", value='{"port":80}', while_connected=True)
+            eventually(lambda: self.states(*results) == (0, {"aaa": "ok"}), "its service")
         self.assertEqual(self.states("--results", self.last_run())[0], 0)
+        self.assertEqual(self.recorded(), {"beta": "ok", "gamma": "ok", "aaa": "ok"})
         self.assertEqual(self.written(), ["beta", "gamma", "aaa"])
+
+
+class Conditions:
+    await_states = Reboots.await_states
+    reboot = Reboots.reboot
+
+    def test_the_conditions_outlive_the_client_and_the_daemon(self):
+        beta, = self.hosts("beta")
+        run = self.begin("--wait-reboot", *self.script("echo $HOST >> $OUT; gate"))
+        eventually(self.written, "the command")
+        run.send_signal(signal.SIGHUP)
+        run.wait(PATIENCE)
+        self.open_gate()
+        come_back(self.a, beta)
+        results = ["--results", self.last_run()]
+        eventually(lambda: self.states(*results) == (1, {"beta": "rebooting"}), "the command to end")
+        self.assertEqual(self.recorded(), {"beta": "rebooting"})
+        self.reboot(beta)
+        eventually(lambda: self.states(*results) == (0, {"beta": "ok"}), "the reboot to count")
+
+    def test_a_reboot_by_somebody_else_halts_the_run(self):
+        beta, _ = self.hosts("beta", "gamma")
+        run = self.begin("--at-once", "1", "--wait-reboot", *self.script("echo $HOST >> $OUT; sleep 60 && reboot"))
+        eventually(self.written, "the upgrade to begin")
+        self.services["beta"].begin_shutdown()
+        self.reboot(beta)
+        self.assertEqual(run.wait(PATIENCE), 1)
+        self.assertEqual((self.recorded(), self.written()), ({"beta": "failed", "gamma": "skipped"}, ["beta"]))
+
+    def test_a_rolling_power_off_reaches_every_host(self):
+        self.hosts("beta", "gamma")
+        power_off = stand_in(self, "poweroff", self.script(f"echo $HOST >> $OUT; {ANNOUNCE}")[2])
+        self.assertEqual(self.states("--to", "kind=web", "--at-once", "1", power_off),
+                         (0, {"beta": "ok", "gamma": "ok"}))
+        self.assertEqual(self.written(), ["beta", "gamma"])
+
+
+class Selections:
+    def test_a_host_that_came_and_went_during_an_absence_is_named_and_never_addressed_by_key(self):
+        beta, = self.hosts("beta")
+        beta.call("tags.set", tags=["kind=web"], persist=True)
+        self.a.stop()
+        late = self.daemon("late").start()
+        late.call("network.join", token=beta.call("network.token")["token"], seeds=[beta.address()])
+        late.call("tags.set", tags=["kind=web"])
+        eventually(lambda: beta.members().get("late", {}).get("tags"), "its tag")
+        key = late.call("key")["node"]
+        late.stop(signal.SIGKILL)
+        beta.stop()
+        link(self.a.start(), beta.start())
+        eventually(lambda: len(self.a.call("select", to=["kind=web"])["hosts"]) == 2, "the neighbour to tell of it")
+        self.assertEqual(self.states("--to", "kind=web", "true"), (1, {"beta": "ok", "late": "off"}))
+        self.assertEqual(self.states("--to", "kind=web", "--later", "7d", "true"), (1, {"beta": "ok", "late": "later"}))
+        self.assertEqual(self.states("--to", "kind=web", "--at-once", "1", "--later", "7d", "true"),
+                         (1, {"beta": "ok", "late": "off"}))
+        self.assertNotIn(key, [word for order in self.a.call("kept")["kept"] for word in order["to"]])
+        self.assertEqual(self.a.command("forget", "late").returncode, 0)
+        self.assertEqual(self.states("--to", "kind=web", "true"), (0, {"beta": "ok"}))
+
+    def test_a_mistyped_exception_runs_nothing(self):
+        beta, _ = self.hosts("db1", "db2")
+        beta.call("tags.set", tags=["env=prod", "rack=11", "maintenance=no"])
+        eventually(lambda: "env" in self.a.members()["db1"]["tags"], "the tags")
+        for typed, meant in (("env=prd", "env=prod"), ("env=Prod", "env=prod"), ("evn=prod", "env=prod"),
+                             ("env=prod ", "env=prod"), ("bd1*", "db1*")):
+            done = self.on_web(*self.excepting(typed), *self.script("echo $HOST >> $OUT"))
+            self.assertEqual((done.returncode, self.written()), (1, []), typed)
+            self.assertIn(f'did you mean "{meant}"', done.stderr)
+        for typed in ("maintenance=yes", "rack=12", "db3*"):
+            self.assertEqual(self.on_web(*self.excepting(typed), "true").returncode, 0, typed)
+
+    def excepting(self, word):
+        return ["--except", word]

@@ -3,6 +3,7 @@
 Every command notes on disk where it ran, and a model says what each promised host has to end as. Whatever happens, a
 run lists each of its hosts once, in the state of the model, runs nowhere twice, and exits with 0 only if all are ok."""
 import dataclasses
+import pathlib
 import random
 import shutil
 import signal
@@ -12,6 +13,7 @@ from support.bad_days import come_back, link
 from support.handlers import set_role
 from support.harness import alive
 from support.orders import OrdersCase, new_id, state_of
+from support.sharing import FileHost
 from support.waiting import PATIENCE, SLACK, eventually
 
 NAMES = ("web1", "web2", "web3")
@@ -36,10 +38,12 @@ class RunStory(OrdersCase):
         self.targets = dict(zip(NAMES, self.hosts(*NAMES), strict=True))
         self.online = set(NAMES)
         self.runs = []
+        self.file_hosts = {}
         kinds = [self.toggle_power, self.toggle_tag, self.restart_initiator, self.restart_service, self.stop_queued,
                  self.reboot_by_run, self.shut_down_in_run, self.restore, self.configure_late, self.return_without_role,
-                 self.run_many_others]
-        steps = kinds + 4 * [self.start_run] + self.random.choices(kinds + 6 * [self.start_run], k=more_steps)
+                 self.run_many_others, self.run_with_drawn_options]
+        runs = 2 * [self.start_run, self.run_with_drawn_options]
+        steps = kinds + runs + self.random.choices(kinds + 3 * runs, k=more_steps)
         self.random.shuffle(steps)
         for step in steps:
             print(step.__name__, sorted(self.online), flush=True)
@@ -183,6 +187,91 @@ class RunStory(OrdersCase):
                 self.assertEqual(process.wait(PATIENCE * SLACK), 0)
             finally:
                 process.kill()
+
+    def run_with_drawn_options(self):
+        """Whatever is combined, `ok` means that the command has seen the new file and run to its end, and that the
+        host has met the conditions since. The model is what the command has noted and what was done to the host."""
+        name = self.some_online()
+        drawn = {word for word in ("queued", "rolling", "reboot", "healthy", "sealed", "share", "hangup", "foreign")
+                 if self.random.random() < 0.5}
+        print(name, sorted(drawn), flush=True)
+        number, target = len(self.runs), self.targets[name]
+        options = ["--to", target.call("key")["node"]]
+        for word, more in (("queued", ["--later", "7d"]), ("rolling", ["--at-once", "1"]), ("sealed", ["--sealed"]),
+                           ("reboot", ["--wait-reboot"]), ("healthy", ["--wait-healthy", f"web{number}"])):
+            options += more if word in drawn else []
+        if "queued" in drawn:
+            self.power_off(name)
+        seen, gate = (pathlib.Path(self.folder, f"{what}{number}") for what in ("seen", "gate"))
+        file = self.share_with(name, str(number)) if "share" in drawn else "/dev/null"
+        words = self.noting(f"until [ -e {gate} ]; do sleep 0.1; done; cat {file} > {seen} && : reboot")
+        with subprocess.Popen(self.a.command_line("run", *options, *words), stdin=subprocess.DEVNULL,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            try:
+                if "queued" in drawn:
+                    self.assertEqual(process.wait(PATIENCE * SLACK), 1)
+                    self.boot(name)
+                    self.assertFalse("share" in drawn and self.ran(number), "it began before its file")
+                    if "share" in drawn:
+                        self.file_hosts[name].start()
+                eventually(lambda: self.ran(number), "it to begin")
+                run = self.add_run("failed" if "foreign" in drawn else "ok", {})
+                if "hangup" in drawn:
+                    process.send_signal(signal.SIGHUP)
+                    process.wait(PATIENCE * SLACK)
+                self.stop_sharing()
+                self.finish_drawn_run(run, name, drawn, gate, seen)
+                code = process.wait(PATIENCE * SLACK)
+                self.assertEqual(code == 0, run.result == "ok" and not drawn & {"queued", "hangup"})
+            finally:
+                process.kill()
+        self.assertEqual(seen.read_text() if seen.exists() else None,
+                         None if "foreign" in drawn else str(number) if "share" in drawn else "")
+
+    def finish_drawn_run(self, run, name, drawn, gate, seen):
+        def await_state(state):
+            def is_shown():
+                shown = self.states("--results", run.id)[1][name]
+                self.assertTrue(shown != "ok" or state == "ok", f"ok while it is {state}")
+                return shown == state
+            eventually(is_shown, f"{name} to be {state}", 2 * PATIENCE)
+        if "foreign" in drawn:
+            self.services[name].begin_shutdown()
+        else:
+            gate.touch()
+            eventually(seen.exists, "the command to end")
+            await_state("rebooting" if "reboot" in drawn else "checking" if "healthy" in drawn else "ok")
+        if drawn & {"foreign", "reboot"}:
+            self.switch_off(self.targets[name], signal.SIGTERM)
+            self.boot(name)
+        with self.targets[name].api() as offer:
+            if "healthy" in drawn and "foreign" not in drawn:
+                await_state("checking")
+                offer.call("set", key=f"service/web{run.number}", value='{"port":80,"notice":1}', while_connected=True)
+            await_state(run.result)
+        run.model[name] = run.result
+
+    def share_with(self, name, text):
+        """Returns where it lands. The target's service is left stopped if the host is offline."""
+        original = pathlib.Path(self.folder, "app.pkg")
+        original.write_text(text)
+        for daemon in (self.a, self.targets[name]):
+            host = self.file_hosts[daemon.name] = FileHost(daemon)
+            self.addCleanup(host.kill)
+            host.write_config()
+            if daemon is self.a or name in self.online:
+                daemon.call("reload")
+                host.start()
+        self.file_hosts["alpha"].run("share", original, "--to", name)
+        return self.file_hosts[name].folder / "app.pkg"
+
+    def stop_sharing(self):
+        """So that later steps can restart hosts without a file service."""
+        for host in self.file_hosts.values():
+            host.kill()
+            (host.daemon.folder / "conf.d/files.toml").unlink()
+            host.daemon.call("reload")
+        self.file_hosts = {}
 
     def shut_down_in_run(self):
         """Or the power fails."""

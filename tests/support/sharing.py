@@ -44,11 +44,14 @@ class FileHost:
         self.keys = {"folder": str(self.folder), "port": 0, "senders": ["*"]}
 
     def configure(self, **keys):
+        self.write_config(**keys)
+        self.daemon.call("reload")
+
+    def write_config(self, **keys):
         self.keys.update(keys)
         (self.daemon.folder / "conf.d").mkdir(exist_ok=True)
         (self.daemon.folder / "conf.d/files.toml").write_text("[files]\n" + "".join(
             f"{key} = {json.dumps(value)}\n" for key, value in self.keys.items() if value is not None))
-        self.daemon.call("reload")
 
     def start(self, *wrapper):
         with (self.daemon.folder / "log").open("a") as log:

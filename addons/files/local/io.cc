@@ -1,8 +1,10 @@
 #include "addons/files/local/io.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
@@ -55,6 +57,44 @@ void close_written(FileDescriptor file) {
 
 void move_path(const std::string& from, const std::string& to) {
     if (std::rename(from.c_str(), to.c_str()) != 0) fail("cannot move " + from + " to " + to);
+}
+
+void exchange_paths(const std::string& one, const std::string& other, const std::string& aside) {
+    if (renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE) == 0) return;
+    if (errno != ENOENT && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
+        fail("cannot replace " + other);
+    // With a second link to it, a file is never missing.
+    const bool is_linked = link(other.c_str(), aside.c_str()) == 0;
+    if (std::rename(one.c_str(), other.c_str()) != 0) {
+        if (errno != ENOTEMPTY && errno != EEXIST && errno != EISDIR && errno != ENOTDIR)
+            fail("cannot replace " + other);
+        if (is_linked) unlink(aside.c_str());
+        move_path(other, aside);
+        if (std::rename(one.c_str(), other.c_str()) != 0) {
+            const int error = errno;
+            move_path(aside, other);
+            fail("cannot replace " + other, error);
+        }
+    }
+    if (is_there(aside)) move_path(aside, one);
+}
+
+std::vector<std::string> sorted_names_in(const std::string& folder) {
+    DIR* const names = opendir(folder.c_str());
+    if (names == nullptr) fail("cannot read " + folder);
+    std::vector<std::string> sorted;
+    while (true) {
+        errno = 0;
+        const dirent* const each = readdir(names);
+        if (each == nullptr) break;
+        if (const std::string_view name = each->d_name; name != "." && name != "..")
+            sorted.emplace_back(name);
+    }
+    const int error = errno;
+    closedir(names);
+    if (error != 0) fail("cannot read " + folder, error);
+    std::sort(sorted.begin(), sorted.end());
+    return sorted;
 }
 
 void make_durable(const std::string& path) {

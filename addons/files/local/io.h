@@ -3,6 +3,7 @@
 #include <chrono>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "os/file_descriptor.h"
@@ -40,6 +41,11 @@ void write_at(const FileDescriptor& file, std::uint64_t offset, ByteView bytes);
 // Of a file that was written: NFS reports a full disk or quota only here.
 void close_written(FileDescriptor file);
 void move_path(const std::string& from, const std::string& to);
+// Each takes the other's place, in one step where the file system can. NFS cannot: there `other`
+// waits at `aside` for a moment. If nothing is at `other`, `one` is only moved there.
+void exchange_paths(const std::string& one, const std::string& other, const std::string& aside);
+// Sorted, without "." and "..".
+std::vector<std::string> sorted_names_in(const std::string& folder);
 // A file's bytes or a folder's names outlast a loss of power.
 void make_durable(const std::string& path);
 // Also true if that cannot be told.

@@ -1,6 +1,5 @@
 #include "addons/files/local/original.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -11,24 +10,6 @@
 
 namespace hearsay::files {
 namespace {
-
-std::vector<std::string> sorted_names_in(const std::string& folder) {
-    DIR* const names = opendir(folder.c_str());
-    if (names == nullptr) fail("cannot read " + folder);
-    std::vector<std::string> sorted;
-    while (true) {
-        errno = 0;
-        const dirent* const each = readdir(names);
-        if (each == nullptr) break;
-        if (const std::string_view name = each->d_name; name != "." && name != "..")
-            sorted.emplace_back(name);
-    }
-    const int error = errno;
-    closedir(names);
-    if (error != 0) fail("cannot read " + folder, error);
-    std::sort(sorted.begin(), sorted.end());
-    return sorted;
-}
 
 Entry entry_for(const std::string& top, const std::string& path, const struct stat& status) {
     if (S_ISDIR(status.st_mode)) return {Entry::Kind::folder, 0, path, ""};

@@ -52,6 +52,19 @@ std::vector<HealthProblem> problems_of(const Shares& shares) {
     return problems;
 }
 
+Json arrival_of(const Share& share) {
+    const char* state = "arrived";
+    if (share.permission != Share::Permission::granted)
+        state = "stalled";
+    else if (has_failed(share) && share.offer.shape)
+        state = share.stage == Share::Stage::heard ? "missing" : "stalled";
+    else if (share.stage < Share::Stage::whole ? !has_failed(share)
+                                               : share.is_unverified || share.needs_repair)
+        state = "coming";
+    const bool tells_problem = !share.problem.empty() && !share.offer.is_sealed();
+    return {{"state", state}, {"why", share.title() + (tells_problem ? ": " + share.problem : "")}};
+}
+
 std::set<std::string> hosts_with_sealed(const Shares& shares, const SealedNames& names,
                                         const std::string& name) {
     std::set<std::string> hosts = names.hosts_of(name);

@@ -17,6 +17,9 @@ struct HealthProblem {
 void list_shares(const Shares& shares, const OfferFilter& is_visible, Json& list);
 // What an operator has to fix. Not the offers of senders that are refused: any member can make one.
 std::vector<HealthProblem> problems_of(const Shares& shares);
+// For a command that waits for it: "state" is "arrived", "coming", "stalled" or "missing", and
+// "why" names nothing of a sealed share.
+Json arrival_of(const Share& share);
 // The hosts that may have a sealed file of that name. Empty: the name is no secret.
 std::set<std::string> hosts_with_sealed(const Shares& shares, const SealedNames& names,
                                         const std::string& name);

@@ -16,6 +16,7 @@ void note_inspection(Share& share, const Inspection& found, const std::string& f
     const bool is_intact = found.outcome == Outcome::intact;
     const bool has_hashed = share.must_match || found.modified_ms > share.sound_ms;
     share.needs_repair = found.outcome == Outcome::incomplete || (share.must_match && !is_intact);
+    share.has_only_gaps = share.needs_repair && !share.must_match;
     share.is_unverified = share.must_match = false;
     if (failure.empty()) share.is_changed = found.outcome == Outcome::changed;
     if (found.outcome == Outcome::changed) share.changed_ms = found.modified_ms;

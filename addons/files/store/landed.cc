@@ -11,6 +11,20 @@
 namespace hearsay::files {
 namespace {
 
+bool has_kind_of(const Entry& entry, const struct stat& status) {
+    if (entry.has_bytes()) return S_ISREG(status.st_mode);
+    return entry.kind == Entry::Kind::link ? S_ISLNK(status.st_mode) : S_ISDIR(status.st_mode);
+}
+
+bool has_target_of(const Entry& link, const std::string& path) {
+    std::error_code error;
+    const std::filesystem::path target = std::filesystem::read_symlink(path, error);
+    if (error) fail("cannot read " + path, error.value());
+    return target.native() == link.target;
+}
+
+}  // namespace
+
 void for_each_entry(const Landed& version, const std::function<void(const Entry&)>& visit) {
     const FileDescriptor index = open_file(version.places.index(), O_RDONLY);
     const std::uint64_t end = version.shape.offset_of_listing() + version.shape.listing_size;
@@ -33,39 +47,6 @@ void for_each_entry(const Landed& version, const std::function<void(const Entry&
     }
 }
 
-// A link in the place of a file is not ours, and neither is a file in the place of a directory.
-std::uint64_t fingerprint(const std::string& path, std::filesystem::file_type type) {
-    const std::string text = std::to_string(static_cast<int>(type)) + " " + path;
-    const Hash hash = hash_of(bytes_of(text));
-    return ByteReader(hash.view()).u64();
-}
-
-std::vector<std::uint64_t> fingerprints_of(const std::vector<Landed>& versions) {
-    using Type = std::filesystem::file_type;
-    std::vector<std::uint64_t> all;
-    for (const Landed& version : versions)
-        for_each_entry(version, [&](const Entry& entry) {
-            const Type other = entry.kind == Entry::Kind::link ? Type::symlink : Type::directory;
-            all.push_back(fingerprint(entry.path, entry.has_bytes() ? Type::regular : other));
-        });
-    std::ranges::sort(all);
-    return all;
-}
-
-bool has_kind_of(const Entry& entry, const struct stat& status) {
-    if (entry.has_bytes()) return S_ISREG(status.st_mode);
-    return entry.kind == Entry::Kind::link ? S_ISLNK(status.st_mode) : S_ISDIR(status.st_mode);
-}
-
-bool has_target_of(const Entry& link, const std::string& path) {
-    std::error_code error;
-    const std::filesystem::path target = std::filesystem::read_symlink(path, error);
-    if (error) fail("cannot read " + path, error.value());
-    return target.native() == link.target;
-}
-
-}  // namespace
-
 std::uint64_t unix_ms_of(const timespec& time) {
     const std::int64_t seconds = std::max<std::int64_t>(time.tv_sec, 0);
     return static_cast<std::uint64_t>(seconds * 1000 + time.tv_nsec / 1'000'000);
@@ -77,34 +58,6 @@ void require_writable(const std::string& directory, const std::string& top) {
     const std::string user = Installation::current().is_of_user ? "$USER" : "_hearsay-files";
     throw Trouble("hearsay-files may not write to " + directory + ": sudo chown -R " + user + " " +
                   config::shell_word(top) + " && sudo chmod -R u+rwX " + config::shell_word(top));
-}
-
-void require_replaceable(const std::string& top, const std::vector<Landed>& versions) try {
-    namespace fs = std::filesystem;
-    if (!is_there(top)) return;
-    const auto is_single = [](const Landed& version) { return version.shape.entries == 1; };
-    // So that a file whose index is damaged can be replaced.
-    if (std::ranges::any_of(versions, is_single) && fs::is_regular_file(fs::symlink_status(top)))
-        return;
-    std::vector<std::uint64_t> ours;
-    try {
-        ours = fingerprints_of(versions);
-    } catch (const Trouble& trouble) {
-        throw Trouble("cannot tell what in " + top + " was put there by hearsay (" +
-                      trouble.what() + "): move it away");
-    }
-    const auto require_ours = [&](const std::string& path) {
-        const fs::file_type type = fs::symlink_status(path).type();
-        if (type == fs::file_type::not_found) return false;
-        if (!std::ranges::binary_search(ours, fingerprint(path.substr(top.size()), type)))
-            throw Trouble(path + " was not put there by hearsay: move it away");
-        if (type == fs::file_type::directory) require_writable(path, top);
-        return type == fs::file_type::directory;
-    };
-    if (!require_ours(top)) return;
-    for (const auto& entry : fs::recursive_directory_iterator(top)) require_ours(entry.path());
-} catch (const std::filesystem::filesystem_error& error) {
-    fail("cannot read " + top, error.code().value());
 }
 
 Inspection inspect_entries(const Landed& version, std::uint64_t sound_ms) {

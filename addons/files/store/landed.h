@@ -2,8 +2,6 @@
 
 #include <sys/stat.h>
 
-#include <vector>
-
 #include "addons/files/store/pieces.h"
 
 // Compares what stands under a name in files.folder with the listing of the share that put it
@@ -23,9 +21,8 @@ struct Landed {
 // `directory`.
 void require_writable(const std::string& directory, const std::string& top);
 
-// Throws Trouble with the fix unless all at `top` belongs to one of `versions` and can be deleted.
-// Takes 8 bytes of memory for each entry of theirs.
-void require_replaceable(const std::string& top, const std::vector<Landed>& versions);
+// In the order of its listing. Throws Trouble if that is damaged.
+void for_each_entry(const Landed& version, const std::function<void(const Entry&)>& visit);
 
 struct Inspection {
     enum class Outcome {

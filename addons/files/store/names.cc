@@ -1,23 +1,57 @@
 #include "addons/files/store/names.h"
 
 #include "addons/files/store/inspector.h"
+#include "addons/files/store/merge.h"
 #include "os/clock.h"
 
 namespace hearsay::files {
 
-void Names::require_free(const std::string& name) {
-    std::vector<Landed> versions;
-    bool is_secret = false;
-    for (const Share* const owner : owners_of(shares_, name)) {
-        versions.push_back({owner->places, owner->pieces->shape()});
-        is_secret = is_secret || owner->offer.is_sealed();
-    }
+namespace {
+
+constexpr std::size_t kCollisionsNamedMax = 100;  // a problem travels in an answer
+
+Trouble refusal_of(const std::string& top, const std::vector<std::string>& paths) {
+    std::string text;
+    for (std::size_t i = 0; i < std::min(paths.size(), kCollisionsNamedMax); ++i)
+        text += (i == 0 ? "" : ", ") + top + paths[i];
+    if (paths.size() > kCollisionsNamedMax)
+        text += " and " + std::to_string(paths.size() - kCollisionsNamedMax) + " more";
+    return Trouble(text + (paths.size() == 1 ? " was not put there by hearsay: move it away"
+                                             : " were not put there by hearsay: move them away"));
+}
+
+}  // namespace
+
+Names::Occupant Names::occupant_of(const std::string& name, const Share* successor) {
+    Occupant found{Ownership(folder_ + "/" + name)};
+    const std::string& top = found.ownership.top();
+    if (!is_there(top)) return found;
+    const std::vector<Share*> owners = owners_of(shares_, name);
+    found.is_sealed =
+        std::ranges::any_of(owners, [](const Share* owner) { return owner->offer.is_sealed(); });
     try {
-        require_replaceable(folder_ + "/" + name, versions);
+        for (const Share* const owner : owners) {
+            const Landed version{owner->places, owner->pieces->shape()};
+            found.ownership.add(version);
+            if (owners.size() == 1 && owner->sound_ms != 0)
+                found.ownership.drop_replaced_files(version, owner->sound_ms);
+        }
+        for (const Share& share : shares_)
+            if (share.has_left_directory && share.offer.name == name)
+                found.ownership.add_emptied_top();
+        found.foreign = found.ownership.foreign();
+        if (!found.ownership.is_ours("")) throw refusal_of(top, {""});
+        if (successor == nullptr) return found;
+        // They may be made from sealed files, as compiled code is, and must not become readable.
+        const bool is_opened = found.is_sealed && !successor->offer.is_sealed();
+        const auto blocking =
+            is_opened ? found.foreign : collisions(found.foreign, top, successor->pieces->top());
+        if (!blocking.empty()) throw refusal_of(top, blocking);
+        return found;
     } catch (const Trouble&) {
-        if (!is_secret) throw;
+        if (!found.is_sealed) throw;
         // Whoever shares or removes that name reads the problem, and it may quote a path inside.
-        throw Trouble(folder_ + "/" + name +
+        throw Trouble(top +
                       " holds something that hearsay did not put there or may not delete: move "
                       "that away, or give it back to the service's user");
     }
@@ -49,7 +83,7 @@ void Names::update_readers(Share& share) {
 }
 
 void Names::land(Share& share) {
-    require_free(share.offer.name);
+    const Occupant occupant = occupant_of(share.offer.name, &share);
     std::vector<Share*> older = owners_of(shares_, share.offer.name);
     std::erase(older, &share);
     // With more than one, after a crash, it is not known whose content has the name.
@@ -62,27 +96,43 @@ void Names::land(Share& share) {
         share.readers = readers_;
     }
     if (last != nullptr && share.offer.repeats(last->offer)) share.continue_arrival_of(*last);
-    const bool was_owner = std::exchange(share.owns_name, true);
+    // A single file is overwritten, so nothing would be left of it for others.
+    const bool can_merge = occupant.is_sealed == share.offer.is_sealed() &&
+                           !(is_needed && share.pieces->shape().entries == 1);
+    const bool is_in_place = !occupant.foreign.empty() ||
+                             (can_merge && (share.offer.is_in_place || share.keep_after_ms));
+    Merge merge(occupant.ownership, share.keep_after_ms);
+    bool stays_owner = std::exchange(share.owns_name, true);
     try {
+        if (share.offer.is_sealed() && !stays_owner) occupant.ownership.save(share.places);
         share.save();
         // An older version is served from under the name, unchecked. That has to end, also for the
         // time after a crash, before sealed content is there.
         if (share.offer.is_sealed())
             for (Share* const each : older) retire(*each, is_needed);
-        share.pieces->land();
+        share.pieces->land([&](const std::string& content) {
+            if (!is_in_place || !is_there(share.places.name)) return false;
+            stays_owner = true;
+            if (share.offer.is_sealed()) set_read_access(share.places.name, readers_.id);
+            return merge.take(content);
+        });
     } catch (const Trouble&) {
         // Else it would stay after its offer has ended, and land without permission.
-        if (!was_owner &&
+        if (!stays_owner &&
             (owners_of(shares_, share.offer.name).size() > 1 || !is_there(share.places.name))) {
             share.owns_name = false;
             share.save();
         }
         throw;
     }
-    share.sound_ms = os::unix_ms();
-    if (share.notice.empty()) share.landed_ms = share.sound_ms;
-    share.inspect_at = Clock::now() + kInspectEvery;
+    // A file that the repair has left alone may have been edited.
+    share.is_unverified = merge.kept_ms() > share.sound_ms;
+    if (!share.is_unverified) share.sound_ms = os::unix_ms();
+    if (share.notice.empty()) share.landed_ms = os::unix_ms();
+    share.inspect_at = Clock::now() + (share.is_unverified ? 0min : kInspectEvery);
+    share.keep_after_ms.reset();
     make_durable(folder_ + "/.");
+    work_.discard(share.places.replaced());
     if (is_needed) {
         if (last->owns_name) retire(*last, true);
         move_path(share.places.earlier(), last->places.part());
@@ -111,15 +161,26 @@ void Names::adopt(Share& share, Share& same) {
     same.places.work = work_.path_of(work_.new_number());
 }
 
-void Names::remove_older(const Share& removal) {
+void Names::remove_older(Share& removal) {
     const Offer& offer = removal.offer;
     const auto is_removed = [&](const Share& older) {
         return older.offer.name == offer.name && offer.is_newer_than(older.offer);
     };
-    const auto has_name = [&](const Share& older) { return older.owns_name && is_removed(older); };
+    const auto has_name = [&](const Share& older) {
+        return (older.owns_name || older.has_left_directory) && is_removed(older);
+    };
     if (std::ranges::any_of(shares_, has_name)) {
-        require_free(offer.name);
-        work_.move_to_trash(removal.places.name);
+        const Occupant occupant = occupant_of(offer.name, nullptr);
+        removal.has_left_directory = !occupant.foreign.empty();
+        if (removal.has_left_directory) {
+            const Places removed{work_.path_of(work_.new_number()), ""};
+            WorkFolder::create(removed);
+            Merge(occupant.ownership, std::nullopt).take(removed.work);
+            work_.discard(removed.work);
+            removal.log("its directory stays, with what others have put there");
+        } else {
+            work_.move_to_trash(removal.places.name);
+        }
         // Else a power failure could bring it back, with no record that it is ours.
         make_durable(folder_ + "/.");
     }

@@ -64,6 +64,7 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
         return offer;
     }
     offer.is_forced = payload.value("force", false);
+    offer.is_in_place = payload.value("in_place", false);
     if (payload.contains("lifetime_ms")) offer.lifetime_ms = amount_in(payload, "lifetime_ms");
     if (offer.is_sealed()) offer.salt = hash_in(payload.at("salt"));
     offer.shape =
@@ -93,6 +94,7 @@ Json Offer::payload() const {
     json["held_for"] = held_for;
     if (is_sealed()) json["salt"] = hex_of(salt);
     if (is_forced) json["force"] = true;
+    if (is_in_place) json["in_place"] = true;
     if (lifetime_ms != 0) json["lifetime_ms"] = lifetime_ms;
     return json;
 }

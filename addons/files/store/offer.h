@@ -61,6 +61,7 @@ struct Offer {
     // Not 0 if it ends before its message does: only a kept message can be withdrawn, and that
     // lives for more than an hour.
     std::uint64_t lifetime_ms = 0;
+    bool is_in_place = false;  // see Merge
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <sys/statvfs.h>
 
-#include <cstdio>
 #include <filesystem>
 
 #include "config/text/duration.h"
@@ -176,38 +175,26 @@ void Pieces::flush() try {
     throw;
 }
 
-void Pieces::land() {
+void Pieces::land(const std::function<bool(const std::string& content)>& merge) {
     const std::unique_lock lock(top_mutex_);
+    if (top_ == places_.name) return;
     // By way of "earlier": after a crash no older version may be taken for a part of this one.
     const std::string earlier = places_.earlier();
-    if (top_ != places_.name) {
-        if (top_ != earlier) move_path(top_, earlier);
-        top_ = earlier;
-        replace_name();
-        top_ = places_.name;
+    if (top_ != earlier) move_path(top_, earlier);
+    top_ = earlier;
+    bool is_merged = false;
+    try {
+        is_merged = merge && merge(earlier);
+    } catch (const Trouble&) {
+        is_damaged_ = true;  // some of it has been moved
+        throw;
     }
-    if (is_there(places_.aside())) move_path(places_.aside(), earlier);
+    if (!is_merged) exchange_paths(earlier, places_.name, places_.aside());
+    top_ = places_.name;
 }
 
 void Pieces::require_wanted() const {
     if (is_abandoned_) throw Trouble("it is wanted no more");
-}
-
-void Pieces::replace_name() {
-    const std::string earlier = places_.earlier();
-    const std::string& name = places_.name;
-    if (renameat2(AT_FDCWD, earlier.c_str(), AT_FDCWD, name.c_str(), RENAME_EXCHANGE) == 0) return;
-    if (errno != ENOENT && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
-        fail("cannot replace " + name);
-    if (std::rename(earlier.c_str(), name.c_str()) == 0) return;
-    if (errno != ENOTEMPTY && errno != EEXIST && errno != EISDIR && errno != ENOTDIR)
-        fail("cannot replace " + name);
-    // NFS exchanges nothing: there the name of a folder is missing for a moment.
-    move_path(name, places_.aside());
-    if (std::rename(earlier.c_str(), name.c_str()) == 0) return;
-    const int error = errno;
-    move_path(places_.aside(), name);
-    fail("cannot replace " + name, error);
 }
 
 const Tree& Pieces::tree() {

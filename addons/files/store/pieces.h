@@ -22,6 +22,8 @@ struct Places {
     std::string part() const { return work + "/part"; }        // the content until it lands
     std::string earlier() const { return work + "/earlier"; }  // what is only good to take from
     std::string aside() const { return work + "/earlier.aside"; }  // the same, on its way there
+    // Ownership::save() of what it replaces, while no other record says that.
+    std::string replaced() const { return work + "/replaced"; }
     std::string record() const { return work + "/record"; }
 };
 
@@ -75,8 +77,9 @@ public:
     std::string top() const;
     // Precondition of both: is_whole().
     void flush();
-    // In one step, in the place of what has the name, which is then Places::earlier().
-    void land();
+    // In one step, in the place of what has the name, which is then Places::earlier(). Unless
+    // `merge` is given, does that itself and says so.
+    void land(const std::function<bool(const std::string& content)>& merge = nullptr);
 
     // Whoever works on these pieces shall stop.
     void abandon() { is_abandoned_ = true; }
@@ -95,7 +98,6 @@ private:
     void read_section(const std::string& top, Section section, std::uint64_t offset,
                       MutableBytes into);
     Section section_of(Piece piece) const;
-    void replace_name();
     void note(Piece piece);
     void prepare_content();
     void note_zeros();

@@ -95,9 +95,12 @@ void set_read_access(const std::string& top, std::optional<gid_t> group) try {
     if (has_access(status, group)) return;
     // The top is closed first and opened last, so an interrupted call exposes nothing.
     set_entry_access(top, std::nullopt);
+    // What another user has put there is hidden by the top.
     if (S_ISDIR(status.st_mode))
-        for (const auto& entry : std::filesystem::recursive_directory_iterator(top))
-            set_entry_access(entry.path(), group);
+        for (const auto& entry : std::filesystem::recursive_directory_iterator(
+                 top, std::filesystem::directory_options::skip_permission_denied))
+            if (status_of(entry.path()).st_uid == status.st_uid)
+                set_entry_access(entry.path(), group);
     set_entry_access(top, group);
 } catch (const std::filesystem::filesystem_error& error) {
     fail("cannot read " + top, error.code().value());

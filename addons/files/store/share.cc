@@ -112,7 +112,7 @@ Inspection Share::inspect(bool may_hash) const {
 }
 
 void Share::forget_inspection() {
-    is_unchanged = is_unverified = must_match = needs_repair = is_changed = false;
+    is_unchanged = is_unverified = must_match = needs_repair = has_only_gaps = is_changed = false;
     damage.clear();
 }
 
@@ -130,6 +130,8 @@ void Share::save() const {
     json["landed_ms"] = landed_ms;
     json["sound_ms"] = sound_ms;
     if (must_match) json["must_match"] = true;
+    if (keep_after_ms) json["keep_after_ms"] = *keep_after_ms;
+    if (has_left_directory) json["left_directory"] = true;
     if (origin)
         json["origin"] = {{"message", origin->id},
                           {"publisher", origin->publisher},
@@ -157,6 +159,8 @@ Share Share::load(const std::string& work, const std::string& folder) {
         share.landed_ms = json.value("landed_ms", std::uint64_t{0});
         share.sound_ms = json.value("sound_ms", written_ms);
         if (json.contains("origin")) share.origin = envelope_in(json.at("origin"));
+        if (json.contains("keep_after_ms")) share.keep_after_ms = json.at("keep_after_ms");
+        share.has_left_directory = json.value("left_directory", false);
         share.stage = Stage::removed;
         if (json.at("state") == "removed") return share;
         share.stage = json.at("state") == "whole" ? Stage::whole : Stage::coming;

@@ -45,6 +45,9 @@ struct Share {
     // It was shared again, so all of it is compared and edits are undone.
     bool must_match = false;
     std::optional<Offer::Envelope> origin;  // of the offer that brought the content, if another
+    // During a repair: files that were modified later are edits, and stay. 0: it only fills gaps.
+    std::optional<std::uint64_t> keep_after_ms;
+    bool has_left_directory = false;  // a removal, for the foreign entries in it
 
     // Not saved.
     std::shared_ptr<Pieces> pieces;
@@ -67,6 +70,7 @@ struct Share {
     Clock::time_point inspect_at;
     bool is_unverified = false;  // it is not shown as whole until the next one
     bool needs_repair = false;
+    bool has_only_gaps = false;  // that is why
     bool is_changed = false;
     std::uint64_t changed_ms = 0;  // when it was last modified, if so
     std::string damage;

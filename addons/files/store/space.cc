@@ -31,13 +31,21 @@ void Space::require(const Shape& shape, const Share* replaced) const {
     need_disk(work_.path(), shape.room() + unwritten(replaced));
 }
 
-void Space::begin_draft(const std::string& draft, const Hash& salt) { drafts_[draft].salt = salt; }
+void Space::begin_draft(const std::string& draft, const Hash& salt, std::uint64_t credit) {
+    drafts_[draft] = {.salt = salt, .credit = credit};
+}
+
+void Space::end_credit(const std::string& draft) {
+    Reservation& reservation = drafts_.at(draft);
+    if (std::exchange(reservation.credit, 0) != 0)
+        require_quota(reservation.room, reservation.room);
+}
 
 void Space::reserve(const std::string& draft, std::uint64_t room, std::uint64_t written) {
     Reservation& reservation = drafts_.at(draft);
     reservation.written = std::min(written, reservation.room);
     if (room <= reservation.room) return;
-    require_quota(room, reservation.room);
+    require_quota(room, reservation.room + reservation.credit);
     need_disk(work_.path(), room - reservation.room + unwritten(nullptr));
     reservation.room = room;
     reservation.written = std::min(written, room);
@@ -69,7 +77,7 @@ void Space::require_quota(std::uint64_t room, std::uint64_t freed) const {
     const auto has_pieces = [](const Share& share) { return share.pieces != nullptr; };
     if (std::cmp_greater_equal(std::ranges::count_if(shares_, has_pieces), kSharesMax))
         throw Trouble(kTooManyFiles);
-    const std::uint64_t left = quota_ - std::min(quota_, used() - freed);
+    const std::uint64_t left = quota_ - std::min(quota_, std::max(used(), freed) - freed);
     if (room <= left) return;
     // Other hosts read this, and the figure would give away the size of sealed files.
     const bool has_sealed = std::ranges::any_of(

@@ -20,8 +20,11 @@ public:
     // Throws Trouble with the fix unless it fits. `replaced`, if any, is unfinished and gives way.
     void require(const Shape& shape, const Share* replaced) const;
 
-    // `salt`: only the offer that a sealed draft was made for has it.
-    void begin_draft(const std::string& draft, const Hash& salt);
+    // `salt`: only the offer that a sealed draft was made for has it. `credit`: the room of a copy
+    // that the draft may turn out to be the same as, and then replaces.
+    void begin_draft(const std::string& draft, const Hash& salt, std::uint64_t credit);
+    // It has another content. Throws Trouble with the fix unless it fits beside that copy.
+    void end_credit(const std::string& draft);
     // For at least `room`, of which `written` is on the disk. Throws Trouble with the fix.
     void reserve(const std::string& draft, std::uint64_t room, std::uint64_t written);
     // It is kept for so long, for its offer to arrive.
@@ -37,6 +40,7 @@ private:
         std::uint64_t written = 0;
         Clock::time_point until = Clock::time_point::max();
         Hash salt{};
+        std::uint64_t credit = 0;
     };
 
     void require_quota(std::uint64_t room, std::uint64_t freed) const;

@@ -84,7 +84,13 @@ std::vector<Store::Wanted> Store::settle(const Terms& terms) {
     space_.set_quota(terms.room);
     names_.set_readers(terms.readers);
     replaced_.keep_only(terms.is_offered);
+    dropped_.keep_only([&, now_ms = os::unix_ms()](const Offer& offer) {
+        // A short offer ends before its message does.
+        return terms.is_offered(offer) ||
+               (offer.until_ms() <= now_ms && now_ms < offer.message_until_ms());
+    });
     std::vector<Wanted> wanted;
+    std::multimap<std::string, const Offer*> held;  // whole copies by name, of newer ones
     std::set<std::string> taken, finished, sealed;  // slots, by newer ones
     for (auto at = shares_.begin(); at != shares_.end();) {
         Share& share = *at;
@@ -92,19 +98,20 @@ std::vector<Store::Wanted> Store::settle(const Terms& terms) {
         if (share.stage == Stage::heard && share.is_own)
             share.is_held = !share.offer.held_for.empty();
         follow_offer(share, terms);
-        // Replaced before it has landed here, it is still all that some hosts are to get.
-        const bool has_copy = is_unfinished(share) ||
-                              (share.stage == Stage::heard && space_.has_draft_for(share.offer));
-        if (has_copy && !share.is_held && taken.contains(share.slot()) &&
-            names_.is_needed_by_others(share))
-            share.hold();
+        if (taken.contains(share.slot())) hold_if_needed(share);
+        // One copy serves all offers of its content: see pieces_of().
+        const auto [first, last] = held.equal_range(share.offer.name);
+        const bool is_duplicate = share.is_held && std::any_of(first, last, [&](const auto& newer) {
+                                      return newer.second->has_content_of(share.offer);
+                                  });
         // What is under the name stays until a newer one is whole.
         const bool is_standing = share.owns_name || share.stage == Stage::removed;
         // A sender that is refused must not learn that a sealed share has the name.
         const bool stays_refused = share.stage == Stage::heard && sealed.contains(share.slot()) &&
                                    !share.is_own && !terms.refusal(share.offer).empty();
         if (((is_standing ? finished : taken).contains(share.slot()) && !stays_refused) ||
-            is_spent(share)) {
+            is_duplicate || is_spent(share)) {
+            dropped_.add(share.offer);
             if (share.is_own && share.is_offered) replaced_.add(share.offer);
             names_.drop(share);
             at = shares_.erase(at);
@@ -112,6 +119,8 @@ std::vector<Store::Wanted> Store::settle(const Terms& terms) {
         }
         look_after(share, terms);
         if (share.stage != Stage::heard) taken.insert(share.slot());
+        if (share.is_held && share.stage == Stage::whole)
+            held.emplace(share.offer.name, &share.offer);
         if (share.stage > Stage::coming) finished.insert(share.slot());
         if (share.stage != Stage::heard && share.offer.is_sealed()) sealed.insert(share.slot());
         if (share.stage == Stage::coming && share.permission == Permission::granted &&
@@ -197,6 +206,27 @@ Json Store::shown(const std::string& id, const Filter& is_visible) const {
     return share == nullptr || !is_visible(share->offer) ? Json() : share->shown();
 }
 
+Json Store::arrival(const std::string& id, const std::string& name, std::uint64_t created_ms,
+                    bool is_offered) const {
+    const std::lock_guard lock(mutex_);
+    if (const Share* const share = find_share(shares_, id)) return arrival_of(*share);
+    const Offer* const dropped =
+        dropped_.find([&](const Offer& it) { return it.envelope.id == id; });
+    if (dropped == nullptr && is_offered)
+        return {{"state", "unheard"}, {"why", "hearsay-files does not know the offer " + id}};
+    for (const Share& share : shares_) {
+        const Offer& offer = share.offer;
+        const bool is_newer = dropped != nullptr
+                                  ? offer.name == dropped->name && offer.is_newer_than(*dropped)
+                                  : offer.name == name && !offer.is_sealed() &&
+                                        std::max(offer.version, offer.created_ms()) >= created_ms;
+        if (is_newer && share.permission != Permission::refused) return arrival_of(share);
+    }
+    return {
+        {"state", "missing"},
+        {"why", "the offer of " + (name.empty() ? id : name) + " has expired or was withdrawn"}};
+}
+
 std::optional<Offer> Store::offer_for(const std::string& name, const Filter& is_visible) const {
     const std::lock_guard lock(mutex_);
     for (const Share& share : shares_)
@@ -250,8 +280,21 @@ Places Store::begin_draft(Offer& offer) {
     offer.draft = work_.new_number();
     Places places{work_.path_of(offer.draft), "", offer.is_sealed()};
     WorkFolder::create(places);
-    space_.begin_draft(offer.draft, offer.salt);
+    std::uint64_t credit = 0;
+    for (const Share& share : shares_)
+        if (!offer.held_for.empty() && share.is_held && share.pieces &&
+            share.offer.name == offer.name)
+            credit = std::max(credit, share.pieces->shape().room());
+    space_.begin_draft(offer.draft, offer.salt, credit);
     return places;
+}
+
+void Store::finish_draft(const Offer& offer) {
+    const std::lock_guard lock(mutex_);
+    const auto is_same = [&](const Share& share) {
+        return share.is_held && share.pieces && share.offer.has_content_of(offer);
+    };
+    if (std::ranges::none_of(shares_, is_same)) space_.end_credit(offer.draft);
 }
 
 void Store::reserve(const std::string& draft, std::uint64_t room, std::uint64_t written) {
@@ -284,7 +327,19 @@ void Store::follow_offer(Share& share, const Terms& terms) {
                          terms.has_expired(share.offer);
 }
 
+// A newer one has taken its slot, but it may still be all that some hosts are to get.
+void Store::hold_if_needed(Share& share) try {
+    const bool has_copy = is_unfinished(share) || (share.is_held && share.stage == Stage::whole) ||
+                          (share.stage == Stage::heard && space_.has_draft_for(share.offer));
+    if (!has_copy || !names_.is_needed_by_others(share)) return;
+    share.hold();
+    if (share.stage == Stage::whole) share.save();
+} catch (const Trouble& trouble) {
+    share.log_problem(trouble.what());
+}
+
 bool Store::is_spent(const Share& share) const {
+    if (share.has_left_directory && is_there(share.places.name)) return false;
     if (share.stage == Stage::removed)
         return os::unix_ms() > share.offer.created_ms() + kRemovalRememberedMs;
     if (share.stage == Stage::heard)
@@ -332,6 +387,7 @@ void Store::look_after(Share& share, const Terms& terms) {
 
 void Store::repair(Share& share) {
     share.log("damaged or changed on this disk: mending it");
+    if (share.has_landed()) share.keep_after_ms = share.has_only_gaps ? 0 : os::unix_ms();
     share.set_pieces(Pieces::Found::nothing);
     share.stage = Stage::coming;
     share.save();

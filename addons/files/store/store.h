@@ -50,6 +50,10 @@ public:
     Json list(const Filter& is_visible) const;
     // Null: not heard of.
     Json shown(const std::string& id, const Filter& is_visible) const;
+    // Whether that offer, or a newer one of its name, has been carried out: as arrival_of(), or
+    // "unheard". `name` and `created_ms` are for one that `is_offered` no more.
+    Json arrival(const std::string& id, const std::string& name, std::uint64_t created_ms,
+                 bool is_offered) const;
     // The newest that was taken.
     std::optional<Offer> offer_for(const std::string& name, const Filter& is_visible) const;
     // The message ids of this host's offers that still stand.
@@ -64,10 +68,13 @@ public:
     // Gives `offer` a draft, which becomes the copy when the offer is heard.
     Places begin_draft(Offer& offer);
     void reserve(const std::string& draft, std::uint64_t room, std::uint64_t written = 0);
+    // `offer` has its shape now. Throws Trouble if it does not fit after all.
+    void finish_draft(const Offer& offer);
     void end_draft(const std::string& draft, Clock::duration after);
 
 private:
     void follow_offer(Share& share, const Terms& terms);
+    void hold_if_needed(Share& share);
     bool is_spent(const Share& share) const;
     bool check_permission(Share& share, const Terms& terms);
     void look_after(Share& share, const Terms& terms);
@@ -82,6 +89,7 @@ private:
     Shares shares_;
     Space space_;
     ReplacedOffers replaced_;
+    ReplacedOffers dropped_;  // the same of all senders, only for arrival()
     Names names_;
     Inspector inspector_;
     SealedNames sealed_names_;

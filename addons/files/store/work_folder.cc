@@ -64,6 +64,14 @@ WorkFolder::WorkFolder(const std::string& folder)
     find_shares();
 }
 
+bool WorkFolder::is_replaced() const {
+    struct stat opened {};
+    struct stat named {};
+    if (stat(path_.c_str(), &named) != 0) return errno == ENOENT;
+    return fstat(lock_.get(), &opened) == 0 &&
+           (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino);
+}
+
 void WorkFolder::create(const Places& places) try {
     make_folder(places.work);
     if (places.is_private) require_private(places.work);

@@ -22,6 +22,8 @@ public:
     explicit WorkFolder(const std::string& folder);
 
     const std::string& path() const { return path_; }
+    // Another disk has been mounted over it, or it was moved or deleted.
+    bool is_replaced() const;
     // Those that were there at the start.
     const std::vector<std::string>& found() const { return found_; }
     // One that no earlier run has used.

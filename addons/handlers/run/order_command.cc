@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "addons/handlers/rule.h"
+#include "api/power.h"
 #include "config/text/escape.h"
 
 namespace hearsay::handlers {
@@ -44,18 +45,19 @@ std::string_view program_name(std::string_view path) { return path.substr(path.r
 
 }  // namespace
 
-os::ChildOptions child_for_order(const api::RunOrder& order, const config::Handler& handler) {
+os::ChildOptions child_for_order(const api::RunOrder& order, const config::Handler& handler,
+                                 const std::string& scripts_folder,
+                                 std::unique_ptr<ScriptFile>& script) {
     std::vector<std::string> words = order.words;
-    std::optional<std::string> script;
     if (!order.script.empty()) {
-        script = script_as_unix_text(order.script);
-        words.at(0) = os::kScriptPath;
-        const std::vector<std::string> interpreter = interpreter_of(*script);
+        const std::string text = script_as_unix_text(order.script);
+        script = std::make_unique<ScriptFile>(scripts_folder, words.at(0), text, handler.user);
+        words[0] = script->path();
+        const std::vector<std::string> interpreter = interpreter_of(text);
         words.insert(words.begin(), interpreter.begin(), interpreter.end());
     }
     os::ChildOptions options = child_for(handler, words);
     options.directory = order.directory;
-    options.script = std::move(script);
     return options;
 }
 
@@ -88,6 +90,28 @@ bool asks_for_reboot(const api::RunOrder& order) {
     if (name == "shutdown") return has({"now", "+0"});
     if (name == "systemctl") return has({"reboot", "poweroff", "halt", "kexec"});
     return name == "reboot" || name == "poweroff" || name == "halt";
+}
+
+bool ends_by_sleeping_after_reboot(const api::RunOrder& order) {
+    std::string text = api::shell_text_of(order);
+    text.resize(text.find_last_not_of(" \t\r\n;") + 1);
+    const std::size_t sleep = text.find("sleep");
+    return sleep != text.npos && text.find_first_of(";&|\n", sleep) == text.npos &&
+           api::mentions_power(text.substr(0, sleep));
+}
+
+bool is_asking_for_shutdown(const os::CommandLines& processes, bool sleeps_after_reboot) {
+    const auto takes_host_down = [](std::span<const std::string> words) {
+        // A wrapper such as molly-guard's is a script, and shows as its shell.
+        if (words.size() > 1 && program_name(words[0]).ends_with("sh") &&
+            !program_name(words[0]).ends_with("ssh"))
+            words = words.subspan(1);
+        return api::power_action_of(words) != api::PowerAction::none;
+    };
+    if (std::ranges::any_of(processes, takes_host_down)) return true;
+    // The shell and its own sleep, and not one inside an upgrade that it has started.
+    return sleeps_after_reboot && !processes.empty() && processes.size() <= 2 &&
+           !processes.back().empty() && program_name(processes.back()[0]) == "sleep";
 }
 
 }  // namespace hearsay::handlers

@@ -7,6 +7,7 @@
 #include "addons/handlers/run/causes.h"
 #include "addons/handlers/run/excerpt.h"
 #include "addons/handlers/run/order_command.h"
+#include "api/power.h"
 #include "config/text/escape.h"
 #include "os/atomic_file.h"
 #include "os/process/program.h"
@@ -62,12 +63,14 @@ KeptReports::Job report_job(const Event& message, Rule* busy_rule, std::function
 }  // namespace
 
 Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool, SystemState& system,
-               const std::string& state, std::function<bool(const std::string&)> is_queued)
+               const std::string& state, const std::string& run_folder,
+               std::function<bool(const std::string&)> is_queued)
     : client_(client),
       journal_(journal),
       pool_(pool),
       system_(system),
       identity_file_(state + "/identity"),
+      scripts_folder_(ScriptFile::prepare_folder(run_folder)),
       is_queued_(std::move(is_queued)),
       reports_(state),
       kept_reports_(client,
@@ -180,6 +183,8 @@ void Orders::reply(const std::string& question, RunReport report) {
     if (report.status != RunState::refused) {  // who may run nothing learns nothing
         report.features = {"exec", "read", "cancel", "reboot"};
         report.boot = system_.boot();
+        report.powers_off = report.status == RunState::unstarted &&
+                            report.cause.starts_with("shut") && system_.is_powering_off();
     }
     const std::string text = report.text();
     if (client_.fd() >= 0)
@@ -215,6 +220,29 @@ bool Orders::recall(const Event& message) try {
     return false;
 }
 
+std::string Orders::await_files(const Event& message, const platform::NetworkState& network) try {
+    const auto order = RunOrder::read(message.job.input);
+    if (!is_new(message) || !order || !order->starts()) return "";
+    AwaitedFiles& files = awaited_[message.id];
+    files.look(client_, message, network, identity_);
+    if (files.is_waiting()) return "it waits for a file: " + files.why();
+    if (files.state() == AwaitedFiles::State::missing) {
+        RunReport report = report_with_cause(RunState::failed, "files");
+        report.why = "not begun: " + report.why + ": " + files.why();
+        log_refusal(message, message.id, report.why);
+        settle(message.id, {report, sealed_sender(message)}, message.remembered_ms());
+    }
+    awaited_.erase(message.id);
+    return "";
+} catch (const client::Error& error) {
+    return error.what();
+}
+
+bool Orders::is_awaiting_files(const Event& message) const {
+    const auto found = awaited_.find(message.id);
+    return found != awaited_.end() && !found->second.is_due();
+}
+
 void Orders::begin_kept(const Event& message, Rule& rule, std::function<void()> on_done) {
     auto order = RunOrder::read(message.job.input);
     if (order && !order->starts()) return on_done();
@@ -248,7 +276,17 @@ bool Orders::holds_queue() {
            system_.holds_queue(Clock::now());
 }
 
+void Orders::note_shutdown() {
+    for (auto& [id, run] : running_)
+        run.has_asked_for_shutdown |=
+            is_asking_for_shutdown(pool_.command_lines_of(id), run.sleeps_after_reboot);
+}
+
 void Orders::advance() {
+    std::erase_if(awaited_, [&](const auto& each) {
+        return !is_queued_(each.first) ||
+               journal_.find(each.first, kOrderName) != Journal::State::unknown;
+    });
     refusals_.advance(Clock::now());
     std::erase_if(held_, [&](const Held& held) { return answer_held(held); });
     forget_live_output();
@@ -281,8 +319,9 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     };
     if (const char* const cause = why_not_now(event)) return fail(cause, journal_.problem());
     os::ChildOptions child{};
+    std::unique_ptr<ScriptFile> script;
     try {
-        child = child_for_order(order, handler);
+        child = child_for_order(order, handler, scripts_folder_, script);
     } catch (const std::runtime_error& error) {
         return fail("cannot_start", error.what());
     }
@@ -293,13 +332,22 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     entry.report = {.status = RunState::running,
                     .user = handler.user,
                     .began_boot = system_.boot(),
-                    .capped_timeout_s = capped_timeout(order, handler)};
+                    .capped_timeout_s = capped_timeout(order, handler),
+                    .conditions = order.conditions};
+    const bool is_power_command =
+        order.script.empty() && api::power_action_of(order.words) != api::PowerAction::none;
     const bool has_own_timeout = order.timeout_s != 0 && entry.report.capped_timeout_s == 0;
     const Duration timeout =
         has_own_timeout ? std::chrono::seconds(order.timeout_s) : handler.timeout;
-    Running& running = running_[order.id] = {
-        &rule, std::move(entry), LastRun{unix_ms(), 0, "", event.topic, event.label, order.id, ""},
-        asks_for_reboot(order), system_.schedule()};
+    Running& running =
+        running_[order.id] = {&rule,
+                              std::move(entry),
+                              LastRun{unix_ms(), 0, "", event.topic, event.label, order.id, ""},
+                              asks_for_reboot(order),
+                              system_.schedule(),
+                              ends_by_sleeping_after_reboot(order),
+                              is_power_command,
+                              std::move(script)};
     ++rule.orders_running;
     has_news_ = true;
     pool_.start(job_for_order(order, event, running), std::move(child), timeout);
@@ -359,6 +407,7 @@ void Orders::end(const std::string& id, const os::JobEnd& how) {
     report.why = run.last.ended = report.cause.empty() || report.cause == "cannot_start"
                                       ? how.failure
                                       : text_of_cause(report.cause);
+    report.is_own_shutdown = report.cause == "shutdown" && run.has_asked_for_shutdown;
     report.exit_code = how.exit && report.cause.empty() ? how.exit->code : -1;
     run.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
     if (run.last.killed_leftovers)
@@ -428,6 +477,10 @@ RunReport Orders::report_of_new(const std::string& id) {
         return report_with_cause(RunState::unstarted, "shutting_down");
     if (system_.has_own_schedule())
         return report_with_cause(RunState::unstarted, "shutdown_scheduled");
+    // Nobody should wait for an order that may not start for days.
+    for (const auto& [first, files] : awaited_)
+        if (is_queued && files.state() == AwaitedFiles::State::stalled)
+            return report_with_cause(RunState::unstarted, "files");
     return is_queued ? report_with_cause(RunState::running, "queued")
                      : RunReport{RunState::unstarted};
 }

@@ -10,10 +10,12 @@
 #include "addons/handlers/clock.h"
 #include "addons/handlers/journal.h"
 #include "addons/handlers/rule.h"
+#include "addons/handlers/run/awaited_files.h"
 #include "addons/handlers/run/kept_reports.h"
 #include "addons/handlers/run/live_output.h"
 #include "addons/handlers/run/refusal_log.h"
 #include "addons/handlers/run/reports.h"
+#include "addons/handlers/run/script_file.h"
 #include "addons/handlers/run/system_state.h"
 #include "api/run.h"
 
@@ -34,7 +36,8 @@ public:
 
     // `is_queued`: whether the message with this id is an order that has yet to be dealt with.
     Orders(client::Client& client, Journal& journal, os::JobPool& pool, SystemState& system,
-           const std::string& state, std::function<bool(const std::string&)> is_queued);
+           const std::string& state, const std::string& run_folder,
+           std::function<bool(const std::string&)> is_queued);
 
     // Runs that were made under another key are not this host's: they are neither reported nor
     // started again. Such a run may be what has replaced the key.
@@ -49,6 +52,11 @@ public:
     bool recall(const Event& message);
     // Whether begin_kept() would start a command.
     bool is_new(const Event& message) const;
+    // Why a new one has to wait for files; empty: it need not. If they will not come, it has failed
+    // and is new no more. `network` has the roles of its sender.
+    std::string await_files(const Event& message, const platform::NetworkState& network);
+    // Whether await_files() would only say the same.
+    bool is_awaiting_files(const Event& message) const;
     // The rule runs until the report is on its way to the publisher, or has to wait for it.
     // `on_done` follows when the order need not come again.
     void begin_kept(const Event& message, Rule& rule, std::function<void()> on_done);
@@ -57,6 +65,8 @@ public:
 
     // Whether the host is about to go down, so that what can wait for the next boot should.
     bool holds_queue();
+    // The system is shutting down: notes which commands have asked for that.
+    void note_shutdown();
     // This program is ending: nothing starts, and what is stopped from now on has this cause.
     void set_ending(const char* cause) { ending_cause_ = cause; }
 
@@ -75,6 +85,9 @@ private:
         LastRun last;
         bool reboots;
         std::uint64_t schedule_before;
+        bool sleeps_after_reboot;
+        bool has_asked_for_shutdown;
+        std::unique_ptr<ScriptFile> script;
         std::uint64_t size = 0;  // of its output
         bool is_stopped = false;
     };
@@ -115,11 +128,13 @@ private:
     SystemState& system_;
     std::string identity_file_;
     std::string identity_;
+    std::string scripts_folder_;
     std::function<bool(const std::string&)> is_queued_;
     Reports reports_;
     KeptReports kept_reports_;
     RefusalLog refusals_;
     std::map<std::string, Running> running_;
+    std::map<std::string, AwaitedFiles> awaited_;  // by order; the first of each [[run]] table
     std::map<std::string, Live> live_;  // of those that run, and of kRunningMax that have ended
     std::vector<Held> held_;            // the daemon gives 64 questions at most
     std::uint64_t state_lost_ms_ = 0;   // Unix time when it was found empty; 0: it was not

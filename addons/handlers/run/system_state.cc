@@ -73,6 +73,15 @@ bool SystemState::is_stopping_now() {
                "v b true\n";
 }
 
+bool SystemState::is_powering_off() const {
+    std::ifstream file(root_ + "/run/systemd/shutdown/scheduled");
+    for (std::string line; std::getline(file, line);)
+        if (line == "MODE=poweroff" || line == "MODE=halt") return true;
+    return is_stopping_ && ask_system(root_, {"systemctl", "list-jobs", "--no-legend",
+                                              "poweroff.target", "halt.target"})
+                                   .find(".target") != std::string::npos;
+}
+
 bool SystemState::is_stopping(Clock::time_point now) {
     if (now < known_until_) return is_stopping_;
     is_stopping_ = is_stopping_now();

@@ -33,6 +33,9 @@ public:
     // The shutdown has begun, by a fresh answer.
     bool is_stopping_now();
 
+    // Of a shutdown that has begun or is scheduled: it is known to be no reboot.
+    bool is_powering_off() const;
+
     // Unix time of the scheduled shutdown in microseconds; 0: there is none.
     std::uint64_t schedule() const;
     // One of our commands has made the present schedule.

@@ -110,6 +110,10 @@ std::string Check::plan_default_check(Addresses& targets) {
     if (!failure.empty()) return failure;
     // UDP has no connection to try.
     if (!probed_.has_tcp) return probed_.bound.empty() ? "nothing listens on its UDP port" : "";
+    if (probed_.forwarded_to) {
+        targets = {*probed_.forwarded_to};
+        return "";
+    }
     if (!service_.address.empty()) {
         targets = probed_.bound = parse_addresses({service_.address}, service_.port);
         return "";

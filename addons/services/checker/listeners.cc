@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 
 #include "config/text/endpoint.h"
 #include "os/file_descriptor.h"
@@ -95,9 +97,29 @@ Addresses bound_addresses(std::uint8_t protocol, std::uint16_t port) {
     return bound;
 }
 
-}  // namespace
+// DNAT to a loopback address works only with this setting (ip-sysctl in Linux's documentation).
+bool routes_to_loopback() {
+    std::error_code error;
+    for (const auto& each : std::filesystem::directory_iterator("/proc/sys/net/ipv4/conf", error))
+        if (int is_on = 0; each.path().filename() != "lo" &&
+                           std::ifstream(each.path() / "route_localnet") >> is_on && is_on != 0)
+            return true;
+    return false;
+}
 
-Listeners listeners_of(const config::Service& service) {
+// Empty: no interface has that address.
+std::string interface_with(const Endpoint& at) {
+    ifaddrs* first = nullptr;
+    if (os::is_unspecified(at) || getifaddrs(&first) != 0) return "";
+    std::string name;
+    for (const ifaddrs* own = first; own != nullptr; own = own->ifa_next)
+        if (own->ifa_addr != nullptr && os::endpoint_of(own->ifa_addr).address == at.address)
+            name = own->ifa_name;
+    freeifaddrs(first);
+    return name;
+}
+
+Listeners sockets_of(const config::Service& service) {
     if (service.has_tcp || service.has_udp)
         return {bound_addresses(service.has_tcp ? IPPROTO_TCP : IPPROTO_UDP, service.port),
                 service.has_tcp, service.has_udp};
@@ -106,6 +128,19 @@ Listeners listeners_of(const config::Service& service) {
     // The default check is one of TCP.
     if (tcp.empty() && !udp.empty() && !service.has_default_check()) return {udp, false, true};
     return {tcp, true, !std::ranges::all_of(udp, &Endpoint::is_loopback)};
+}
+
+}  // namespace
+
+Listeners listeners_of(const config::Service& service) {
+    Listeners found = sockets_of(service);
+    const auto socket = std::ranges::find_if(found.bound, &Endpoint::is_ipv4);
+    if (socket != found.bound.end() && std::ranges::all_of(found.bound, &Endpoint::is_loopback) &&
+        routes_to_loopback()) {
+        found.forwarded_to = *socket;
+        found.bound = {Endpoint::ipv4(0, 0, 0, 0, service.port)};
+    }
+    return found;
 }
 
 std::string why_unreachable(const config::Service& service, const Addresses& bound,
@@ -125,16 +160,21 @@ std::string why_unreachable(const config::Service& service, const Addresses& bou
     return "it listens on " + places + ", not on its address " + service.address;
 }
 
-bool is_of_this_host(const Endpoint& at) {
-    if (at.is_loopback()) return true;
-    ifaddrs* first = nullptr;
-    if (getifaddrs(&first) != 0) return false;
-    bool is_found = false;
-    for (const ifaddrs* own = first; own != nullptr; own = own->ifa_next)
-        is_found |= own->ifa_addr != nullptr && !os::is_unspecified(at) &&
-                    os::endpoint_of(own->ifa_addr).address == at.address;
-    freeifaddrs(first);
-    return is_found;
+bool is_of_this_host(const Endpoint& at) { return at.is_loopback() || !interface_with(at).empty(); }
+
+bool is_on_internal_bridge(const Endpoint& at) {
+    namespace fs = std::filesystem;
+    const fs::path net = "/sys/class/net";
+    std::error_code error;
+    fs::directory_iterator ports(net / interface_with(at) / "brif", error);
+    if (error) return false;
+    // A network card has a device, and a bond or a VLAN stands on a lower interface.
+    for (const auto& port : ports)
+        for (const auto& entry : fs::directory_iterator(net / port.path().filename(), error))
+            if (const std::string name = entry.path().filename();
+                name == "device" || name.starts_with("lower_"))
+                return false;
+    return true;
 }
 
 }  // namespace hearsay::services

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "addons/services/view/addresses.h"
@@ -15,6 +16,9 @@ struct Listeners {
     Addresses bound;
     bool has_tcp = true;
     bool has_udp = false;
+    // Its only sockets are on loopback, and the firewall may forward to this one. `bound` is then
+    // 0.0.0.0.
+    std::optional<Endpoint> forwarded_to = {};
 };
 
 Listeners listeners_of(const config::Service& service);
@@ -25,5 +29,7 @@ std::string why_unreachable(const config::Service& service, const Addresses& bou
                             const Addresses& of_host);
 
 bool is_of_this_host(const Endpoint& at);
+// On a bridge of this host that has no port but those of containers and virtual machines.
+bool is_on_internal_bridge(const Endpoint& at);
 
 }  // namespace hearsay::services

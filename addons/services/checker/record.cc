@@ -12,9 +12,28 @@ namespace {
 
 constexpr std::size_t kListedMax = 3;  // with the longest name and reason, they fit a value
 
+// Clients prefer IPv6, and cannot reach the address of a bridge for containers. Where the LAN has
+// no IPv6, that would be the only one.
+Addresses without_internal_ipv6(Addresses bound, Addresses of_host) {
+    const auto any = parse_addresses({"::"}, 1).front();
+    const auto is_wildcard = [&](const Endpoint& at) { return at.address == any.address; };
+    const bool has_lan = !std::ranges::all_of(of_host, is_on_internal_bridge);
+    const auto is_internal = [](const Endpoint& at) {
+        return !at.is_ipv4() && is_on_internal_bridge(at);
+    };
+    if (!has_lan || std::erase_if(of_host, is_internal) == 0) return bound;
+    Addresses rest = bound;
+    if (std::erase_if(rest, is_wildcard) == 0 && !bound.empty()) return bound;
+    if (bound.empty()) rest = parse_addresses({"0.0.0.0"}, 1);
+    for (const Endpoint& at : of_host)
+        if (!at.is_ipv4()) rest.push_back(at);
+    return rest.empty() ? bound : rest;
+}
+
 // Wildcards stay wildcards: behind NAT, others reach this host at an address that it does not know.
 // Empty: no restriction.
-Addresses addresses_to_list(const Addresses& bound, const Addresses& of_host) {
+Addresses addresses_to_list(const Addresses& sockets, const Addresses& of_host) {
+    const Addresses bound = without_internal_ipv6(sockets, of_host);
     Addresses listed;
     std::ranges::copy_if(bound, std::back_inserter(listed), os::is_unspecified);
     if (listed.size() == 2) return {};

@@ -14,6 +14,7 @@
 #include "os/clock.h"
 #include "os/file_descriptor.h"
 #include "os/listen.h"
+#include "os/sd_notify.h"
 #include "os/service_log.h"
 
 namespace hearsay::services {
@@ -23,6 +24,7 @@ constexpr std::size_t kQuerySizeMax = 1500;  // a name has 255 bytes; the rest i
 constexpr std::size_t kCallersMax = 128;     // by TCP; the oldest makes way
 // "On the order of seconds" (RFC 7766, 6.2.3).
 constexpr Duration kIdleMax = std::chrono::seconds(5);
+constexpr Duration kAlivePause = std::chrono::seconds(2);  // the unit allows 10
 
 // For as long as the process lives.
 int open_dns_socket(const Endpoint& at, int type) {
@@ -126,10 +128,22 @@ void serve_dns(const std::vector<Endpoint>& addresses, const std::string& names_
             listening.push_back({open_dns_socket(at, type), POLLIN, 0});
         os::log_info("hearsay-dns: answers on " + config::to_text(at));
     }
+    // The daemon takes a process for a service that works, so systemd has to end one that hangs.
+    os::SdNotify manager = os::SdNotify::from_environment();
+    Instant alive_told_at;
     for (std::list<Caller> callers;;) {
+        int wait_ms = ms_until_one_is_idle(callers);
+        if (manager.watchdog_interval()) {
+            if (os::monotonic_now() - alive_told_at >= kAlivePause) {
+                manager.watchdog();
+                alive_told_at = os::monotonic_now();
+            }
+            const int most_ms = static_cast<int>(kAlivePause / std::chrono::milliseconds(1));
+            wait_ms = wait_ms < 0 ? most_ms : std::min(wait_ms, most_ms);
+        }
         std::vector<pollfd> entries = listening;
         for (const Caller& caller : callers) entries.push_back(caller.poll_entry());
-        poll(entries.data(), entries.size(), ms_until_one_is_idle(callers));
+        poll(entries.data(), entries.size(), wait_ms);
         auto caller = callers.begin();
         for (std::size_t i = listening.size(); i < entries.size(); ++i) {
             const bool stays = (entries[i].revents == 0 || caller->serve(names_file)) &&

@@ -1,5 +1,6 @@
 // The module `hearsay` of the line `hosts` in nsswitch.conf(5). It says NOTFOUND only of names in
 // its zone, so that [NOTFOUND=return] keeps those from name servers and lets all others pass.
+#include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
 #include <nss.h>
@@ -65,7 +66,15 @@ enum nss_status _nss_hearsay_gethostbyname4_r(const char* name, struct gaih_addr
     return NSS_STATUS_SUCCESS;
 }
 
-static enum nss_status fill_entry(const char* name, int family, bool may_be_sorted,
+// Unlike getaddrinfo(), gethostbyname2() does not sort, and `getent hosts` shows all that it gives.
+static bool is_in_gethostbyname2(const void* code) {
+    Dl_info found;
+    return dladdr(code, &found) != 0 && found.dli_sname != NULL &&
+           strstr(found.dli_sname, "gethostbyname2") != NULL;
+}
+
+// `caller` is null if that never sorts.
+static enum nss_status fill_entry(const char* name, int family, const void* caller,
                                   struct hostent* entry, char* buffer, size_t size, int* error,
                                   int* host_error) {
     if (family == AF_UNSPEC) family = AF_INET;
@@ -76,7 +85,7 @@ static enum nss_status fill_entry(const char* name, int family, bool may_be_sort
     const size_t list_size = (places.count + 1) * sizeof(char*);
     char** const list = room_behind(name, buffer, size, list_size + places.count * each);
     if (list == NULL) return ask_for_more_room(error, host_error);
-    if (may_be_sorted) spread_load(&places);
+    if (caller != NULL && places.count > 1 && !is_in_gethostbyname2(caller)) spread_load(&places);
     for (size_t i = 0; i < places.count; ++i)
         list[i] = memcpy((char*)list + list_size + i * each, places.at[i].address, each);
     list[places.count] = NULL;
@@ -91,8 +100,8 @@ static enum nss_status fill_entry(const char* name, int family, bool may_be_sort
 enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, struct hostent* entry,
                                               char* buffer, size_t size, int* error,
                                               int* host_error, int32_t* ttl, char** canonical) {
-    const enum nss_status status =
-        fill_entry(name, family, true, entry, buffer, size, error, host_error);
+    const enum nss_status status = fill_entry(name, family, __builtin_return_address(0), entry,
+                                              buffer, size, error, host_error);
     if (status != NSS_STATUS_SUCCESS) return status;
     if (ttl != NULL) *ttl = 0;
     if (canonical != NULL) *canonical = buffer;
@@ -100,15 +109,15 @@ enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, stru
 }
 
 // getaddrinfo() calls this one too: for a single family, as with AI_ADDRCONFIG on an IPv4-only
-// host.
+// host. Only the caller tells the two apart.
 enum nss_status _nss_hearsay_gethostbyname2_r(const char* name, int family, struct hostent* entry,
                                               char* buffer, size_t size, int* error,
                                               int* host_error) {
-    return _nss_hearsay_gethostbyname3_r(name, family, entry, buffer, size, error, host_error, NULL,
-                                         NULL);
+    return fill_entry(name, family, __builtin_return_address(0), entry, buffer, size, error,
+                      host_error);
 }
 
 enum nss_status _nss_hearsay_gethostbyname_r(const char* name, struct hostent* entry, char* buffer,
                                              size_t size, int* error, int* host_error) {
-    return fill_entry(name, AF_INET, false, entry, buffer, size, error, host_error);
+    return fill_entry(name, AF_INET, NULL, entry, buffer, size, error, host_error);
 }

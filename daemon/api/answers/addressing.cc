@@ -34,7 +34,8 @@ void spread_words(const KnownHosts& known, const Selection& selection, gossip::L
     }
     if (groups.size() > gossip::Letter::kWordsMax) {
         groups.clear();
-        for (const KnownHosts::Host* host : selection.hosts) keys.insert(host->member.id);
+        for (const KnownHosts::Host* host : selection.hosts)
+            if (!host->is_secondhand) keys.insert(host->member.id);
     }
     std::vector<std::pair<std::pair<bool, int>, crypto::NodeId>> ranked;
     for (const crypto::NodeId& id : keys) {
@@ -80,7 +81,8 @@ api::SelectedHost selected_host(const KnownHosts::Host& host, bool is_too_old) {
             .is_too_old = is_too_old,
             .tags = entries_of(member.tags),
             .word = (can_be_named ? member.name + "#" : "") + crypto::short_text(member.id),
-            .takes_lists = member.reads_more_hosts};
+            .takes_lists = member.reads_more_hosts,
+            .is_secondhand = host.is_secondhand};
 }
 
 api::ReplacedHost replaced_host(const KnownHosts::Host& host, const KnownHosts& known) {
@@ -134,10 +136,11 @@ void answer_select(const ApiCall& to) {
     gossip::Letter letter;
     std::vector<MeantHost> meant;
     const auto error = address_letter(known, use, selection, letter, meant);
-    if (error && (selection.error || !selection.hosts.empty())) return to.refuse(*error);
-    api::Selection reply{{}, selection.unmatched, {}, selection.warnings};
+    if (error && (selection.error || !selection.words.empty())) return to.refuse(*error);
+    api::Selection reply{{}, selection.unmatched, {}, selection.warnings, selection.mistake};
     for (std::size_t i = 0; i < selection.hosts.size(); ++i)
-        reply.hosts.push_back(selected_host(*selection.hosts[i], !meant[i].reads_letters));
+        reply.hosts.push_back(
+            selected_host(*selection.hosts[i], !error && !meant[i].reads_letters));
     for (const KnownHosts::Host* host : selection.replaced)
         reply.replaced.push_back(replaced_host(*host, known));
     to.send(reply);
@@ -145,7 +148,7 @@ void answer_select(const ApiCall& to) {
 
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
-                                        std::vector<std::string>& warnings) {
+                                        std::vector<std::string>& warnings, std::string* mistake) {
     const ApiError too_many{
         "bad_recipient",
         "a sealed message has at most " + std::to_string(kSealedRecipientsMax) + " recipients"};
@@ -159,6 +162,7 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
                                              "; only names that were confirmed on a keeper count"};
     if (selection.hosts.size() > kSealedRecipientsMax) return too_many;
     warnings = std::move(selection.warnings);
+    if (mistake != nullptr) *mistake = selection.mistake;
     for (const KnownHosts::Host* host : selection.hosts) {
         // Nothing says that a host is too old if only the keeper knows it.
         const bool is_unseen = host->source == KnownHosts::Host::Source::listed;
@@ -172,11 +176,11 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
 void answer_recipients(const ApiCall& to) {
     if (!to.context.target.status().network) return to.done(refusals::kNoNetwork);
     std::vector<MeantHost> recipients;
-    std::vector<std::string> warnings;
-    if (const auto error = find_recipients(KnownHosts(to.context.target),
-                                           SelectionWords::of(to.request), recipients, warnings))
+    api::Recipients reply;
+    if (const auto error =
+            find_recipients(KnownHosts(to.context.target), SelectionWords::of(to.request),
+                            recipients, reply.warnings, &reply.mistake))
         return to.refuse(*error);
-    api::Recipients reply{warnings, {}};
     for (const MeantHost& host : recipients)
         reply.hosts.push_back(
             {crypto::to_text(host.id), host.label, !host.reads_letters, host.is_away()});

@@ -38,7 +38,8 @@ void answer_select(const ApiCall& to);
 // Those for whom a message is sealed; never none. `reads_letters` says whether one can open it.
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
-                                        std::vector<std::string>& warnings);
+                                        std::vector<std::string>& warnings,
+                                        std::string* mistake = nullptr);
 void answer_recipients(const ApiCall& to);
 
 // "hosts" and "too_old" of those who live, into an object that is open. `names_offline`: "too_old"

@@ -10,7 +10,7 @@ void answer_health_report(const ApiCall& to) {
     const ApiRequest& request = to.request;
     Components::Report report{request.key.value_or(""),
                               request.problems.value_or(std::vector<std::string>()), !request.on,
-                              request.failed};
+                              request.failed, request.cause.value_or("")};
     if (!to.context.components.take(*request.name, std::move(report), to.context.now))
         return to.refuse({"bad_request", R"("name" is "handlers", "files" or "services")"});
     to.done(std::nullopt);

@@ -128,7 +128,7 @@ public:
         const KnownHosts known(target_);
         auto hosts = known.matching(*request_.member);
         std::erase_if(hosts, [](const KnownHosts::Host* host) {
-            return host->source == KnownHosts::Host::Source::listed;
+            return host->source == KnownHosts::Host::Source::listed && !host->is_secondhand;
         });
         // Of a reinstalled host, the former key is meant.
         const auto is_online = [](const KnownHosts::Host* host) { return !host->member.is_gone(); };

@@ -112,7 +112,9 @@ bool KnownHosts::Host::has_key_prefix(std::string_view word) const {
 KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()) {
     gossip::Snapshot named = target.snapshot();
     for (const gossip::MemberSnapshot& member : named.members) add(member, Host::Source::member);
-    for (const RememberedHost& remembered : target.remembered_hosts()) {
+    const std::vector<RememberedHost> roll = target.remembered_hosts();
+    for (const RememberedHost& remembered : roll) {
+        if (remembered.is_secondhand) continue;
         Host& host = add(remembered.member, Host::Source::remembered);
         host.is_replaced = remembered.is_replaced && host.member.is_gone();
     }
@@ -127,6 +129,14 @@ KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()
         if (listed.is_confirmed) host.confirmed_name = listed.listed_name;
         host.roles = listed.roles;
         host.is_decided = listed.by != gossip::DecidedBy::nobody;
+    }
+    for (const RememberedHost& remembered : roll) {
+        if (!remembered.is_secondhand || remembered.is_replaced) continue;
+        Host& host = add(remembered.member, Host::Source::listed);
+        if (host.source != Host::Source::listed) continue;
+        host.is_secondhand = true;
+        host.member = remembered.member;
+        if (!host.listed_name.empty()) host.member.name = host.listed_name;
     }
     label_hosts(std::move(named));
     find_name_owners();
@@ -248,6 +258,9 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
                                    std::vector<std::string>& warnings,
                                    std::string_view role) const {
     Hosts rivals = matching(word);
+    std::erase_if(rivals, [&](const Host* host) {
+        return host->is_secondhand && host->listed_name.empty() && !is_called_by_key(*host, word);
+    });
     if (rivals.empty()) return {};
     Hosts found = rivals;
     const bool minds_owners = is_for_sending(use) || use == Use::grant;

@@ -37,6 +37,9 @@ public:
         std::vector<std::string> roles = {};
         bool is_decided = false;  // the keeper key has admitted or banned it
         bool is_replaced = false;  // offline, and another host has taken its name since
+        // Its tags, and its name unless the keeper lists one, are a neighbour's claim: see Roll.
+        // It counts as an offline host of a group, and nothing is addressed to its key for that.
+        bool is_secondhand = false;
 
         std::string confirmed_name = {};
         const Host* name_owner = nullptr;  // if a person has confirmed its name for another key

@@ -6,6 +6,7 @@
 #include "config/text/hint.h"
 #include "config/text/host_pattern.h"
 #include "config/text/host_selector.h"
+#include "config/text/near_miss.h"
 #include "config/text/typed.h"
 #include "config/validate.h"
 #include "daemon/api/answers/members.h"
@@ -88,8 +89,8 @@ private:
     Hosts all_that(Matches matches) const {
         Hosts found;
         for (const Host& host : known_.all())
-            if ((needs_proof_ || host.source != Host::Source::listed) && host.is_in() &&
-                matches(host))
+            if ((needs_proof_ || host.source != Host::Source::listed || host.is_secondhand) &&
+                host.is_in() && matches(host))
                 found.insert(found.end(), &host);
         return found;
     }
@@ -168,8 +169,9 @@ private:
 
     void add_host(const Host& host, bool is_named) {
         if (host.is_replaced) replaced_.insert(&host);
-        if (is_named) selection_.named.insert(&host);
         chosen_.insert(&host);
+        if (is_named && host.is_secondhand) return;
+        if (is_named) selection_.named.insert(&host);
         add_word(crypto::to_text(host.member.id));
     }
 
@@ -291,8 +293,28 @@ private:
         return found;
     }
 
+    // Such an exception would spare none of the hosts that it is meant to.
+    void suspect_typo(const std::string& word) {
+        const bool is_tag = word.find('=') != std::string::npos;
+        if (!selection_.mistake.empty() || ++suspected_ > kUnmatchedNamedMax ||
+            (!is_tag && !config::is_host_pattern(word)))
+            return;
+        std::set<std::string> texts;
+        for (const Host* host : all_that([](const Host&) { return true; })) {
+            if (!is_tag) texts.insert(host->member.name);
+            for (const config::Tag& tag : host->member.tags)
+                if (is_tag) texts.insert(tag.key + "=" + tag.value);
+        }
+        const auto meant =
+            is_tag ? config::near_miss_of(word, texts) : config::near_miss_of_pattern(word, texts);
+        if (meant)
+            selection_.mistake = "no host matches the exception \"" + word + "\" (did you mean \"" +
+                                 *meant + "\"?), so nothing was sent";
+    }
+
     void narrow(const std::string& word, bool keeps_matches) {
         const Hosts matches = matching_filter(word, keeps_matches ? "&" : "!");
+        if (!keeps_matches && matches.empty()) suspect_typo(word);
         for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named}) {
             if (keeps_matches)
                 std::erase_if(*hosts, [&](const Host* host) { return !matches.contains(host); });
@@ -363,7 +385,8 @@ private:
         // Recipients know only unions, so anything narrower travels as keys.
         if (is_narrowed)
             for (const Host* host : chosen_)
-                selection_.words.push_back(crypto::to_text(host->member.id));
+                if (!host->is_secondhand)
+                    selection_.words.push_back(crypto::to_text(host->member.id));
         warn_of_unmatched(words.to.size() == 1 && !is_narrowed);
         warn_of_namesakes();
         return std::move(selection_);
@@ -379,6 +402,7 @@ private:
     std::set<std::string> words_seen_;
     std::vector<std::string> unknown_;
     std::size_t expanded_ = 0;
+    std::size_t suspected_ = 0;  // each costs time in the number of hosts
     std::optional<ApiError> error_;
 };
 

@@ -41,6 +41,7 @@ struct Selection {
     // Words that match no host, with & or ! in front if they are of `where` or `except`.
     std::vector<std::string> unmatched;
     std::vector<std::string> warnings;
+    std::string mistake;            // see api::Selection
     std::optional<ApiError> error;  // then all else is empty
 };
 

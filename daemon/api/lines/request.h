@@ -111,6 +111,9 @@ struct ApiRequest {
     std::optional<std::vector<std::string>> labels;
     std::optional<std::uint64_t> exit_code;
     std::optional<std::vector<std::string>> problems;
+    bool wait_reboot = false;
+    std::optional<std::string> wait_healthy;
+    std::optional<std::uint64_t> wait_timeout;
 
     bool operator==(const ApiRequest&) const = default;
 };
@@ -176,6 +179,9 @@ inline constexpr ApiKey kApiKeys[] = {
     {"labels", &ApiRequest::labels},
     {"exit", &ApiRequest::exit_code},
     {"problems", &ApiRequest::problems},
+    {"wait_reboot", &ApiRequest::wait_reboot},
+    {"wait_healthy", &ApiRequest::wait_healthy},
+    {"wait_timeout", &ApiRequest::wait_timeout},
 };
 
 // Why a line is refused. `code` is one of docs/API.md.

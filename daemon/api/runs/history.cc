@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "api/run.h"
 #include "base/byte_io.h"
 
 namespace hearsay::host {
@@ -94,6 +93,11 @@ Bytes head_record(const RecordedRun& run, std::size_t promised) {
         writer.u16(static_cast<std::uint16_t>(words->size()));
         for (const std::string& word : *words) write_sized(writer, bytes_of(word));
     }
+    if (run.conditions.is_set()) {
+        writer.u8(run.conditions.reboot ? 1 : 0);
+        write_sized(writer, bytes_of(run.conditions.service));
+        writer.u64(run.conditions.timeout_s);
+    }
     return record;
 }
 
@@ -109,6 +113,8 @@ std::size_t read_head_record(ByteReader& reader, RecordedRun& run) {
         for (std::size_t left = reader.u16(); left > 0 && reader.ok(); --left)
             words->emplace_back(text_of(read_sized(reader)));
     }
+    if (!reader.rest().empty())
+        run.conditions = {reader.u8() != 0, std::string(text_of(read_sized(reader))), reader.u64()};
     return promised;
 }
 
@@ -166,9 +172,11 @@ HostState RecordedRun::shown(const RecordedHost& host, std::uint64_t now_ms) con
             return as(State::off, "expired", "the order expired without a report");
         return as(State::lost, "withdrawn", "the order was withdrawn before this host reported");
     }
-    if (is_driven ||
-        !(has_not_begun || is_one_of(state, {State::running, State::rebooting, State::checking})))
-        return host.known;
+    // With the conditions, any later client can end a wait for them.
+    const bool needs_client =
+        has_not_begun || state == name_of(State::running) ||
+        (!conditions.is_set() && is_one_of(state, {State::rebooting, State::checking}));
+    if (is_driven || !needs_client) return host.known;
     if (has_not_begun && is_closed)
         return as(State::skipped, "client_gone", "the client ended before this host's turn");
     return as(State::lost, "client_gone", "the client ended before it had this host's result");

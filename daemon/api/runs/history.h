@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/run.h"
 #include "base/bytes.h"
 #include "crypto/ids.h"
 
@@ -48,6 +49,7 @@ struct RecordedRun {
     std::vector<std::string> to;
     std::vector<std::string> command;
     std::map<crypto::NodeId, RecordedHost> hosts;
+    api::RunConditions conditions;
 
     // Not stored.
     std::uint64_t number = 0;  // in order of creation, whatever the clock said
@@ -62,6 +64,7 @@ struct RecordedRun {
 // all of a run's head or of one host, and the last one counts:
 //
 //     1 | id | user | created u64 | until u64 | flags u8 | promised hosts u32 | to | command
+//       [| waits for a reboot u8 | service | wait timeout u64]
 //     2 | id | key[32] | label | state | cause | why | exit u16 | at u64 | flags u8
 //       | letter | payload
 //

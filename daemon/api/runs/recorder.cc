@@ -38,6 +38,9 @@ std::optional<ApiError> check_run_record(const ApiRequest& request,
     const auto bad = [](const char* why) { return ApiError{"bad_request", why}; };
     if (!api::is_run_id(request.run.value_or(""))) return bad(R"("run" is not the id of a run)");
     if (request.command && request.command->empty()) return bad(R"("command" is empty)");
+    if (request.wait_healthy.value_or("").size() > RunHistory::kTextSizeMax ||
+        request.wait_timeout > UINT32_MAX)
+        return bad(R"("wait_healthy" or "wait_timeout" is too long)");
     if (!request.hosts) return std::nullopt;
     const std::string state = request.state.value_or("");
     if (state.empty() || !is_state_word(state) || !is_state_word(request.cause.value_or("")))
@@ -85,7 +88,8 @@ api::Run listed_run(const RecordedRun& run, bool shows_command, std::uint64_t no
             .command = shows_command ? std::optional(run.command) : std::nullopt,
             .is_command_cut = run.is_command_cut,
             .host_count = run.hosts.size(),
-            .states = {counts.begin(), counts.end()}};
+            .states = {counts.begin(), counts.end()},
+            .conditions = run.conditions.is_set() ? std::optional(run.conditions) : std::nullopt};
 }
 
 }  // namespace
@@ -134,7 +138,10 @@ std::optional<ApiError> RunRecorder::apply(const Output& client, const ApiReques
         run->is_closed = false;
         drivers_[id] = &client;
     }
-    if (request.command || promised > 0) history_.save_head(*run, promised);
+    if (request.wait_timeout)
+        run->conditions = {request.wait_reboot, request.wait_healthy.value_or(""),
+                           *request.wait_timeout};
+    if (request.command || request.wait_timeout || promised > 0) history_.save_head(*run, promised);
     for (std::size_t i = 0; i < keys.size(); ++i)
         history_.set_state(*run, keys[i], request.labels ? (*request.labels)[i] : "",
                            {request.state.value_or(""), request.cause.value_or(""),
@@ -226,6 +233,8 @@ void RunRecorder::take_report(const gossip::KeptMessage& report) {
     HostState said{name_of(read->status), read->cause, read->why, std::nullopt, report.created_ms};
     if (read->exit_code >= 0) said.exit_code = static_cast<std::uint8_t>(read->exit_code);
     if (!is_state_word(said.cause)) said.cause.clear();
+    if (read->depends_on(run->conditions))
+        said = {.state = name_of(run->conditions.pending_state()), .at_ms = now_().wall.ms};
     history_.take_report(*run, report.publisher, report.name, std::move(said), std::move(stored));
 }
 

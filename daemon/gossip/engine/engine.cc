@@ -73,6 +73,7 @@ std::optional<Refusal> check_sealed(ByteView payload, const PublishOptions& opti
 
 Engine::Engine(EngineSetup setup, Now now) {
     const Bytes saved = std::move(setup.saved);
+    const auto roll_since_day = setup.roll_since_day;
     const Bytes deliveries = std::move(setup.saved_deliveries);
     const Bytes progress = std::move(setup.saved_progress);
     const bool is_first_start = setup.is_first_start;
@@ -84,6 +85,7 @@ Engine::Engine(EngineSetup setup, Now now) {
     KeptRecords kept_before = std::move(setup.kept);
     const bool has_lost_kept = setup.has_lost_kept;
     parts_ = std::make_unique<Parts>(std::move(setup), now);
+    parts_->roll_since_day = roll_since_day;
     parts_->keeping.begin(std::move(keeping), now);
     parts_->core.outbox.take();  // decisions from the disk are no news
     parts_->board.begin(values, now);
@@ -447,6 +449,16 @@ bool Engine::forget(const crypto::NodeId& member, Now now) {
 }
 
 bool Engine::take_forgotten_changed() { return std::exchange(parts_->has_forgotten_more, false); }
+
+RollNews Engine::take_roll_news() { return std::exchange(parts_->roll_news, {}); }
+
+void Engine::tell_roll(const crypto::NodeId& neighbour, std::vector<Bytes> parts) {
+    Link* const link = parts_->links.find(neighbour);
+    if (link == nullptr || parts.empty()) return;
+    for (Bytes& part : parts) link->queue_extra(wire::Extra::roll, std::move(part));
+    parts_->is_due_now = true;
+    parts_->is_deadline_known = false;
+}
 
 // ---- values -------------------------------------------------------------------------------------
 

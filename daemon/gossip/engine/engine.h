@@ -22,6 +22,13 @@ namespace hearsay::gossip {
 
 class RecordPool;  // daemon/gossip/statements/records.h
 
+// What neighbours have said about offline hosts, and whom they want to hear of. Their list is the
+// host's business, so the entries are opaque here.
+struct RollNews {
+    std::map<crypto::NodeId, std::uint64_t> wanted;  // since which day, by neighbour
+    std::vector<Bytes> told;
+};
+
 struct EngineSetup {
     config::Gossip config;
     crypto::Network network;
@@ -39,6 +46,7 @@ struct EngineSetup {
     Bytes saved;                       // what save() returned before a clean stop; or empty
     Bytes saved_deliveries;            // likewise
     Bytes saved_progress;              // likewise
+    std::optional<std::uint64_t> roll_since_day;  // what each new neighbour is asked for
     bool is_first_start = false;       // nothing was ever delivered with this state
     std::optional<crypto::Secret> seed;  // to replay a run; without, links have forward secrecy
     RecordPool* record_pool = nullptr; // shared by engines of one process; outlives the engine
@@ -130,6 +138,9 @@ public:
     bool forget(const crypto::NodeId& member, Now now);
     // True once after a host has been forgotten, here or elsewhere.
     bool take_forgotten_changed();
+    RollNews take_roll_news();
+    // Precondition: each part fits an extra.
+    void tell_roll(const crypto::NodeId& neighbour, std::vector<Bytes> parts);
     // Passes on what it has accepted and says goodbye; accepts nothing afterwards. Finished when
     // has_left(), within two seconds. `has_seeds`: add_candidate() may still bring some.
     void leave(bool has_seeds = false);

@@ -587,6 +587,8 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     }
     if (extra >= wire::Extra::living_digest && extra <= wire::Extra::failures)
         return failure_reports.handle_extra(link, extra, bytes, now.monotonic);
+    if (extra == wire::Extra::roll_wanted || extra == wire::Extra::roll)
+        return handle_roll(link, extra, bytes);
     if (extra == wire::Extra::routes) return overlay.handle_routes(link, bytes, now.monotonic);
     if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
@@ -600,6 +602,19 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     board.handle_link_up(link, now);
     kept.handle_link_up(link, now);
     failure_reports.handle_link_up(link, now.monotonic);
+    if (roll_since_day && link.reads(wire::Extra::roll_wanted)) {
+        Bytes day;
+        ByteWriter(day).u64(*roll_since_day);
+        link.queue_extra(wire::Extra::roll_wanted, std::move(day));
+    }
+}
+
+void Engine::Parts::handle_roll(const Link& from, wire::Extra extra, ByteView bytes) {
+    if (keeping.is_out(from.id())) return;
+    if (extra == wire::Extra::roll_wanted && roll_news.wanted.size() < kLinksMax)
+        roll_news.wanted[from.id()] = ByteReader(bytes).u64();
+    if (extra == wire::Extra::roll && roll_news.told.size() < kRollPartsMax)
+        roll_news.told.emplace_back(bytes.begin(), bytes.end());
 }
 
 bool Engine::Parts::may_try(const crypto::NodeId& outcast) const {

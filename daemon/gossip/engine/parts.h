@@ -46,6 +46,7 @@ struct Engine::Parts {
     void handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now);
     bool handle_delivery_extra(Link& link, wire::Extra extra, ByteView bytes, Instant now);
     void handle_forget(Link& from, ByteView bytes, Instant now);
+    void handle_roll(const Link& from, wire::Extra extra, ByteView bytes);
     bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
     void follow_early_forgets(Instant now);
     bool forget(const crypto::NodeId& id, LinkMask known_by);
@@ -131,6 +132,9 @@ struct Engine::Parts {
     static constexpr std::size_t kForgottenToldMax = 64;  // a quarter of a link's queue of extras
     std::map<crypto::NodeId, std::uint64_t> forgotten;
     bool has_forgotten_more = false;
+    static constexpr std::size_t kRollPartsMax = 256;  // that the host has yet to take
+    std::optional<std::uint64_t> roll_since_day;
+    RollNews roll_news;
     struct EarlyForget {
         std::uint64_t epoch = 0;
         Instant until;

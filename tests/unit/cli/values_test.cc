@@ -127,6 +127,26 @@ TEST_CASE("values are watched until hearsayd ends") {
     CHECK_THAT(json, Catch::Contains(R"("key":"db/primary","value":null)"));
 }
 
+TEST_CASE("the last line of a raw watch is the newest value that stands, or empty") {
+    FakeDaemon daemon([](FakeConnection& connection) {
+        const auto older = [](std::string value) {
+            return value.replace(value.find("2026"), 4, "2025");
+        };
+        connection.answer(connection.line(), R"("ok":true,"values":[{)" +
+                                                 value_of("db4", "k", R"("db4")") + ",{" +
+                                                 older(value_of("db3", "k", R"("db3")")) + "]");
+        for (const char* const host : {"db4", "db3"})
+            connection.send(R"({"event":"value",)" + value_of(host, "k", "null") + "\n");
+    });
+    CHECK(ask(daemon, "get k --watch --raw").out == "db4\ndb3\n\n");
+}
+
+TEST_CASE("a dash is a value, with a warning if input is given") {
+    const std::string set = "--socket /nowhere set k -";
+    CHECK_THAT(run(set, "</etc/passwd").err, Catch::Contains("standard input is not read"));
+    CHECK_THAT(run(set).err, !Catch::Contains("standard input"));
+}
+
 TEST_CASE("a value is taken back") {
     const Told told = tell("unset db/primary");
     CHECK(told.requests.at(0)["op"] == "unset");

@@ -126,17 +126,38 @@ TEST_CASE("a scheduled shutdown keeps a host's place") {
 }
 
 TEST_CASE("a command that was cut off is a success only if its own reboot explains that") {
-    const auto is_awaited = [](const Plan& plan, const char* cause) {
+    const auto is_awaited = [](const Plan& plan, const char* cause, bool is_own = false) {
         RunReport cut_off{RunState::failed};
+        cut_off.is_own_shutdown = is_own;
         cut_off.cause = cause;
         return Recovery::is_needed(plan, cut_off, true);
     };
     Plan upgrade = rolling_plan({"sh", "-c", "upgrade && reboot"});
     CHECK_FALSE(is_awaited(upgrade, "shutdown"));
     upgrade.waits_for_reboot = true;
-    CHECK(is_awaited(upgrade, "shutdown"));
+    CHECK(is_awaited(upgrade, "shutdown", true));
+    CHECK_FALSE(is_awaited(upgrade, "shutdown"));
     CHECK_FALSE(is_awaited(upgrade, "interrupted"));
     CHECK(is_awaited(rolling_plan({"reboot", "-f"}), "interrupted"));
+}
+
+TEST_CASE("a rolling run waits for no host that powers off") {
+    for (const Keys& words : {Keys{"poweroff"}, Keys{"sudo", "shutdown", "-h", "+1"},
+                              Keys{"systemctl", "halt"}, Keys{"init", "0"}})
+        CHECK_FALSE(Recovery::is_needed(rolling_plan(words), {RunState::ok}, true));
+    for (const Keys& words : {Keys{"shutdown", "-r", "now"}, Keys{"halt", "--reboot"},
+                              Keys{"sh", "-c", "test -e x && reboot || poweroff"},
+                              Keys{"sh", "-c", "echo graceful shutdown; restart-host"}})
+        CHECK_FALSE(rolling_plan(words).powers_off());
+
+    const bool is_announced = GENERATE(false, true);
+    Recovery recovery(
+        rolling_plan(is_announced ? Keys{"on-battery"} : Keys{"sh", "-c", "sync; poweroff"}),
+        {RunState::ok, "", 0}, {"one", 1}, kRunStart);
+    RunReport answer = probe_answer("one", "shutting_down");
+    answer.powers_off = is_announced;
+    recovery.hear(answer, 1, kRunStart);
+    CHECK(recovery.report(kRunStart).status == RunState::ok);
 }
 
 TEST_CASE("a service is not healthy by a check from before the command") {

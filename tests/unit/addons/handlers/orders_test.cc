@@ -1,7 +1,9 @@
 #include <sys/stat.h>
 
+#include <filesystem>
 #include <fstream>
 #include <random>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -119,16 +121,46 @@ TEST_CASE("a command waits for its reader, but not for one that has gone") {
 }
 
 TEST_CASE("a script gets the interpreter of its first line, however it was saved") {
-    const auto child = [](const std::string& script) {
-        return child_for_order({RunStep::exec, "", 0, {"job", "x"}, "", script}, {});
+    const host::TemporaryFolder folder;
+    std::unique_ptr<ScriptFile> file;
+    const auto words_for = [&](const std::string& script) {
+        Words words = child_for_order({RunStep::exec, "", 0, {"../job.sh", "x"}, "", script}, {},
+                                      folder / "scripts", file)
+                          .words;
+        std::ranges::replace(words, file->path(), std::string("FILE"));
+        return words;
     };
-    CHECK(child("true").words == Words{"/bin/sh", os::kScriptPath, "x"});
-    CHECK(child("#!/bin/bash").words == Words{"/bin/bash", os::kScriptPath, "x"});
-    CHECK(child("#! /usr/bin/env -S a b \n").words ==
-          Words{"/usr/bin/env", "-S a b", os::kScriptPath, "x"});
-    CHECK(child("\xef\xbb\xbf#!/bin/sh\r\na\rb\r\n").script == "#!/bin/sh\na\rb\n");
-    CHECK(child("#!/bin/sh\ndata\r\n").script == "#!/bin/sh\ndata\r\n");
-    CHECK_THROWS(child(std::string("\177ELF\0\n", 6)));
+    const auto stored = [&](const std::string& script) {
+        words_for(script);
+        std::ostringstream text;
+        text << std::ifstream(file->path()).rdbuf();
+        return text.str();
+    };
+    CHECK(words_for("true") == Words{"/bin/sh", "FILE", "x"});
+    CHECK(words_for("#!/bin/bash") == Words{"/bin/bash", "FILE", "x"});
+    CHECK(words_for("#! /usr/bin/env -S a b \n") == Words{"/usr/bin/env", "-S a b", "FILE", "x"});
+    CHECK(stored("\xef\xbb\xbf#!/bin/sh\r\na\rb\r\n") == "#!/bin/sh\na\rb\n");
+    CHECK(stored("#!/bin/sh\ndata\r\n") == "#!/bin/sh\ndata\r\n");
+    CHECK_THROWS(words_for(std::string("\177ELF\0\n", 6)));
+    CHECK(file->path().ends_with("/job.sh"));
+    file.reset();
+    CHECK(std::filesystem::is_empty(folder / "scripts"));
+}
+
+TEST_CASE("a command has asked for a shutdown only once it has got as far as that") {
+    const auto sleeps = [](const char* text) {
+        return ends_by_sleeping_after_reboot({RunStep::start, "", 0, {"sh", "-c", text}});
+    };
+    CHECK(sleeps("upgrade && reboot; sleep 600"));
+    for (const char* const text : {"sleep 9 && reboot", "echo reboot; sleep 9; work", "sleep 9"})
+        CHECK_FALSE(sleeps(text));
+    const Words shell{"sh", "-c", "upgrade && reboot"};
+    CHECK(is_asking_for_shutdown({shell, {"/sbin/reboot"}}, false));
+    CHECK(is_asking_for_shutdown({shell, {"/bin/bash", "/usr/local/sbin/reboot"}}, false));
+    CHECK(is_asking_for_shutdown({shell, {"sleep", "600"}}, true));
+    CHECK_FALSE(is_asking_for_shutdown({shell, {"apt-get", "upgrade"}}, false));
+    CHECK_FALSE(is_asking_for_shutdown({shell, {"ssh", "reboot"}}, false));
+    CHECK_FALSE(is_asking_for_shutdown({shell, {"upgrade"}, {"sleep", "1"}}, true));
 }
 
 TEST_CASE("the usual commands for a reboot are known, and their harmless forms") {

@@ -1,4 +1,4 @@
-#include "daemon/sd_notify.h"
+#include "os/sd_notify.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -11,7 +11,7 @@
 
 #include "os/file_descriptor.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 namespace {
 
 std::optional<std::uint64_t> parse_number(const char* text) {
@@ -80,4 +80,4 @@ bool SdNotify::send_now(std::string_view lines) const {
     return sent >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK && errno != ENOBUFS);
 }
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -7,7 +7,7 @@
 
 #include "base/time.h"
 
-namespace hearsay::host {
+namespace hearsay::os {
 
 // The service manager's notification protocol, sd_notify(3): one datagram of NAME=value lines to
 // the Unix socket in $NOTIFY_SOCKET. Without a service manager every call does nothing. Nothing
@@ -46,4 +46,4 @@ private:
     std::optional<Duration> watchdog_interval_;
 };
 
-}  // namespace hearsay::host
+}  // namespace hearsay::os

@@ -1,4 +1,3 @@
-#include "daemon/sd_notify.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -7,11 +6,12 @@
 #include <cstring>
 
 #include "os/file_descriptor.h"
+#include "os/sd_notify.h"
 #include "tests/catch.h"
 #include "tests/support/temporary_folder.h"
 
 using namespace hearsay;
-using namespace hearsay::host;
+using namespace hearsay::os;
 using namespace std::chrono_literals;
 
 namespace {
@@ -42,7 +42,7 @@ private:
 }  // namespace
 
 TEST_CASE("the service manager is told in its own words", "[host][notify]") {
-    const TemporaryFolder folder;
+    const host::TemporaryFolder folder;
     Listener listener(folder / "notify");
     SdNotify notify((folder / "notify").c_str(), nullptr, nullptr);
     notify.ready();
@@ -74,7 +74,7 @@ TEST_CASE("without a service manager nothing happens", "[host][notify]") {
 }
 
 TEST_CASE("a service manager that has gone is no error", "[host][notify]") {
-    const TemporaryFolder folder;
+    const host::TemporaryFolder folder;
     for (const std::string& path : {folder / "gone", "/" + std::string(300, 'x')}) {
         SdNotify notify(path.c_str(), nullptr, nullptr);
         REQUIRE(notify.is_active());
@@ -97,7 +97,7 @@ TEST_CASE("a watchdog for another process, or for nobody, is not fed", "[host][n
 }
 
 TEST_CASE("what a busy service manager has no room for reaches it later", "[host][notify]") {
-    const TemporaryFolder folder;
+    const host::TemporaryFolder folder;
     Listener listener(folder / "notify");
     SdNotify notify((folder / "notify").c_str(), nullptr, nullptr);
     // net.unix.max_dgram_qlen

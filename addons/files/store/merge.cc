@@ -1,0 +1,84 @@
+#include "addons/files/store/merge.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+
+namespace hearsay::files {
+
+bool Merge::take(const std::string& content) {
+    using Type = std::filesystem::file_type;
+    const Type type = type_of(content);
+    if (type != type_of(ownership_.top())) return false;
+    if (type == Type::regular) return keeps("") || overwrite(content);
+    merge_directory(content, "");
+    if (syncfs(open_file(content, O_RDONLY).get()) != 0) fail("cannot write " + ownership_.top());
+    return true;
+}
+
+void Merge::merge_directory(const std::string& content, const std::string& path) {
+    std::vector<std::string> names;
+    std::ranges::set_union(sorted_names_in(content + path),
+                           sorted_names_in(ownership_.top() + path), std::back_inserter(names));
+    for (const std::string& name : names) merge_entry(content, path + "/" += name);
+}
+
+void Merge::merge_entry(const std::string& content, const std::string& path) {
+    using Type = std::filesystem::file_type;
+    const std::string fresh = content + path;
+    const std::string present = ownership_.top() + path;
+    const Type wanted = type_of(fresh);
+    const Type there = type_of(present);
+    if (there == Type::not_found) return wanted == there ? void() : move_path(fresh, present);
+    if (wanted == Type::directory && there == Type::directory)
+        return merge_directory(content, path);
+    if (!ownership_.is_ours(path)) {
+        if (wanted == Type::not_found) return;
+        throw Trouble(present + " was not put there by hearsay: move it away");  // since the check
+    }
+    if (wanted != Type::not_found) {
+        if (!keeps(path)) exchange_paths(fresh, present, content + ".aside");
+    } else if (there != Type::directory) {
+        move_path(present, fresh);
+    } else {
+        if (mkdir(fresh.c_str(), 0700) != 0) fail("cannot make " + fresh);
+        merge_directory(content, path);
+        // Else it stays for its foreign entries, or for what is mounted on it.
+        if (rmdir(present.c_str()) != 0 && errno != ENOTEMPTY && errno != EEXIST && errno != EBUSY)
+            fail("cannot remove " + present);
+    }
+}
+
+bool Merge::overwrite(const std::string& content) const {
+    const std::string& top = ownership_.top();
+    const FileDescriptor from = open_file(content, O_RDONLY);
+    // It fails for a program that runs, and for a file that was given to another user.
+    FileDescriptor to(open(top.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
+    struct stat status {};
+    if (fstat(from.get(), &status) != 0) fail("cannot read " + content);
+    if (!to.is_open() || fchmod(to.get(), status.st_mode & 0777) != 0) return false;
+    if (ftruncate(to.get(), 0) != 0) fail("cannot write " + top);
+    const auto size = static_cast<std::uint64_t>(status.st_size);
+    Bytes block;
+    for (std::uint64_t offset = 0; offset < size; offset += block.size()) {
+        block.resize(static_cast<std::size_t>(std::min<std::uint64_t>(kPieceSize, size - offset)));
+        read_at(from, offset, block);
+        if (!is_zeros(block)) write_at(to, offset, block);
+    }
+    if (ftruncate(to.get(), status.st_size) != 0) fail("cannot write " + top);
+    close_written(std::move(to));
+    make_durable(top);
+    return true;
+}
+
+bool Merge::keeps(const std::string& path) {
+    struct stat status {};
+    if (!keep_after_ms_ || lstat((ownership_.top() + path).c_str(), &status) != 0 ||
+        !S_ISREG(status.st_mode) || status.st_size == 0 ||
+        unix_ms_of(status.st_ctim) <= *keep_after_ms_)
+        return false;
+    kept_ms_ = std::max(kept_ms_, unix_ms_of(status.st_ctim));
+    return true;
+}
+
+}  // namespace hearsay::files

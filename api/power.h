@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "api/run.h"
+
+// What the words of a command say about reboots and power-offs. Both sides of a run go by it.
+namespace hearsay::api {
+
+enum class PowerAction : std::uint8_t { none, reboot, power_off };
+
+// What the program itself does, as `systemctl reboot` does.
+PowerAction power_action_of(std::span<const std::string> words);
+
+// Whether a text has a word that may take the host down, as `test -e FLAG && reboot` has.
+bool mentions_power(std::string_view text);
+
+// Whether a shell's text has a command that powers off, and none that reboots.
+bool mentions_only_power_off(std::string_view text);
+
+// The words of an order, each on a line of its own, and then its script.
+std::string shell_text_of(const RunOrder& order);
+
+}  // namespace hearsay::api

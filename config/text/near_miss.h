@@ -1,0 +1,20 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+// Typing mistakes in words that select hosts. Stricter than closest(), because a near miss is
+// refused: numbers, single letters and words such as "inactive" beside "active" are meant as typed.
+namespace hearsay::config {
+
+// The first of `texts` that differs only by case, by blanks around it, or by a slip in some of its
+// runs of letters: one letter added, dropped, changed or swapped, or an abbreviation.
+std::optional<std::string> near_miss_of(std::string_view word, const std::set<std::string>& texts);
+
+// The pattern with one such slip corrected, so that it matches one of `names`.
+std::optional<std::string> near_miss_of_pattern(std::string_view pattern,
+                                                const std::set<std::string>& names);
+
+}  // namespace hearsay::config
