@@ -16,12 +16,42 @@ bool has_any(Words words, std::initializer_list<std::string_view> wanted) {
     return std::ranges::find_first_of(words, wanted) != words.end();
 }
 
+// Without programs that only start another, and their options, numbers and variables.
+Words without_wrappers(Words words) {
+    constexpr std::array kWrappers{"sudo", "doas", "env", "nice", "nohup", "setsid", "timeout"};
+    const auto is_setting = [](const std::string& word) {
+        return word.find_first_of("-0123456789") == 0 || word.find('=') != word.npos;
+    };
+    while (!words.empty() && std::ranges::count(kWrappers, program_of(words[0])) > 0)
+        words = {std::find_if_not(words.begin() + 1, words.end(), is_setting), words.end()};
+    return words;
+}
+
+bool mentions_only_power_off(std::string_view text) {
+    bool powers_off = false;
+    std::vector<std::string> words(1);
+    for (const char letter : std::string(text) + '\n') {
+        if (std::string_view(" \t;&|()\n").find(letter) == text.npos) {
+            words.back() += letter;
+        } else if (letter == ' ' || letter == '\t') {
+            words.emplace_back();
+        } else {
+            for (const char* const filler : {"", "then", "else", "do", "exec"})
+                std::erase(words, filler);
+            const PowerAction action = power_action_of(words);
+            if (action == PowerAction::reboot) return false;
+            powers_off |= action == PowerAction::power_off;
+            words.assign(1, "");
+        }
+    }
+    return powers_off && text.find("reboot") == text.npos;
+}
+
 }  // namespace
 
 PowerAction power_action_of(Words words) {
     using enum PowerAction;
-    while (!words.empty() && (program_of(words[0]) == "sudo" || program_of(words[0]) == "env"))
-        words = words.subspan(1);
+    words = without_wrappers(words);
     if (words.empty()) return none;
     const std::string_view program = program_of(words[0]);
     const Words rest = words.subspan(1);
@@ -53,24 +83,13 @@ bool mentions_power(std::string_view text) {
                                [&](const char* word) { return text.find(word) != text.npos; });
 }
 
-bool mentions_only_power_off(std::string_view text) {
-    bool powers_off = false;
-    std::vector<std::string> words(1);
-    for (const char letter : std::string(text) + '\n') {
-        if (std::string_view(" \t;&|()\n").find(letter) == text.npos) {
-            words.back() += letter;
-        } else if (letter == ' ' || letter == '\t') {
-            words.emplace_back();
-        } else {
-            for (const char* const filler : {"", "then", "else", "do", "exec"})
-                std::erase(words, filler);
-            const PowerAction action = power_action_of(words);
-            if (action == PowerAction::reboot) return false;
-            powers_off |= action == PowerAction::power_off;
-            words.assign(1, "");
-        }
-    }
-    return powers_off && text.find("reboot") == text.npos;
+bool only_powers_off(const RunOrder& order) {
+    if (!order.script.empty()) return mentions_only_power_off(order.script);
+    const Words words = without_wrappers(order.words);
+    const bool is_shell = words.size() > 2 && words[0].ends_with("sh") &&
+                          words[1].starts_with('-') && words[1].ends_with('c');
+    return is_shell ? mentions_only_power_off(words[2])
+                    : power_action_of(words) == PowerAction::power_off;
 }
 
 std::string shell_text_of(const RunOrder& order) {

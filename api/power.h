@@ -17,8 +17,9 @@ PowerAction power_action_of(std::span<const std::string> words);
 // Whether a text has a word that may take the host down, as `test -e FLAG && reboot` has.
 bool mentions_power(std::string_view text);
 
-// Whether a shell's text has a command that powers off, and none that reboots.
-bool mentions_only_power_off(std::string_view text);
+// Whether the program powers off, or the script or the text of `sh -c` has a command that does and
+// none that reboots.
+bool only_powers_off(const RunOrder& order);
 
 // The words of an order, each on a line of its own, and then its script.
 std::string shell_text_of(const RunOrder& order);

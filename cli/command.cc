@@ -224,11 +224,13 @@ std::string slip_around_command(const std::vector<std::string>& words, const CLI
     if (name != "run")
         return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
     // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
-    constexpr std::array kRefused{"--to",      "--later", "--at-once", "--timeout",
-                                  "--results", "--stop",  "--json",    "--help"};
+    constexpr std::array kRefused{"--to",   "--later", "--at-once", "--timeout", "--results",
+                                  "--stop", "--json",  "--help",    "--except",  "--sealed"};
     for (; !is_parted && word != words.end(); ++word) {
         if (!word->starts_with("--") || !has_option(verb, *word)) continue;
-        if (std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0)
+        // mysqldump has --where=CONDITION.
+        if (std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0 ||
+            *word == "--where")
             return "is " + printable(*word) +
                    " for hearsay or for the command? Part them: hearsay run OPTIONS -- COMMAND";
         warn_once(printable(*word) +

@@ -173,20 +173,34 @@ bool is_of_services(const std::string& place) {
     return path.filename() == "services.d" || path.parent_path().filename() == "services.d";
 }
 
+void add_service_file(const config::ServiceFile& file, config::Loaded& loaded,
+                      std::vector<std::string>& warnings) {
+    loaded.files.push_back(file.file);
+    for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
+    loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
+    for (const Finding& finding : problems_of_host(file)) warnings.push_back(finding.text);
+}
+
 // A folder, or one file.
 void add_service_files(const std::string& place, config::Loaded& loaded,
                        std::vector<std::string>& warnings) {
-    if (std::filesystem::is_directory(place))
-        for (const std::string& unread : config::unread_files_in(place))
-            warnings.push_back(printable(unread));
-    for (const config::ServiceFile& file : std::filesystem::is_directory(place)
-                                               ? config::load_services(place)
-                                               : std::vector{config::load_service_file(place)}) {
-        loaded.files.push_back(file.file);
-        for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
-        loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
-        for (const Finding& finding : problems_of_host(file)) warnings.push_back(finding.text);
-    }
+    if (!std::filesystem::is_directory(place))
+        return add_service_file(config::load_service_file(place), loaded, warnings);
+    for (const std::string& unread : config::unread_files_in(place))
+        warnings.push_back(printable(unread));
+    for (const config::ServiceFile& file : config::load_services(place))
+        add_service_file(file, loaded, warnings);
+}
+
+// A service is named after its file, and a draft does not have that name yet.
+config::ServiceFile load_service_draft(const std::string& path) {
+    const config::FileText draft = config::read_file(path);
+    if (!draft.error.empty()) return config::load_service_file(path);
+    config::ServiceFile file = config::read_service_text(draft.text, "draft.toml");
+    file.file = path;
+    for (auto* const list : {&file.problems, &file.doubts})
+        for (config::Problem& problem : *list) problem.file = path;
+    return file;
 }
 
 // A file of conf.d, or a draft under another name, is checked without them.
@@ -213,9 +227,14 @@ void check(const ConfigOptions& options) {
         add_handler_folder(options.file, loaded, warnings);
     } else if (options.kind == "handlers" ||
                (options.kind.empty() && !options.file.empty() && is_handler_file(options.file))) {
-        add_handler_files({config::load_handler_file(options.file)}, loaded, warnings);
-    } else if (options.kind == "service" ||
-               (!options.file.empty() && is_of_services(options.file))) {
+        config::HandlerFile file = config::load_handler_file(options.file);
+        std::erase_if(file.problems, [&](const config::Problem& problem) {
+            return !options.kind.empty() && problem.what == config::kNotRead;
+        });
+        add_handler_files({file}, loaded, warnings);
+    } else if (options.kind == "service") {
+        add_service_file(load_service_draft(options.file), loaded, warnings);
+    } else if (!options.file.empty() && is_of_services(options.file)) {
         add_service_files(options.file, loaded, warnings);
     } else {
         // A file of conf.d is judged as what it is: a part of the whole.

@@ -39,6 +39,11 @@ Json words_for(const Store& store, Offer offer) {
     offer.is_local = offer.is_local && before;
     offer.version = offer.is_local ? before->version
                                    : std::max(os::unix_ms(), before ? before->version + 1 : 0);
+    if (offer.is_sealed() && before && before->is_sealed()) {
+        offer.earlier = before->earlier;
+        offer.earlier.insert(offer.earlier.begin(), before->envelope.id);
+        offer.earlier.resize(std::min(offer.earlier.size(), Offer::kEarlierMax));
+    }
     Json words;
     words["offer"] = offer.payload();
     // A removal outlives a share, and has to reach hosts that return after that has expired.

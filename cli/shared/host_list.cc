@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <span>
 
 #include "cli/shared/visit.h"
 #include "config/text/encoding.h"
@@ -67,7 +68,7 @@ std::string add_host_word(std::string_view typed, std::vector<std::string>& word
     if (typed.empty()) return "";
     const bool is_tag = typed.find('=') != typed.npos;
     const std::string word = is_tag ? std::string(typed) : as_host_word(std::string(typed));
-    if (!is_tag &&
+    if (!is_tag && !config::parse_endpoint(word, std::uint16_t{0}) &&
         (word.empty() || word.find("**") != word.npos ||
          (config::is_host_pattern(word) && !config::expand_ranges(word, kWordsInListMax))))
         return "has " + printable(std::string(typed)) + ", which is no host or pattern of hosts";
@@ -88,8 +89,6 @@ std::string add_host_line(std::string_view line, std::vector<std::string>& words
     const std::size_t end = line.find_last_not_of(" \t,;") + 1;
     if (signs > 0) return add_host_word(without_quotes(line.substr(0, end)), words);
     for (const std::string& part : parts) {
-        if (part == "*" && parts.size() > 1)
-            return "has a * beside other words, which is all hosts";
         if (std::string mistake = add_host_word(without_quotes(part), words); !mistake.empty())
             return mistake;
     }
@@ -103,7 +102,8 @@ public:
     // What is wrong with the line; empty: nothing.
     std::string add(std::string_view whole) {
         const std::string_view line = config::trimmed(without_comment(whole));
-        if (line.empty() || line.starts_with(';') || line.starts_with("//") || line == "---")
+        if (line.empty() || line.starts_with(';') || line.starts_with("//") || line == "---" ||
+            line == "...")
             return "";
         const bool is_key =
             line.ends_with(':') && line.find('=') == line.npos && !line.ends_with("::");
@@ -174,9 +174,15 @@ std::vector<std::string> parse_host_list(std::string_view bytes, const std::stri
     const std::string text = config::without_marks(config::as_typed(config::text_of_file(bytes)));
     HostListReader reader;
     std::size_t number = 1;
+    std::size_t checked = 0;
     for (std::string_view rest = text; !rest.empty(); ++number) {
         const std::string_view line = rest.substr(0, rest.find('\n'));
-        const std::string mistake = reader.add(line);
+        std::string mistake = reader.add(line);
+        if (reader.words.size() > 1 &&
+            (reader.words.front() == "*" ||
+             std::ranges::count(std::span(reader.words).subspan(checked), "*") > 0))
+            mistake = "puts a *, which is all hosts, beside other words";
+        checked = reader.words.size();
         if (!mistake.empty())
             throw Stop{kExitUsage,
                        printable(path) + ": line " + std::to_string(number) + " " + mistake};

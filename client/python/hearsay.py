@@ -1409,9 +1409,11 @@ class _Plan:
         """Whether the command takes its host down for good, and no option waits for a return."""
         if self.conditions():
             return False
-        if self.is_power_command():
-            return _power_action(self.words) == "off"
-        text = b"\n".join((*self.words, self.script))
+        words = _without_wrappers(self.words)
+        is_shell = len(words) > 2 and words[0].endswith(b"sh") and re.fullmatch(rb"-.*c", words[1])
+        if not self.script and not is_shell:
+            return _power_action(words) == "off"
+        text = self.script or words[2]
         actions = {_power_action([word for word in command.split() if word not in (b"then", b"else", b"do", b"exec")])
                    for command in re.split(rb"[;&|()\n]", text)}
         return "off" in actions and "reboot" not in actions and b"reboot" not in text
@@ -1420,9 +1422,16 @@ class _Plan:
         return self.wait_reboot or self.is_staged() and self.is_power_command() and not self.powers_off()
 
 
+def _without_wrappers(words: list[bytes]) -> list[bytes]:
+    """Without programs that only start another, and their options, numbers and variables."""
+    while words and os.path.basename(words[0]) in (b"sudo", b"doas", b"env", b"nice", b"nohup", b"setsid", b"timeout"):
+        words = list(itertools.dropwhile(lambda word: re.match(rb"[-0-9]|.*=", word), words[1:]))
+    return words
+
+
 def _power_action(command: list[bytes]) -> str | None:
     """"reboot" or "off" if the program itself does that, as in api/power.h."""
-    words = list(itertools.dropwhile(lambda word: os.path.basename(word) in (b"sudo", b"env"), command))
+    words = _without_wrappers(command)
     program, rest = os.path.basename(words[0]) if words else b"", set(words[1:])
     if rest & {b"--help", b"--version", b"--dry-run", b"--when=cancel", b"--when=show"}:
         return None
@@ -1757,7 +1766,7 @@ class _Promise:
     def queue(self, to: list[str]) -> _QueuedOrder:
         promised = {key: host.label for key, host in self.hosts.items()}
         files = self._standing_offers()
-        while files and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
+        while len(files) > 16 and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
             del files[0]
         order = self._plan.order("", recorded=self.is_recorded, files=files, hosts=promised)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
@@ -1779,10 +1788,14 @@ class _Promise:
         own_key = self.call("key")["node"]
         files = []
         for kept in self.call("kept", topics=["hearsay/files"], payloads=True)["kept"]:
-            offer = {} if kept.get("sealed") else _head_of(base64.b64decode(kept["payload_base64"] or ""))
-            if kept["publisher"] == own_key and not offer.get("remove"):
+            if kept["publisher"] != own_key:
+                continue
+            offer = _head_of(base64.b64decode(kept["payload_base64"] or ""))
+            ends = _time_of(kept["created"]).timestamp() + offer.get("lifetime_ms", math.inf) / 1000
+            if not offer.get("remove") and ends > time.time():
+                name = "" if kept.get("sealed") else offer.get("name", "")
                 has_more = not kept.get("sealed") and len(kept["to"]) >= 16  # further keys travel outside `to`
-                files.append({"id": kept["id"], "name": offer.get("name", ""), "created": kept["created"],
+                files.append({"id": kept["id"], "name": name, "created": kept["created"],
                               "to": kept["to"] + (kept["waiting_ids"] if has_more else [])})
         return files
 

@@ -21,12 +21,7 @@ Disruption disruption_of(const RunOrder& order) {
     return api::mentions_power(api::shell_text_of(order)) ? Disruption::possible : Disruption::none;
 }
 
-bool Plan::powers_off() const {
-    if (conditions().is_set()) return false;
-    return disruption_of(order) == Disruption::certain
-               ? api::power_action_of(order.words) == api::PowerAction::power_off
-               : api::mentions_only_power_off(api::shell_text_of(order));
-}
+bool Plan::powers_off() const { return !conditions().is_set() && api::only_powers_off(order); }
 
 api::RunConditions Plan::conditions() const {
     const auto timeout = std::chrono::ceil<std::chrono::seconds>(wait_timeout);

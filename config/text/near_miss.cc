@@ -40,6 +40,27 @@ bool is_slip(std::string_view one, std::string_view other) {
     return other.size() > 2 && edit_distance(one, other) == 1;
 }
 
+// Without punctuation and leading zeros, and with "o" for a zero between letters.
+std::string bare(std::string_view text) {
+    const std::vector<std::string> runs = runs_of(text);
+    std::string result;
+    for (std::size_t i = 0; i < runs.size(); ++i) {
+        if (runs[i] == "0" && i > 0 && i + 1 < runs.size()) {
+            result += 'o';
+            continue;
+        }
+        // Punctuation within a number stays: 1.10 is not 11.0.
+        const std::string& run = runs[i];
+        const std::size_t first = run.find_first_not_of("-_.,;:'\"/ 0");
+        const std::size_t last = run.find_last_not_of("-_.,;:'\"/ ");
+        if (first != run.npos)
+            result += run.substr(first, last + 1 - first);
+        else if (last != run.npos)
+            result += '0';
+    }
+    return result;
+}
+
 bool matches_any(const std::string& pattern, const std::set<std::string>& names) {
     for (const std::string& glob :
          expand_ranges(pattern, kExpandedNamesMax).value_or(std::vector<std::string>()))
@@ -53,12 +74,16 @@ bool matches_any(const std::string& pattern, const std::set<std::string>& names)
 std::optional<std::string> near_miss_of(std::string_view word, const std::set<std::string>& texts) {
     const std::vector<std::string> typed = runs_of(word);
     for (const std::string& text : texts)
-        if (std::ranges::equal(typed, runs_of(text), is_slip)) return text;
+        if (bare(word) == bare(text) || std::ranges::equal(typed, runs_of(text), is_slip))
+            return text;
     return std::nullopt;
 }
 
 std::optional<std::string> near_miss_of_pattern(std::string_view pattern,
                                                 const std::set<std::string>& names) {
+    for (const std::string& name : names)
+        if (pattern.find('[') == pattern.npos && glob_matches(bare(pattern), bare(name)))
+            return name;
     std::set<std::string> vocabulary;
     for (const std::string& name : names)
         for (std::string& run : runs_of(name)) vocabulary.insert(std::move(run));

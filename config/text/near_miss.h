@@ -9,11 +9,11 @@
 // refused: numbers, single letters and words such as "inactive" beside "active" are meant as typed.
 namespace hearsay::config {
 
-// The first of `texts` that differs only by case, by blanks around it, or by a slip in some of its
-// runs of letters: one letter added, dropped, changed or swapped, or an abbreviation.
+// The first of `texts` that differs only by case, punctuation or leading zeros, or by a slip in
+// some of its runs of letters: one letter added, dropped, changed or swapped, or an abbreviation.
 std::optional<std::string> near_miss_of(std::string_view word, const std::set<std::string>& texts);
 
-// The pattern with one such slip corrected, so that it matches one of `names`.
+// The pattern with one such slip corrected, so that it matches one of `names`; or that name.
 std::optional<std::string> near_miss_of_pattern(std::string_view pattern,
                                                 const std::set<std::string>& names);
 

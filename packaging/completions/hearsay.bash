@@ -132,7 +132,7 @@ _hearsay()
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="$selection --dry-run --sealed --lifetime --as --force --no-wait --json"
+            choices="$selection --dry-run --sealed --lifetime --as --force --in-place --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;

@@ -145,6 +145,7 @@ complete -c hearsay -n '__hearsay_verb_is share' -F
 complete -c hearsay -n '__hearsay_verb_is share' -l lifetime -x -a '1d 7d 30d' -d 'How long hosts that are off can get it'
 complete -c hearsay -n '__hearsay_verb_is share' -l as -x -d 'Its name on the receiving hosts'
 complete -c hearsay -n '__hearsay_verb_is share' -l force -d 'Write the same content again, and run handlers'
+complete -c hearsay -n '__hearsay_verb_is share' -l in-place -d 'Update file by file, so that mounts follow'
 complete -c hearsay -n '__hearsay_verb_is share' -l no-wait -d 'End when it is on its way'
 complete -c hearsay -n '__hearsay_verb_is files' -l remove -x -d 'Delete it here'
 complete -c hearsay -n '__hearsay_verb_is files' -l everywhere -d 'Remove it on all hosts'

@@ -40,6 +40,8 @@ class Orders(OrdersCase):
     def test_a_script_and_a_directory_have_only_the_rights_of_the_tables_user(self):
         self.service.write_file("run", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n')
         eventually(lambda: self.finish("start", "true")["user"] == "nobody", "the new table")
+        for folder in (self.folder, self.b.folder):  # as /run is
+            os.chmod(folder, 0o711)
         report = self.finish("exec", "job", script=b"id -un; cat /dev/stdin", stdin=b"input")
         self.assertEqual(report["body"], b"nobody\ninput")
         self.assertIn(b"Permission denied", self.finish("exec", "pwd", chdir=str(self.b.state))["body"])

@@ -1,5 +1,6 @@
 """A queued command waits for the files that its sender has shared with the host."""
 import pathlib
+import time
 import unittest
 
 from support.orders import OrdersCase, new_id, state_of
@@ -16,14 +17,15 @@ class AfterShare(OrdersCase):
             self.addCleanup(host.kill)
             host.configure()
             host.start()
+        self.beta_key = self.beta.call("key")["node"]
         self.share("old")
         self.there.kill()
         self.switch_off(self.beta)
 
-    def share(self, text, *words):
+    def share(self, text, *words, to="beta"):
         original = pathlib.Path(self.folder, "app.pkg")
         original.write_text(text + "\n")
-        self.here.run("share", original, "--to", "beta", *words)
+        self.here.run("share", original, "--to", to, *words)
 
     def queue_install(self):
         states = self.states("--to", "beta", "--later", "7d", *self.script(f"cat {self.there.folder}/app.pkg >> $OUT"))
@@ -58,6 +60,21 @@ class AfterShare(OrdersCase):
         done = self.a.command("run", "--to", "beta", "--later", "7d", *self.script("echo ran >> $OUT"))
         self.assertRegex(done.stdout, "beta: not begun: .*files.room.*hearsay withdraw")
         self.assertEqual((done.returncode, self.written()), (1, []))
+
+    def test_it_waits_neither_for_what_has_arrived_nor_for_what_had_expired(self):
+        self.here.run("share", self.here.folder / "app.pkg", "--as", "other", "--to", "beta", "--lifetime", "1s")
+        time.sleep(1)
+        run = self.queue_install()
+        self.switch_on(self.beta)  # without hearsay-files
+        self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["old"]))
+
+    def test_it_takes_the_replacement_of_a_sealed_file(self):
+        self.share("new", "--sealed", to=self.beta_key)
+        run = self.queue_install()
+        self.share("newer", "--sealed", to=self.beta_key)
+        self.switch_on(self.beta)
+        self.there.start()
+        self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["newer"]))
 
     def test_a_host_that_takes_no_files_waits_for_none(self):
         self.share("new")

@@ -101,6 +101,19 @@ class InUse(unittest.TestCase):
         mounted = self.mount(self.beta.folder / "one.conf")
         self.share(self.original("one.conf", b"short"), "--in-place")
         self.assertEqual(mounted.read_bytes(), b"short")
+        mounted.chmod(0o444)
+        self.share(self.original("one.conf", b"third"), "--in-place")
+        os.chown(mounted, USERS["ann"], HEARSAY)
+        done = self.alpha.run("share", self.original("one.conf", b"fourth"), "--to", "beta", "--in-place")
+        self.assertIn("belongs to another user", done.stderr)
+        self.assertEqual((done.returncode, mounted.read_bytes()), (1, b"third"))
+
+    def test_what_was_added_to_a_sealed_directory_keeps_a_plain_one_out(self):
+        keys = self.original("secrets/a", b"1").parent
+        self.alpha.do("share", keys, "--sealed", "--to", self.beta.key)
+        (self.beta.folder / "secrets/derived").write_bytes(b"mine")
+        self.alpha.do("files", "--remove", "secrets", "--everywhere")
+        self.assertEqual(self.alpha.run("share", keys, "--to", "beta").returncode, 1)
 
     def test_a_repair_stays_in_place_and_keeps_an_edit_that_was_made_while_it_waited(self):
         self.original("data/edited", b"theirs")

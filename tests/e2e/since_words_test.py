@@ -54,7 +54,7 @@ class Words(Case):
         typed = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() + 2 * 3600 - 60))
         done = subprocess.run(a.command_line("subscribe", "t", "--since", typed, "--count", "1", "--raw"), text=True,
                               env={**os.environ, "TZ": zone}, capture_output=True, timeout=PATIENCE, check=False)
-        self.assertEqual((done.returncode, done.stdout), (0, "x\n"), done.stderr)
+        self.assertEqual((done.returncode, done.stdout), (0, "x"), done.stderr)
 
 
 if __name__ == "__main__":

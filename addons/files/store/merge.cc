@@ -6,11 +6,11 @@
 
 namespace hearsay::files {
 
-bool Merge::take(const std::string& content) {
+bool Merge::take(const std::string& content, bool saves_old) {
     using Type = std::filesystem::file_type;
     const Type type = type_of(content);
     if (type != type_of(ownership_.top())) return false;
-    if (type == Type::regular) return keeps("") || overwrite(content);
+    if (type == Type::regular) return keeps("") || overwrite(content, saves_old);
     merge_directory(content, "");
     if (syncfs(open_file(content, O_RDONLY).get()) != 0) fail("cannot write " + ownership_.top());
     return true;
@@ -49,25 +49,37 @@ void Merge::merge_entry(const std::string& content, const std::string& path) {
     }
 }
 
-bool Merge::overwrite(const std::string& content) const {
+bool Merge::overwrite(const std::string& content, bool saves_old) const {
     const std::string& top = ownership_.top();
     const FileDescriptor from = open_file(content, O_RDONLY);
-    // It fails for a program that runs, and for a file that was given to another user.
-    FileDescriptor to(open(top.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
     struct stat status {};
     if (fstat(from.get(), &status) != 0) fail("cannot read " + content);
-    if (!to.is_open() || fchmod(to.get(), status.st_mode & 0777) != 0) return false;
-    if (ftruncate(to.get(), 0) != 0) fail("cannot write " + top);
+    // These fail for a file that was given to another user, and for a program that runs.
+    if (fchmodat(AT_FDCWD, top.c_str(), status.st_mode & 0777, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    FileDescriptor to(open(top.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
+    if (!to.is_open()) return false;
+    const std::string old = content + ".aside";
+    std::error_code error;
+    if (saves_old)
+        std::filesystem::copy_file(top, old, std::filesystem::copy_options::overwrite_existing,
+                                   error);
+    if (error) fail("cannot copy " + top, error.value());
+    // A full disk must show before the first byte is changed.
+    if (status.st_size > 0 && fallocate(to.get(), FALLOC_FL_KEEP_SIZE, 0, status.st_size) != 0 &&
+        errno != EOPNOTSUPP)
+        fail("cannot write " + top);
     const auto size = static_cast<std::uint64_t>(status.st_size);
     Bytes block;
     for (std::uint64_t offset = 0; offset < size; offset += block.size()) {
         block.resize(static_cast<std::size_t>(std::min<std::uint64_t>(kPieceSize, size - offset)));
         read_at(from, offset, block);
-        if (!is_zeros(block)) write_at(to, offset, block);
+        write_at(to, offset, block);
     }
     if (ftruncate(to.get(), status.st_size) != 0) fail("cannot write " + top);
     close_written(std::move(to));
     make_durable(top);
+    if (saves_old) move_path(old, content);
     return true;
 }
 

@@ -15,10 +15,10 @@ public:
     Merge(const Ownership& ownership, std::optional<std::uint64_t> keep_after_ms)
         : ownership_(ownership), keep_after_ms_(keep_after_ms) {}
 
-    // Afterwards a directory at `content` holds the entries that were replaced. False: nothing was
-    // done, as the two are of different kinds or the file cannot be overwritten. Throws Trouble.
-    // Precondition: there are no collisions().
-    bool take(const std::string& content);
+    // Afterwards a directory at `content` holds the entries that were replaced, and so does a file
+    // if `saves_old`. False: nothing was done, as the two are of different kinds or the file may
+    // not be written. Throws Trouble. Precondition: there are no collisions().
+    bool take(const std::string& content, bool saves_old = false);
 
     // When the latest file that has stayed was modified; 0: none has.
     std::uint64_t kept_ms() const { return kept_ms_; }
@@ -26,7 +26,7 @@ public:
 private:
     void merge_directory(const std::string& content, const std::string& path);
     void merge_entry(const std::string& content, const std::string& path);
-    bool overwrite(const std::string& content) const;
+    bool overwrite(const std::string& content, bool saves_old) const;
     bool keeps(const std::string& path);
 
     const Ownership& ownership_;

@@ -20,6 +20,23 @@ Trouble refusal_of(const std::string& top, const std::vector<std::string>& paths
                                              : " were not put there by hearsay: move them away"));
 }
 
+bool is_readable_by_all(const std::string& path) {
+    struct stat status {};
+    return lstat(path.c_str(), &status) == 0 && (status.st_mode & S_IROTH) != 0;
+}
+
+// A swap would leave the old content in every mount of it.
+void require_place(const std::string& name, const std::string& content, bool changes_sealing) {
+    const std::string fix = ": share it without --in-place, and mount it anew";
+    if (changes_sealing)
+        throw Trouble(name + " cannot change between plain and sealed in place" + fix);
+    if (type_of(name) != type_of(content))
+        throw Trouble(name + " cannot change between file and directory in place" + fix);
+    struct stat status {};
+    if (lstat(name.c_str(), &status) == 0 && S_ISREG(status.st_mode) && status.st_uid != geteuid())
+        throw Trouble(name + " belongs to another user, so it cannot be overwritten" + fix);
+}
+
 }  // namespace
 
 Names::Occupant Names::occupant_of(const std::string& name, const Share* successor) {
@@ -36,9 +53,11 @@ Names::Occupant Names::occupant_of(const std::string& name, const Share* success
             if (owners.size() == 1 && owner->sound_ms != 0)
                 found.ownership.drop_replaced_files(version, owner->sound_ms);
         }
-        for (const Share& share : shares_)
-            if (share.has_left_directory && share.offer.name == name)
-                found.ownership.add_emptied_top();
+        for (const Share& share : shares_) {
+            if (!share.has_left_directory || share.offer.name != name) continue;
+            found.ownership.add_emptied_top();
+            found.is_sealed |= !is_readable_by_all(top);
+        }
         found.foreign = found.ownership.foreign();
         if (!found.ownership.is_ours("")) throw refusal_of(top, {""});
         if (successor == nullptr) return found;
@@ -96,9 +115,9 @@ void Names::land(Share& share) {
         share.readers = readers_;
     }
     if (last != nullptr && share.offer.repeats(last->offer)) share.continue_arrival_of(*last);
-    // A single file is overwritten, so nothing would be left of it for others.
-    const bool can_merge = occupant.is_sealed == share.offer.is_sealed() &&
-                           !(is_needed && share.pieces->shape().entries == 1);
+    const bool can_merge = occupant.is_sealed == share.offer.is_sealed();
+    if (share.offer.is_in_place && !share.owns_name && is_there(share.places.name))
+        require_place(share.places.name, share.pieces->top(), !can_merge);
     const bool is_in_place = !occupant.foreign.empty() ||
                              (can_merge && (share.offer.is_in_place || share.keep_after_ms));
     Merge merge(occupant.ownership, share.keep_after_ms);
@@ -114,7 +133,7 @@ void Names::land(Share& share) {
             if (!is_in_place || !is_there(share.places.name)) return false;
             stays_owner = true;
             if (share.offer.is_sealed()) set_read_access(share.places.name, readers_.id);
-            return merge.take(content);
+            return merge.take(content, is_needed);
         });
     } catch (const Trouble&) {
         // Else it would stay after its offer has ended, and land without permission.

@@ -7,9 +7,9 @@
 namespace hearsay::files {
 
 // The entries of files.folder: puts a share's content under its name and takes it away, in an order
-// that leaves a whole version or nothing whenever the power fails; a Merge goes on at the next
-// start. It never touches what somebody else has put there. Throws Trouble with the fix. The
-// store's lock guards it.
+// that leaves a whole version or nothing whenever the power fails; a Merge that is cut off is
+// fetched and made again. It never touches what somebody else has put there. Throws Trouble with
+// the fix. The store's lock guards it.
 class Names {
 public:
     Names(std::string folder, Shares& shares, WorkFolder& work, const ReplacedOffers& replaced)

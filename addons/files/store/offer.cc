@@ -67,6 +67,8 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
     offer.is_in_place = payload.value("in_place", false);
     if (payload.contains("lifetime_ms")) offer.lifetime_ms = amount_in(payload, "lifetime_ms");
     if (offer.is_sealed()) offer.salt = hash_in(payload.at("salt"));
+    offer.earlier = payload.value("earlier", offer.earlier);
+    if (offer.earlier.size() > kEarlierMax) throw Trouble("it names too many earlier offers");
     offer.shape =
         Shape{hash_in(payload.at("root")), amount_in(payload, "size"), amount_in(payload, "stored"),
               amount_in(payload, "entries"), amount_in(payload, "listing_size")};
@@ -93,6 +95,7 @@ Json Offer::payload() const {
     json["draft"] = draft;
     json["held_for"] = held_for;
     if (is_sealed()) json["salt"] = hex_of(salt);
+    if (!earlier.empty()) json["earlier"] = earlier;
     if (is_forced) json["force"] = true;
     if (is_in_place) json["in_place"] = true;
     if (lifetime_ms != 0) json["lifetime_ms"] = lifetime_ms;

@@ -62,6 +62,10 @@ struct Offer {
     // lives for more than an hour.
     std::uint64_t lifetime_ms = 0;
     bool is_in_place = false;  // see Merge
+    // Of a sealed one: the ids of the last offers of its name. A queued order
+    // cannot name the file, so by these its target finds what has replaced one that it never heard.
+    static constexpr std::size_t kEarlierMax = 16;
+    std::vector<std::string> earlier{};
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);

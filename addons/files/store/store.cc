@@ -220,7 +220,9 @@ Json Store::arrival(const std::string& id, const std::string& name, std::uint64_
                                   ? offer.name == dropped->name && offer.is_newer_than(*dropped)
                                   : offer.name == name && !offer.is_sealed() &&
                                         std::max(offer.version, offer.created_ms()) >= created_ms;
-        if (is_newer && share.permission != Permission::refused) return arrival_of(share);
+        if ((is_newer || std::ranges::count(offer.earlier, id) > 0) &&
+            share.permission != Permission::refused)
+            return arrival_of(share);
     }
     return {
         {"state", "missing"},

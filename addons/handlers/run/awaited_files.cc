@@ -1,8 +1,11 @@
 #include "addons/handlers/run/awaited_files.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 
 #include "addons/files/local/line.h"
+#include "api/file_offer.h"
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "api/kept.h"
@@ -36,6 +39,20 @@ bool is_addressed_here(client::Client& daemon, const api::RunFile& file, const s
     return file.to.empty() || std::ranges::any_of(file.to, selects_this_host);
 }
 
+// For while hearsay-files does not run: its records say what it has finished.
+bool is_recorded_as_done(const std::string& folder, const std::string& offer) {
+    std::error_code error;
+    for (const auto& share : std::filesystem::directory_iterator(
+             folder + "/" + files::kWorkFolder + "/shares", error)) {
+        std::string record;
+        std::getline(std::ifstream(share.path() / "record"), record);
+        if (text_at(record, "message") != offer) continue;
+        const std::string state = text_at(record, "state");
+        return state == "whole" || state == "removed";
+    }
+    return false;
+}
+
 }  // namespace
 
 void AwaitedFiles::look(client::Client& daemon, const Event& order,
@@ -48,10 +65,11 @@ void AwaitedFiles::look(client::Client& daemon, const Event& order,
     });
     if (takes_files) {
         // Also later offers count: one of them may have replaced the file that the order is for.
-        const auto kept =
-            client::ask_for<api::Kept>(daemon, R"("topics":)" + json_list_of({api::kOffersTopic}));
+        const auto kept = client::ask_for<api::Kept>(
+            daemon, R"("payloads":true,"topics":)" + json_list_of({api::kOffersTopic}));
         for (const api::KeptMessage& offer : kept.messages)
             if (offer.publisher == order.publisher && offer.is_for_here && !offer.is_held_back &&
+                !api::has_offer_ended(offer, order.created_ms) &&
                 !has_arrived(files.folder, {offer.id, "", offer.created, {}}, true))
                 return;
         const auto listed = api::RunOrder::read(order.job.input).value_or(api::RunOrder{}).files;
@@ -75,6 +93,7 @@ bool AwaitedFiles::has_arrived(const std::string& folder, const api::RunFile& fi
             bytes_of(request.text("created", file.created).flag("offered", is_offered).object()));
         reply = text_of(line.receive());
     } catch (const files::Trouble& trouble) {
+        if (is_recorded_as_done(folder, file.id)) return arrived_.insert(file.id).second;
         reply = platform::Fields().text("error", trouble.what()).object();
     }
     const std::string state = text_at(reply, "state");

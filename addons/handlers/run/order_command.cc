@@ -76,20 +76,14 @@ std::string command_text(const api::RunOrder& order, bool is_sealed) {
 
 bool asks_for_reboot(const api::RunOrder& order) {
     if (order.reboots) return true;
-    std::span words(order.words);
-    if (words.size() > 1 && program_name(words[0]) == "sudo") words = words.subspan(1);
-    if (words.empty() || !order.script.empty()) return false;
-    const auto has = [&](std::initializer_list<std::string_view> wanted) {
-        return std::ranges::find_first_of(words, wanted) != words.end();
-    };
-    // They only print, warn or cancel. SystemState sees what is scheduled for later.
-    if (has({"--help", "--dry-run", "-w", "--wtmp-only", "-k", "-c"}) ||
-        std::ranges::any_of(words, [](const std::string& w) { return w.starts_with("--when"); }))
-        return false;
-    const std::string_view name = program_name(words[0]);
-    if (name == "shutdown") return has({"now", "+0"});
-    if (name == "systemctl") return has({"reboot", "poweroff", "halt", "kexec"});
-    return name == "reboot" || name == "poweroff" || name == "halt";
+    const auto has = [&](const auto& fits) { return std::ranges::any_of(order.words, fits); };
+    // SystemState sees what is scheduled for later.
+    const bool is_later =
+        has([](const std::string& word) { return word.starts_with("--when"); }) ||
+        (has([](const std::string& word) { return program_name(word) == "shutdown"; }) &&
+         !has([](const std::string& word) { return word == "now" || word == "+0"; }));
+    return order.script.empty() && !is_later &&
+           api::power_action_of(order.words) != api::PowerAction::none;
 }
 
 bool ends_by_sleeping_after_reboot(const api::RunOrder& order) {

@@ -67,14 +67,13 @@ enum nss_status _nss_hearsay_gethostbyname4_r(const char* name, struct gaih_addr
 }
 
 // Unlike getaddrinfo(), gethostbyname2() does not sort, and `getent hosts` shows all that it gives.
-static bool is_in_gethostbyname2(const void* code) {
-    Dl_info found;
-    return dladdr(code, &found) != 0 && found.dli_sname != NULL &&
-           strstr(found.dli_sname, "gethostbyname2") != NULL;
+// Both come through gethostbyname2_r(), but only the second has its result in static storage.
+static bool is_static(const struct hostent* entry) {
+    Dl_info library;
+    return dladdr(entry, &library) != 0;
 }
 
-// `caller` is null if that never sorts.
-static enum nss_status fill_entry(const char* name, int family, const void* caller,
+static enum nss_status fill_entry(const char* name, int family, bool may_be_sorted,
                                   struct hostent* entry, char* buffer, size_t size, int* error,
                                   int* host_error) {
     if (family == AF_UNSPEC) family = AF_INET;
@@ -85,7 +84,7 @@ static enum nss_status fill_entry(const char* name, int family, const void* call
     const size_t list_size = (places.count + 1) * sizeof(char*);
     char** const list = room_behind(name, buffer, size, list_size + places.count * each);
     if (list == NULL) return ask_for_more_room(error, host_error);
-    if (caller != NULL && places.count > 1 && !is_in_gethostbyname2(caller)) spread_load(&places);
+    if (may_be_sorted && places.count > 1 && !is_static(entry)) spread_load(&places);
     for (size_t i = 0; i < places.count; ++i)
         list[i] = memcpy((char*)list + list_size + i * each, places.at[i].address, each);
     list[places.count] = NULL;
@@ -100,8 +99,8 @@ static enum nss_status fill_entry(const char* name, int family, const void* call
 enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, struct hostent* entry,
                                               char* buffer, size_t size, int* error,
                                               int* host_error, int32_t* ttl, char** canonical) {
-    const enum nss_status status = fill_entry(name, family, __builtin_return_address(0), entry,
-                                              buffer, size, error, host_error);
+    const enum nss_status status =
+        fill_entry(name, family, true, entry, buffer, size, error, host_error);
     if (status != NSS_STATUS_SUCCESS) return status;
     if (ttl != NULL) *ttl = 0;
     if (canonical != NULL) *canonical = buffer;
@@ -109,15 +108,14 @@ enum nss_status _nss_hearsay_gethostbyname3_r(const char* name, int family, stru
 }
 
 // getaddrinfo() calls this one too: for a single family, as with AI_ADDRCONFIG on an IPv4-only
-// host. Only the caller tells the two apart.
+// host.
 enum nss_status _nss_hearsay_gethostbyname2_r(const char* name, int family, struct hostent* entry,
                                               char* buffer, size_t size, int* error,
                                               int* host_error) {
-    return fill_entry(name, family, __builtin_return_address(0), entry, buffer, size, error,
-                      host_error);
+    return fill_entry(name, family, true, entry, buffer, size, error, host_error);
 }
 
 enum nss_status _nss_hearsay_gethostbyname_r(const char* name, struct hostent* entry, char* buffer,
                                              size_t size, int* error, int* host_error) {
-    return fill_entry(name, AF_INET, NULL, entry, buffer, size, error, host_error);
+    return fill_entry(name, AF_INET, false, entry, buffer, size, error, host_error);
 }

@@ -48,7 +48,9 @@ public:
         if (is_everybody_) add_group(all_that([](const Host&) { return true; }));
         for (const std::string& word : words.to) add(word);
         for (const std::string& word : words.where) narrow(word, true);
-        for (const std::string& word : words.except) narrow(word, false);
+        for (const std::string& word : words.except)
+            if (!narrow(word, false) && std::ranges::count(words.except, word) == 1)
+                suspect_typo(word);
         if (!words.except.empty()) drop_unknown_hosts();
         if (!unknown_.empty())
             return refused({"no_such_member",
@@ -309,18 +311,20 @@ private:
             is_tag ? config::near_miss_of(word, texts) : config::near_miss_of_pattern(word, texts);
         if (meant)
             selection_.mistake = "no host matches the exception \"" + word + "\" (did you mean \"" +
-                                 *meant + "\"?), so nothing was sent";
+                                 *meant +
+                                 "\"?), so nothing was sent; if it is right, give it twice";
     }
 
-    void narrow(const std::string& word, bool keeps_matches) {
+    // False: the word matches nobody.
+    bool narrow(const std::string& word, bool keeps_matches) {
         const Hosts matches = matching_filter(word, keeps_matches ? "&" : "!");
-        if (!keeps_matches && matches.empty()) suspect_typo(word);
         for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named}) {
             if (keeps_matches)
                 std::erase_if(*hosts, [&](const Host* host) { return !matches.contains(host); });
             else
                 for (const Host* host : matches) hosts->erase(host);
         }
+        return !matches.empty();
     }
 
     // Of a host that has only been seen to leave, nobody can say that an exception misses it.

@@ -38,8 +38,9 @@ TEST_CASE("a list selects the hosts that it names, as people keep it") {
 }
 
 TEST_CASE("a line of a file that may be meant as a condition is refused") {
-    for (const std::string line : {"role=web,env=test", "web1 env=test", "!web1", "&env=test",
-                                   "web1 *", "**web1**", "db-[a:f]", "root@"}) {
+    for (const std::string line :
+         {"role=web,env=test", "web1 env=test", "!web1", "&env=test", "web1 *", "* ",
+          "* # db2 later", "**web1**", "db-[a:f]", "root@"}) {
         std::string text;
         try {
             parse_host_list("db1\n" + line, "hosts");

@@ -142,10 +142,12 @@ TEST_CASE("a command that was cut off is a success only if its own reboot explai
 }
 
 TEST_CASE("a rolling run waits for no host that powers off") {
-    for (const Keys& words : {Keys{"poweroff"}, Keys{"sudo", "shutdown", "-h", "+1"},
-                              Keys{"systemctl", "halt"}, Keys{"init", "0"}})
+    for (const Keys& words :
+         {Keys{"poweroff"}, Keys{"sudo", "shutdown", "-h", "+1"}, Keys{"systemctl", "halt"},
+          Keys{"init", "0"}, Keys{"timeout", "-k", "1", "5s", "nice", "poweroff"}})
         CHECK_FALSE(Recovery::is_needed(rolling_plan(words), {RunState::ok}, true));
     for (const Keys& words : {Keys{"shutdown", "-r", "now"}, Keys{"halt", "--reboot"},
+                              Keys{"nice", "shutdown", "-r", "now"}, Keys{"mysqladmin", "shutdown"},
                               Keys{"sh", "-c", "test -e x && reboot || poweroff"},
                               Keys{"sh", "-c", "echo graceful shutdown; restart-host"}})
         CHECK_FALSE(rolling_plan(words).powers_off());

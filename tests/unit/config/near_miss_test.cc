@@ -6,7 +6,8 @@ namespace hearsay::config {
 
 TEST_CASE("every single slip in the letters of a tag is a near miss") {
     const std::string tag = "site=paris";
-    std::vector<std::string> slips{"site=Paris", " site=paris ", "sites=par"};
+    std::vector<std::string> slips{"site=Paris", " site=paris ", "sites=par", "site=paris.",
+                                   "site=pa-ris"};
     for (std::size_t at = 0; at < tag.size(); ++at) {
         if (tag[at] == '=') continue;
         slips.push_back(std::string(tag).erase(at, 1));
@@ -31,6 +32,9 @@ TEST_CASE("a pattern is a near miss if one correction makes it match") {
     const std::set<std::string> names{"db1", "db10", "Web-01"};
     CHECK(near_miss_of_pattern("bd1*", names) == "db1*");
     CHECK(near_miss_of_pattern("wbe-[01-20]", names) == "web-[01-20]");
+    for (const char* const typed : {"db-1*", "db01*"})
+        CHECK(near_miss_of_pattern(typed, names) == "db1");
+    CHECK(near_miss_of("env=pr0d", {"env=prod"}) == "env=prod");
     for (const char* const typed : {"db2*", "bd2*", "mail*"})
         CHECK_FALSE(near_miss_of_pattern(typed, names));
 }

@@ -169,21 +169,19 @@ struct TwoStores {
     }
 };
 
-TEST_CASE_METHOD(TwoStores, "an update or a removal waits while a foreign file is in the way") {
+TEST_CASE_METHOD(TwoStores, "an update waits while a foreign file is in the way") {
     const std::string added = receiver.folder / "site/local.conf";
     edit(added, "mine");
-    const bool is_removal = GENERATE(false, true);
-    Offer next = sender.new_offer("site");
-    if (!is_removal) next = sender.share(next, {{"/index", "second"}, {"/local.conf", "theirs"}});
-    receiver.take(next, sender);
+    const Offer next =
+        send(sender.new_offer("site"), {{"/index", "second"}, {"/local.conf", "theirs"}});
     CHECK(receiver.fact(next, "problem") == added + " was not put there by hearsay: move it away");
-    CHECK(receiver.codes() == (is_removal ? "cannot_remove" : "cannot_fetch"));
+    CHECK(receiver.codes() == "cannot_fetch");
     CHECK(text_in(added) == "mine");
     CHECK(text_in(receiver.folder / "site/index") == "first");
 
     fs::remove(added);
-    receiver.work_until(next, is_removal ? "removed" : "whole", sender);
-    CHECK(text_in(receiver.folder / "site/index") == (is_removal ? "" : "second"));
+    receiver.work_until(next, "whole", sender);
+    CHECK(text_in(receiver.folder / "site/index") == "second");
     CHECK(receiver.codes().empty());
 }
 
@@ -194,11 +192,11 @@ TEST_CASE_METHOD(TwoStores, "a file that is added during the download is not del
     fs::remove(receiver.folder / "site/style");
     fs::create_directory(receiver.folder / "site/style");  // our name, but not our kind
     receiver.work(sender);
-    CHECK(receiver.fact(next, "state") == "stuck");
+    CHECK(receiver.fact(next, "state") == "whole");
     CHECK(fs::is_directory(receiver.folder / "site/style"));
 }
 
-TEST_CASE_METHOD(TwoStores, "an emptied or missing file is repaired, but not over a foreign one") {
+TEST_CASE_METHOD(TwoStores, "an emptied or missing file is repaired beside a foreign one") {
     if (GENERATE(false, true))
         fs::resize_file(receiver.folder / "site/index", 0);
     else
@@ -207,11 +205,8 @@ TEST_CASE_METHOD(TwoStores, "an emptied or missing file is repaired, but not ove
     receiver->inspector().inspect(Inspector::Depth::quick);
     CHECK(receiver.fact(first, "state") == "coming");
     receiver.work(sender);
-    CHECK(receiver.fact(first, "state") == "stuck");
+    CHECK(receiver.fact(first, "state") == "whole");
     CHECK(text_in(receiver.folder / "site/notes") == "mine");
-
-    fs::remove(receiver.folder / "site/notes");
-    receiver.work_until(first, "whole", sender);
     CHECK(text_in(receiver.folder / "site/index") == "first");
     CHECK(receiver.notices == 1);
 }
