@@ -28,6 +28,7 @@ struct Member {
     std::uint64_t epoch = 0;     // grows with each start of its daemon
     bool keeps_messages = true;  // a daemon that does not say must not rule it out
     bool is_leaf = false;
+    bool is_auto_leaf = false;
     bool opens_sealed = false;
     Duration age{};  // of its state
     Duration last_heard{};
@@ -49,6 +50,7 @@ struct Member {
         field.required("epoch", self.epoch);
         field.defaulted("keeps_messages", self.keeps_messages);
         field.defaulted("leaf", self.is_leaf);
+        field.defaulted("auto_leaf", self.is_auto_leaf);
         field.defaulted("opens_sealed", self.opens_sealed);
         field.required("age", self.age);
         field.required("last_heard", self.last_heard);

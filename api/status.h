@@ -284,6 +284,17 @@ struct SlowHost {
     }
 };
 
+// This host has become a leaf by itself.
+struct AutoLeaf {
+    Duration duration{};
+    Duration next_try{};
+
+    static void fields(auto& field, auto& self) {
+        field.required("duration", self.duration);
+        field.required("next_try", self.next_try);
+    }
+};
+
 struct Delivery {
     bool is_leaf = false;
     Texts topics;
@@ -291,9 +302,11 @@ struct Delivery {
     std::vector<Loss> losses;
     std::vector<SlowHost> slow_hosts;
     Duration congested_for{};
+    std::optional<AutoLeaf> auto_leaf;
 
     static void fields(auto& field, auto& self) {
         field.required("leaf", self.is_leaf);
+        field.sparse("auto_leaf", self.auto_leaf);
         field.required("topics", self.topics);
         field.required("hubs", self.hubs);
         field.required("losses", self.losses);

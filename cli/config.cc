@@ -285,6 +285,7 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
                    "hearsayd has a configuration that this command does not understand: they are "
                    "of different versions"};
     loaded.config.flood.adaptive = reply.value("adaptive", false);  // older daemons do not adapt
+    loaded.config.flood.auto_leaf = reply.value("auto_leaf", false);
     return std::move(loaded.config);
 }
 

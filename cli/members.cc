@@ -40,8 +40,10 @@ std::string tags_text(const api::Entries<std::string>& tags) {
 }
 
 std::string members_text(const MemberList& listing, const Painter& paint) {
-    const bool has_leaves = std::ranges::any_of(listing.members, &api::Member::is_leaf);
-    // Scripts count columns, so there is one more only where it says something.
+    const bool has_leaves = std::ranges::any_of(listing.members, [](const api::Member& member) {
+        return member.is_leaf && !member.is_auto_leaf;
+    });
+    // Scripts count columns, so there is one more only where somebody has configured a leaf.
     const auto with_mode = [&](const char* mode, std::vector<std::string> cells) {
         if (has_leaves) cells.insert(cells.end() - 1, mode);
         return cells;
@@ -62,6 +64,18 @@ std::string members_text(const MemberList& listing, const Painter& paint) {
                                   "-", tags_text(host.tags)}),
                   color_of(host.state), 2);
     return table.text(paint);
+}
+
+// Empty if there is none.
+std::string auto_leaves_text(const MemberList& listing) {
+    std::string names;
+    for (const api::Member& member : listing.members)
+        if (member.is_auto_leaf && member.state == api::MemberState::alive)
+            names += (names.empty() ? "" : ", ") + label_of(member);
+    return names.empty()
+               ? ""
+               : "Too slow for all messages, so receiving only the topics that are read there: " +
+                     names + "\n";
 }
 
 MemberList selected_members(Visit& visit, const std::vector<std::string>& words) {
@@ -119,7 +133,8 @@ void watch_members(const Globals& globals, const std::vector<std::string>& words
     Screen screen;
     visit.use([](Client& client) { client.events(); });
     while (true) {
-        screen.show(members_text(selected_members(visit, words), globals.paint));
+        const MemberList listing = selected_members(visit, words);
+        screen.show(members_text(listing, globals.paint) + auto_leaves_text(listing));
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
         visit.use([](Client& client) {
             client.next(1000);
@@ -142,7 +157,10 @@ void add_members(CLI::App& app, Globals& globals) {
             keep_showing([&] { watch_members(globals, chosen.to); }, chosen.reconnects);
         Visit visit(globals);
         if (chosen.is_json) return print_members_json(visit, chosen.to);
-        std::fputs(members_text(selected_members(visit, chosen.to), globals.paint).c_str(), stdout);
+        const MemberList listing = selected_members(visit, chosen.to);
+        std::fputs(members_text(listing, globals.paint).c_str(), stdout);
+        std::fflush(stdout);
+        std::fputs(auto_leaves_text(listing).c_str(), stderr);
     });
 
     auto link_options = std::make_shared<MembersOptions>();

@@ -99,6 +99,10 @@ void print_leaf(const api::Delivery& delivery) {
     const api::Texts& topics = delivery.topics;
     print_field("leaf", (hubs.empty() ? "no hub" : "hubs " + all_of(hubs)) +
                             (topics.empty() ? "; no topics" : "; topics " + all_of(topics)));
+    if (const auto& leaf = delivery.auto_leaf)
+        print_field("slow link", "a leaf for " + age_text(leaf->duration) +
+                                     ", as it slowed publishers; tries all messages again in " +
+                                     age_text(leaf->next_try));
 }
 
 void print_components(const std::vector<api::Component>& components) {

@@ -115,6 +115,10 @@ constexpr Key kKeys[] = {
      [](Config& c) -> Field { return &c.flood.leaf; },
      "Whether this host is a leaf, for a slow or metered link. A leaf receives only flood.topics "
      "and what is addressed to it, relays no messages and slows no publisher."},
+    {"flood", "auto_leaf", Kind::flag, kNoBound, kReloadable,
+     [](Config& c) -> Field { return &c.flood.auto_leaf; },
+     "Whether this host becomes a leaf by itself while it slows publishers with topics that no "
+     "program here reads. Setting flood.leaf turns this off, unless this is set too."},
     {"flood", "topics", Kind::names, {0, kLeafTopicsMax}, kReloadable,
      [](Config& c) -> Field { return &c.flood.topics; },
      "Topics that a leaf receives, as patterns such as \"alarm/*\", of at most 900 bytes "

@@ -14,9 +14,10 @@ bool is_new(const Key& key) {
            path == "api.runners" || path == "api.keepers" || path == "api.topic";
 }
 
-// flood.adaptive also changes in files that have only the old key flood.redundancy.
+// These two also change in files that have only the old keys flood.redundancy and flood.leaf.
 bool is_left_out(const Key& key, bool has_default) {
-    return key.path() == "flood.adaptive" || (is_new(key) && has_default);
+    return key.path() == "flood.adaptive" || key.path() == "flood.auto_leaf" ||
+           (is_new(key) && has_default);
 }
 
 std::string show(const Config& config, bool is_for_any) {

@@ -11,7 +11,7 @@ namespace hearsay::config {
 std::string show(const Config& config);
 // The same for commands of every release, which refuse keys that they do not know: those that came
 // after 9dfde4d are left out while they have their default. The text does not tell
-// flood.adaptive: the API says it separately.
+// flood.adaptive and flood.auto_leaf: the API says them separately.
 std::string show_to_any(const Config& config);
 
 }  // namespace hearsay::config

@@ -74,6 +74,7 @@ Json member_of(const api::Member& member) {
             {"self", member.is_self},
             {"linked", member.is_linked},
             {"leaf", member.is_leaf},
+            {"auto_leaf", member.is_auto_leaf},
             {"state", name_of(member.state)},
             {"address", member.addresses.empty() ? "" : member.addresses.front()},
             {"tags", std::move(tags)},

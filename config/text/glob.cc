@@ -1,5 +1,8 @@
 #include "config/text/glob.h"
 
+#include <algorithm>
+#include <cstdint>
+
 namespace hearsay::config {
 namespace {
 
@@ -46,6 +49,26 @@ bool glob_matches(std::string_view pattern, std::string_view text) {
 
 bool glob_covers(std::string_view pattern, std::string_view other) {
     return match_glob(pattern, other, true);
+}
+
+std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
+                                           std::size_t bytes_max) {
+    while (true) {
+        std::size_t bytes = 0;
+        std::size_t longest = 0;
+        for (const std::string& pattern : patterns) {
+            bytes += pattern.size();
+            longest = std::max(longest, pattern.size());
+        }
+        if (patterns.size() <= count_max && bytes <= bytes_max && longest <= UINT8_MAX)
+            return {patterns.begin(), patterns.end()};
+        if (longest <= 1) return {"*"};
+        std::set<std::string> shorter;
+        for (const std::string& pattern : patterns)
+            shorter.insert(pattern.size() < longest ? pattern
+                                                    : pattern.substr(0, longest - 2) + "*");
+        patterns = std::move(shorter);
+    }
 }
 
 }  // namespace hearsay::config

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <set>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace hearsay::config {
 
@@ -11,5 +14,11 @@ bool glob_matches(std::string_view pattern, std::string_view text);
 // Whether `pattern` matches every text that `other` matches. Never wrongly true; false for some
 // odd spellings of the same, such as "?*" and "*?".
 bool glob_covers(std::string_view pattern, std::string_view other);
+
+// At most `count_max` patterns of `bytes_max` together that match all that `patterns` do, and as
+// little else as shortening the longest of them gives. None has more than 255 bytes.
+// Precondition: both limits are at least 1.
+std::vector<std::string> covering_patterns(std::set<std::string> patterns, std::size_t count_max,
+                                           std::size_t bytes_max);
 
 }  // namespace hearsay::config

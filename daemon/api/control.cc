@@ -300,6 +300,7 @@ void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer)
 void Control::Parts::end_turn() {
     readers_file.save_if_due();
     serve_letters_soon();
+    hub.tell_patterns();
     hub.wake_followers();
     if (dirty.empty()) return;
     const auto touched = std::exchange(dirty, {});

@@ -46,6 +46,7 @@ void ApiHub::add(Subscriber& subscriber, std::function<void()> on_reload) {
 }
 
 void ApiHub::remove(Subscriber& subscriber) {
+    if (subscriber.is_subscribed()) feed_.note_patterns_changed();
     Output& output = subscriber.output();
     questions_.remove(output);
     runs_.remove(output);
@@ -61,12 +62,24 @@ void ApiHub::wake_followers() {
         if (client.subscriber->follower().can_follow()) client.subscriber->output().wake();
 }
 
+void ApiHub::tell_patterns() {
+    if (!feed_.take_patterns_changed()) return;
+    std::set<std::string> patterns = feed_.readers().patterns(now().wall);
+    for (const Client& client : clients_)
+        for (std::string& pattern : client.subscriber->patterns())
+            patterns.insert(std::move(pattern));
+    target_.set_readers(std::move(patterns));
+}
+
 void ApiHub::handle_reload() {
     access_.renew();
     for (const Client& client : clients_) client.on_reload();
 }
 
-void ApiHub::sample_rates() { rates_.sample(target_.snapshot().counters, now().monotonic); }
+void ApiHub::sample_rates() {
+    rates_.sample(target_.snapshot().counters, now().monotonic);
+    feed_.note_patterns_changed();  // the place of a named reader may have expired
+}
 
 ApiContext ApiHub::context() {
     ApiUse use{{clients_.size(), 0, lagged_before_, missed_before_}};

@@ -61,6 +61,8 @@ public:
     std::optional<Instant> next_deadline() const;
     // At the end of a turn: those for whom there is more get to it.
     void wake_followers();
+    // Likewise: the node learns which topics are read here, if that may have changed.
+    void tell_patterns();
 
 private:
     struct Client {

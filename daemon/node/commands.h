@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +72,9 @@ public:
     virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
     // The text of a sealed one; nullopt: it is not for this host.
     virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
+
+    // The patterns of all that programs read here.
+    virtual void set_readers(std::set<std::string> patterns) = 0;
 
     // What was delivered, read again: see Engine.
     virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;

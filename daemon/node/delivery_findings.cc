@@ -189,6 +189,35 @@ void find_delivery_problems(const NodeFacts& facts, const config::Config& config
     find_full_tables(facts, findings);
 }
 
+// Each of these links brings its own copy of messages over what is probably one line.
+std::optional<Finding> advice_on_sites(const gossip::Snapshot& snapshot,
+                                       const config::Flood& flood) {
+    constexpr Duration kNearMax = std::chrono::milliseconds(2);
+    constexpr Duration kFarMin = std::chrono::milliseconds(10);  // more than Wi-Fi at its best
+    constexpr std::uint64_t kBusyRate = 5000;                    // a quiet link has a tenth
+    if (!flood.site_tag.empty()) return std::nullopt;
+    std::set<crypto::NodeId> leaves;
+    for (const gossip::MemberSnapshot& member : snapshot.members)
+        if (member.is_leaf) leaves.insert(member.id);
+    std::vector<std::string> far;
+    bool has_near = false;
+    for (const gossip::LinkSnapshot& link : snapshot.links) {
+        if (!link.rtt_min || link.age < kLasting || leaves.contains(link.id)) continue;
+        has_near |= *link.rtt_min <= kNearMax;
+        const auto seconds = static_cast<std::uint64_t>(link.age / std::chrono::seconds(1));
+        if (*link.rtt_min >= kFarMin &&
+            (link.bytes_sent + link.bytes_received) / seconds >= kBusyRate)
+            far.push_back(link.name);
+    }
+    if (!has_near || far.size() < 2 || leaves.contains(snapshot.self)) return std::nullopt;
+    return Finding{"no_sites",
+                   Severity::notice,
+                   "messages cross a long link once for each of " + some_of(far) +
+                       ", and again between other hosts. With sites only two copies cross it",
+                   {edit_command("on every host, then restart: [node] tags = { site = \"NAME\" }"),
+                    edit_command("and [flood] site_tag = \"site\"")}};
+}
+
 std::string slowed_text(const gossip::Snapshot& snapshot, Duration at_least) {
     if (const auto slow = describe_slow_hosts(snapshot, false, at_least); !slow.empty())
         return slow_hosts_text(slow);

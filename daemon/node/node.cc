@@ -179,6 +179,15 @@ gossip::ReplayStep Node::replay(gossip::ReplayPlace& place, const gossip::Replay
     return parts_->engine->replay(place, wants, looks);
 }
 
+void Node::set_readers(std::set<std::string> patterns) {
+    Parts& p = *parts_;
+    if (p.readers == patterns) return;
+    p.readers = std::move(patterns);
+    if (!p.engine) return;
+    p.engine->set_readers(p.readers);
+    p.touch();
+}
+
 bool Node::has_more(const gossip::ReplayPlace& place) const {
     return parts_->engine && parts_->engine->has_more(place);
 }

@@ -76,6 +76,7 @@ public:
     gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
                               std::size_t& looks) const override;
     bool has_more(const gossip::ReplayPlace& place) const override;
+    void set_readers(std::set<std::string> patterns) override;
 
     ReloadResult reload() override;
     void stop() override;

@@ -236,6 +236,7 @@ void Node::Parts::start_engine() {
         loop, verifier, config.limits.workers,
         [this](std::span<const Verdict> verdicts) { handle_verdicts(verdicts); });
     engine = std::make_unique<gossip::Engine>(std::move(setup), Loop::both());
+    engine->set_readers(readers);
     state.write_aside(true);
     alone_since = Loop::now();
     log.info("", "in the network " + network->name + " as " + name + " (" +
@@ -629,6 +630,7 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log.info_lazily(cause, [&] { return member() + " has joined"; });
         case EventKind::member_updated:
             are_members_dirty = true;
+            if (!event.text.empty()) return log.info(cause, event.text);
             return log.debug(cause, crypto::short_text(event.member) + " has changed");
         case EventKind::member_suspected:
             return log.debug(cause, crypto::short_text(event.member) + " is suspected by " +

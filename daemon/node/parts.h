@@ -135,6 +135,7 @@ struct Node::Parts {
     std::unique_ptr<Keeper> keeper;  // where this host keeps the network; outlives the engine
     // Together: verdicts still under way belong to the engine whose tickets they carry.
     std::unique_ptr<gossip::Engine> engine;
+    std::set<std::string> readers{"*"};  // their patterns, for each new engine
     std::unique_ptr<VerifyPool> pool;
     std::unique_ptr<KeptFile> kept_file;  // while there is a network too
     Roll roll;

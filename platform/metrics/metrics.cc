@@ -163,6 +163,8 @@ void write_tables(Page& page, const api::Status& status) {
 
 void write_delivery(Page& page, const api::Delivery& delivery) {
     write_figures(page, {{delivery.is_leaf, "leaf", "1 when this host is a leaf."},
+                         {delivery.auto_leaf.has_value(), "auto_leaf",
+                          "1 when it has become one by itself, as its link is slow."},
                          {seconds_json(delivery.congested_for), "congested_seconds",
                           "For how long more has been published than this host can receive."}});
     page.gauge("hubs", "Hubs that this leaf is linked with.");

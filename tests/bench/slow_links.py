@@ -1,16 +1,17 @@
 """slow_links: delivery over slow links, to leaves, between sites and to hosts that return.
 
-The scenarios are those of tests/support/delivery.py. A requirement is reached when it holds in every run.
+The scenarios are those of tests/support/delivery.py and bystanders.py.
+A requirement is reached when it holds in every run.
 The variables that choose cases and runs are described in cases.py."""
 from cases import ONCE, Case, Requirement, Table, at_most
 from nats_pair import nats_pair_beside_slow_host
-from support import delivery
+from support import bystanders, delivery
 
 DELAY_MS = 20  # in each direction
 OFFERED_KB_PER_S = 1000
 # Runs side by side in each phase, for two cores. One that waits for its link takes a tenth of a core, one that
 # measures a leaf's latency beside 1 MB/s half of one, and the rest all that they get.
-JOBS = {"link": 10, "latency": 2, "processor": 2}
+JOBS = {"link": 10, "latency": 2, "processor": 2, "pair": 5, "alone": 1}
 
 # Gaps are right here: the rest has expired or was evicted.
 ORDER = Requirement("the one-hour message is delivered, once",
@@ -50,6 +51,14 @@ CASES = {
     "7-default": Case(delivery.copies_between_sites, {"has_site_tag": False}, [ONCE]),
     "7-site-tag": Case(delivery.copies_between_sites, {"has_site_tag": True},
                        [ONCE, at_most("copies", 3), at_most("copies_by_bytes", 3)]),
+    "8-pair": Case(bystanders.beside_bystanders, {}, [
+        ONCE, FULL_RATE, at_most("recovery_s", 15), at_most("p99_ms", 50), at_most("bytes_per_byte", 0.02)], "pair"),
+    "9-twelve": Case(bystanders.beside_bystanders, {"fast_count": 9, "slow_count": 3, "seconds": 30},
+                     [ONCE, FULL_RATE], "latency"),
+    "9-link": Case(bystanders.changing_link, {}, [ONCE]),
+    "9-readers": Case(bystanders.changing_readers, {}, [ONCE]),
+    "10-uniform": Case(bystanders.flood_on_uniform_lan, {}, [ONCE, at_most("switches", 0)], "alone"),
+    "10-uniform-100": Case(bystanders.flood_on_uniform_lan, {"mbit": 100}, [ONCE, at_most("switches", 0)], "alone"),
 }
 
 TABLE = Table("slow_links", CASES, JOBS)

@@ -2,7 +2,7 @@
 import contextlib
 import time
 
-from mixed import BuiltHost, join_all, lan, meet
+from mixed import BuiltHost, join_all, lab_with, lan, meet
 from release import Build
 from support.api import Listener
 from support.topologies import counter, has_finding, neighbours
@@ -109,6 +109,25 @@ def leaf_of_release(old: Build, new: Build) -> str:
     if not old.seals:
         return "nothing to show: the release has no leaves"
     return f"on hubs of this tree: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(old, new)} bytes"
+
+
+def automatic_leaf(old: Build, new: Build) -> str:
+    with lab_with({"new1": new, "new2": new, "old1": old, "old2": old, "slow": new}) as lab:
+        hosts = source, _, old1, old2, slow = list(lab.hosts.values())
+        lab.set_cable("slow", 2)
+        join_all(hosts)
+        logs, alarms = Publisher(source, "logs", 500, size=1000), Publisher(old1, "alarm/old", 10, burst=1)
+        flows = (logs, [Reader(old2, "logs")]), (alarms, [Reader(slow, "alarm/*")])
+        with logs, alarms:
+            eventually(lambda: neighbours(slow) == {"new1", "new2"}, "the slow host keeps two new hubs", 40)
+            time.sleep(3)
+            assert counter(slow, "became_leaf") == 1 and counter(slow, "became_full") == 0
+        eventually(lambda: counter(slow, "became_full"), "it is a full host again", 60)
+        found = account(*flows)
+        assert is_exactly_once(found), found
+        meet(hosts)
+        require_no_refusals(hosts)
+    return "a slow host became a leaf and a full host again, and each wanted message came once"
 
 
 def leaf_host(old: Build, new: Build) -> str:

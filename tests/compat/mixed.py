@@ -29,7 +29,7 @@ class BuiltHost(Host):
 
 
 @contextlib.contextmanager
-def lan(builds: dict[str, Build]) -> Iterator[list[BuiltHost]]:
+def lab_with(builds: dict[str, Build]) -> Iterator[Lab]:
     """Started hosts on one LAN, in no network yet. Their logs are shown when something fails."""
     with Lab() as lab:
         lab.add_bridge("br")
@@ -38,10 +38,16 @@ def lan(builds: dict[str, Build]) -> Iterator[list[BuiltHost]]:
             lab.hosts[name] = BuiltHost(build, name, lab.folder, None, namespace)
         try:
             lab.start_all()
-            yield list(lab.hosts.values())
+            yield lab
         except BaseException:
             print(lab.logs())
             raise
+
+
+@contextlib.contextmanager
+def lan(builds: dict[str, Build]) -> Iterator[list[BuiltHost]]:
+    with lab_with(builds) as lab:
+        yield list(lab.hosts.values())
 
 
 def join_all(hosts: list[BuiltHost]) -> None:

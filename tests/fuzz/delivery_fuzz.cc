@@ -72,10 +72,12 @@ private:
                 return;
             }
             case 3: {
-                const Filter filter{any_id(), program_.coin(), {program_.coin() ? "n*" : "x"}};
+                const Filter filter{
+                    any_id(),        program_.coin(), {program_.coin() ? "n*" : "x"},
+                    program_.coin(), program_.coin(), program_.coin()};
                 stage_.core.config.flood.topics = filter.topics;
                 if (const auto read = decode_filter(damaged(encode_filter(filter))))
-                    stage_.filters.handle_filter(from, *read);
+                    stage_.filters.handle_filter(from, *read, now);
                 return;
             }
             case 4: {

@@ -16,6 +16,7 @@ LOG_RATE = 5000  # lines of 200 bytes: 1 MB/s
 ALARM_RATE = 8
 SITE_MBIT = 5
 SLOW_MBIT = 2
+FULL_HOST = {"leaf": False}
 
 
 def is_seen(is_true, seconds):
@@ -57,7 +58,7 @@ def overloaded_site_link(lab, seconds=60, size=6, delay_ms=0, is_relayed=False, 
 
 def alarms_beside_logs(lab, is_leaf, seconds=60, fast_count=5, delay_ms=0):
     """A fast host publishes logs and alarms. The slow one reads the alarms alone."""
-    fast, slow = lan_with_slow_host(lab, fast_count, SLOW_MBIT, leaf("alarm/*") if is_leaf else None, delay_ms)
+    fast, slow = lan_with_slow_host(lab, fast_count, SLOW_MBIT, leaf("alarm/*") if is_leaf else FULL_HOST, delay_ms)
     rtt = longest_rtt_ms(lab)
     source, log_reader, alarm_reader = fast[-1], Reader(fast[0], "logs"), Reader(slow, "alarm/*")
     with Publisher(source, "logs", LOG_RATE) as logs, Publisher(source, "alarm/fire", ALARM_RATE, burst=1) as alarms:
@@ -115,7 +116,7 @@ def order_behind_full_store(lab, megabytes=80, **options):
 
 def pair_beside_slow_host(lab, is_leaf, seconds=30):
     """One fast host sends another 1 MB/s. The slow one subscribes to nothing."""
-    (source, sink), slow = lan_with_slow_host(lab, 2, SLOW_MBIT, leaf() if is_leaf else None)
+    (source, sink), slow = lan_with_slow_host(lab, 2, SLOW_MBIT, leaf() if is_leaf else FULL_HOST)
     reader = Reader(sink, "logs")
     with Publisher(source, "logs", LOG_RATE) as logs:
         is_named = is_seen(lambda: has_finding(source, slow.name, "flood.leaf"), seconds)

@@ -171,7 +171,8 @@ function showAddress(cell, member) {
 function showName(cell, member) {
   cell.append(member.label);
   if (member.self) cell.append(" ", make("span", { class: "note" }, "this host"));
-  if (member.leaf) cell.append(" ", make("span", { class: "note" }, "leaf"));
+  if (member.leaf)
+    cell.append(" ", make("span", { class: "note" }, member.auto_leaf ? "leaf: slow link" : "leaf"));
   const tags = Object.entries(member.tags);
   if (tags.length > 0)
     cell.append(make("span", { class: "tags" }, ...tags.map(([key, value]) =>

@@ -11,6 +11,7 @@
 #include "daemon/api/answers/members.h"
 #include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
+#include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
 namespace {
@@ -68,6 +69,7 @@ void answer_config(const ApiCall& to) {
     to.ok([&](JsonWriter& json) {
         json.key("text").text(config::show_to_any(to.context.target.config()));
         json.key("adaptive").flag(to.context.target.config().flood.adaptive);
+        json.key("auto_leaf").flag(to.context.target.config().flood.auto_leaf);
     });
 }
 
@@ -87,7 +89,9 @@ void answer_doctor(const ApiCall& to) {
     const NodeFacts facts = facts_of(to.context);
     to.ok([&](JsonWriter& json) {
         write_doctor(json, facts, to.context.target.config(), to.context.now);
-        const auto findings = all_findings(to.context, facts, component_states(to.context));
+        auto findings = all_findings(to.context, facts, component_states(to.context));
+        if (const auto advice = advice_on_sites(facts.snapshot, to.context.target.config().flood))
+            findings.push_back(*advice);
         json.key("findings").begin_array();
         for (const Finding& finding : findings) json.raw(api::to_json(listed_finding(finding)));
         json.end_array();

@@ -96,8 +96,12 @@ api::Delivery delivery_of(const gossip::Snapshot& snapshot, const config::Flood&
         return labels[id].empty() ? crypto::short_text(id) : labels[id];
     };
     api::Delivery result;
-    result.is_leaf = flood.leaf;
+    result.is_leaf = flood.leaf || snapshot.delivery.auto_leaf;
     if (flood.leaf) result.topics = flood.topics;
+    if (const auto& leaf = snapshot.delivery.auto_leaf) {
+        result.topics = leaf->topics;
+        result.auto_leaf = {leaf->duration, leaf->next_try};
+    }
     for (const crypto::NodeId& hub : snapshot.delivery.hubs)
         result.hubs.push_back({crypto::to_text(hub), label(hub)});
     for (const auto& loss : snapshot.delivery.losses)
@@ -214,6 +218,7 @@ api::Members members_of(const gossip::Snapshot& snapshot) {
                                  .epoch = member.epoch,
                                  .keeps_messages = member.keeps_messages,
                                  .is_leaf = member.is_leaf,
+                                 .is_auto_leaf = member.is_auto_leaf,
                                  .opens_sealed = member.opens_sealed,
                                  .age = member.age,
                                  .last_heard = member.last_heard,

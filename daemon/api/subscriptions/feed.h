@@ -24,6 +24,10 @@ public:
     const ApiMessage& written(const gossip::Delivery& delivery);
     void begin_delivery() { is_written_ = false; }
 
+    // Somebody may read other topics now.
+    void note_patterns_changed() { have_patterns_changed_ = true; }
+    bool take_patterns_changed() { return std::exchange(have_patterns_changed_, false); }
+
     // Connections that read from the store share what one turn may take.
     void add_follower() { ++follower_count_; }
     void remove_follower() { --follower_count_; }
@@ -38,6 +42,7 @@ private:
     Confirmations confirmations_;
     ApiMessage message_;  // reused
     bool is_written_ = false;
+    bool have_patterns_changed_ = true;
     std::size_t follower_count_ = 0;
 };
 

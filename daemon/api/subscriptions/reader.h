@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -103,6 +104,8 @@ public:
     Saved& saved() { return saved_; }
     const Saved& saved() const { return saved_; }
     void forget_expired(WallTime now);
+
+    std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
 
 private:
     struct Gap {

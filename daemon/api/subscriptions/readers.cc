@@ -12,6 +12,7 @@
 //           | last id | begun id | stream_count u32 | stream...
 //   id:     there u8 | uid[16] | index u32
 //   stream: publisher[32] | epoch u64 | ends_ms u64 | range_count u32 | (first u64 | last u64)...
+// Their patterns: (user u32 | name_size u8 | name | count u16 | (size u16 | pattern)...)...
 namespace hearsay::host {
 namespace {
 
@@ -169,6 +170,40 @@ void NamedReaders::forget_old(WallTime now) {
         const NamedReader::Saved& saved = entry.second.saved();
         return !entry.second.is_read() && saved.used.ms + in_ms(saved.keep) < now.ms;
     });
+}
+
+std::set<std::string> NamedReaders::patterns(WallTime now) {
+    forget_old(now);
+    std::set<std::string> all;
+    for (const auto& [key, reader] : readers_)
+        if (key != key_of_loss()) all.insert(reader.patterns.begin(), reader.patterns.end());
+    return all;
+}
+
+Bytes NamedReaders::encode_patterns() const {
+    Bytes content;
+    ByteWriter writer(content);
+    for (const auto& [key, reader] : readers_) {
+        writer.u32(key.first);
+        writer.u8(static_cast<std::uint8_t>(key.second.size()));
+        writer.bytes(bytes_of(key.second));
+        writer.u16(static_cast<std::uint16_t>(reader.patterns.size()));
+        for (const std::string& pattern : reader.patterns) {
+            writer.u16(static_cast<std::uint16_t>(pattern.size()));
+            writer.bytes(bytes_of(pattern));
+        }
+    }
+    return content;
+}
+
+void NamedReaders::decode_patterns(ByteView content) {
+    for (ByteReader reader(content); reader.ok() && !reader.rest().empty();) {
+        const uid_t user = reader.u32();
+        NamedReader* const known = find(user, std::string(text_of(reader.bytes(reader.u8()))));
+        std::vector<std::string> patterns(reader.u16());
+        for (std::string& pattern : patterns) pattern = text_of(reader.bytes(reader.u16()));
+        if (known != nullptr && reader.ok()) known->patterns = std::move(patterns);
+    }
 }
 
 Bytes NamedReaders::encode(WallTime now) {

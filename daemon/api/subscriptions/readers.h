@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -41,6 +42,13 @@ public:
     void note_loss(WallTime now);
     // Whether a place that is kept for so long may have been lost, and would still stand.
     bool may_have_lost(Duration keep, WallTime now) const;
+
+    // Those of all places that are still kept.
+    std::set<std::string> patterns(WallTime now);
+    // They have a file of their own, as older releases refuse more in the first.
+    Bytes encode_patterns() const;
+    // After decode(). What is damaged or missing stays unknown.
+    void decode_patterns(ByteView content);
 
     // What the file holds; places that are over are left out.
     Bytes encode(WallTime now);

@@ -8,6 +8,8 @@ namespace hearsay::host {
 namespace {
 
 constexpr std::string_view kReadersKind = "readers";
+constexpr std::string_view kPatternsKind = "patterns";
+constexpr const char* kPatternsSuffix = ".topics";
 constexpr std::size_t kReadersFileMax = std::size_t{128} << 20;  // half of it is there at worst
 
 }  // namespace
@@ -18,9 +20,13 @@ ReadersFile::ReadersFile(Loop& loop, Feed& feed, std::string path, const StateWr
       writer_(loop, warn),
       timer_(loop, [this] { save_if_due(); }) {
     const auto content = read_state(path_, kReadersKind, kReadersFileMax);
-    if (content ? feed_.readers().decode(*content, Loop::wall())
-                : content.error() == StateFileError::not_there)
+    if (content && feed_.readers().decode(*content, Loop::wall())) {
+        if (const auto patterns =
+                read_state(path_ + kPatternsSuffix, kPatternsKind, kReadersFileMax))
+            feed_.readers().decode_patterns(*patterns);
         return;
+    }
+    if (!content && content.error() == StateFileError::not_there) return;
     feed_.readers().note_loss(Loop::wall());
     warn(path_ + " " + std::string(explain(content ? StateFileError::damaged : content.error())) +
          ": programs that read under a name get a gap, and again all that is still here");
@@ -41,6 +47,10 @@ void ReadersFile::save() {
     is_saving_ = true;
     feed_.confirmations().begin_saving();
     writer_.add({path_, state_content(kReadersKind, feed_.readers().encode(Loop::wall()))});
+    if (Bytes patterns = feed_.readers().encode_patterns(); patterns != saved_patterns_) {
+        saved_patterns_ = std::move(patterns);
+        writer_.add({path_ + kPatternsSuffix, state_content(kPatternsKind, saved_patterns_)});
+    }
     writer_.when_written(path_, [this](const std::string& problem) {
         is_saving_ = false;
         feed_.confirmations().answer(problem);

@@ -8,6 +8,7 @@
 namespace hearsay::host {
 
 // Keeps the places of named readers in the file `readers`, and answers who waits for that.
+// `readers.topics` has their patterns.
 class ReadersFile {
 public:
     // While somebody is held up by it: room for 100,000 confirmations a second.
@@ -27,6 +28,7 @@ private:
 
     Feed& feed_;
     std::string path_;
+    Bytes saved_patterns_;
     StateWriter writer_;
     Timer timer_;
     Instant saved_at_{};

@@ -12,7 +12,7 @@ void Subscriber::subscribe(const ApiRequest& request) {
     if (error) return output_.reply_error(request, *error);
     topics_ = std::move(wanted);
     output_.set_batching(request.batch, request.runs);
-    uncovered_by_.reset();
+    note_patterns_changed();
     std::string line;
     ApiReply reply(line, request.id, true);
     const auto outside = uncovered_patterns(feed_.node().config().flood, *request.topics);
@@ -35,8 +35,8 @@ void Subscriber::unsubscribe(const ApiRequest& request) {
     if (!request.topics) topics_.clear();
     for (const std::string& pattern : request.topics.value_or(std::vector<std::string>()))
         topics_.remove(pattern);
-    uncovered_by_.reset();
     if (topics_.empty()) follower_.stop();
+    note_patterns_changed();
     output_.reply_result(request);
 }
 
@@ -45,7 +45,14 @@ void Subscriber::switch_events(const ApiRequest& request) {
     output_.reply_result(request);
 }
 
+void Subscriber::note_patterns_changed() {
+    uncovered_by_.reset();
+    follower_.remember_patterns();
+    feed_.note_patterns_changed();
+}
+
 void Subscriber::stop() {
+    if (!topics_.empty()) feed_.note_patterns_changed();
     topics_.clear();
     follower_.stop();
     has_events_ = false;

@@ -31,6 +31,8 @@ public:
     Output& output() { return output_; }
 
 private:
+    void note_patterns_changed();
+
     Feed& feed_;
     Output& output_;
     TopicPatterns topics_;

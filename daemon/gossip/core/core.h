@@ -81,7 +81,10 @@ struct Core {
     bool has_quiet_publishers = false;  // links keep queues shorter then: DelayWindow
     std::uint64_t message_bytes = 0;    // of all publishers, stored here so far; see Congestion
     SiteRoutes sites{};
+    bool is_auto_leaf = false;   // see AutoLeaf
+    bool was_auto_leaf = false;  // now or earlier in this process
 
+    bool is_leaf() const { return config.flood.leaf || is_auto_leaf; }
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {
         if (!last || !sighting.is_worse_than(*last)) last = sighting;
     }

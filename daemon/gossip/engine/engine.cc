@@ -34,6 +34,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
     result.opens_sealed = member.opens_sealed();
     result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
+    result.is_auto_leaf = member.has_feature(kFeatureIsAutoLeaf);
     result.can_be_hub = !result.is_leaf && member.has_flag(wire::kFlagTracksStreams);
     result.epoch = member.epoch;
     result.version = member.version;
@@ -248,6 +249,11 @@ void Engine::set_name(std::string name) {
     parts_->is_due_now = true;
 }
 
+void Engine::set_readers(std::set<std::string> patterns) {
+    parts_->auto_leaf.set_readers(std::move(patterns));
+    parts_->is_due_now |= parts_->core.is_auto_leaf;
+}
+
 void Engine::set_network(const crypto::Network& network) {
     parts_->core.network = network.clone();
     parts_->handshakes.reset();  // at once: a packet or verdict may come before the next timeout
@@ -322,6 +328,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.candidates = parts.overlay.snapshot(now.monotonic);
     result.kept = parts.kept.use(now);
     result.waiting = parts.gate.snapshot(now.monotonic);
+    result.delivery.auto_leaf = parts.auto_leaf.snapshot(now.monotonic);
     result.delivery.losses = parts.gaps.losses(now.monotonic);
     result.delivery.slow_hosts = parts.throttle.slow_hosts(now.monotonic);
     result.delivery.congested_for = parts.congestion.congested_for(now.monotonic);
@@ -340,7 +347,8 @@ Snapshot Engine::snapshot(Now now) const {
     self.keeps_messages = true;
     self.opens_sealed = true;
     self.reads_more_hosts = true;
-    self.is_leaf = parts.core.config.flood.leaf;
+    self.is_leaf = parts.core.is_leaf();
+    self.is_auto_leaf = parts.core.is_auto_leaf;
     self.can_be_hub = !self.is_leaf;
     self.epoch = parts.core.epoch;
     self.version = parts.membership.own().version();
@@ -353,8 +361,7 @@ Snapshot Engine::snapshot(Now now) const {
         return std::tie(a.name, a.id) < std::tie(b.name, b.id);
     });
     parts.links.for_each([&](const Link& link) {
-        if (parts.core.config.flood.leaf && link.can_be_hub())
-            result.delivery.hubs.push_back(link.id());
+        if (parts.core.is_leaf() && link.can_be_hub()) result.delivery.hubs.push_back(link.id());
         LinkSnapshot snapshot = link.snapshot(now.monotonic);
         snapshot.is_behind_nat = parts.overlay.is_behind_nat(link);
         if (const Member* member = parts.membership.find(link.id()))

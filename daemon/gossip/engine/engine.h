@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "base/result.h"
 #include "config/settings/config.h"
@@ -86,6 +87,8 @@ public:
     void configure(const config::Gossip& config);
     void set_tags(std::vector<config::Tag> tags);
     void set_name(std::string name);
+    // The patterns of all that programs on this host read. Until then they may read anything.
+    void set_readers(std::set<std::string> patterns);
     // New secrets of the same network; sessions under removed ones close.
     void set_network(const crypto::Network& network);
     // With the secrets that the keeper has decided on, once: to be stored, and then set.

@@ -189,6 +189,7 @@ void Engine::Parts::handle_timeout(Now now) {
     board.handle_timeout(now);
     kept.handle_timeout(now);
     deliverer.deliver_kept(now);
+    follow_mode(now);
     filters.handle_timeout(now.monotonic);
     inventory.handle_timeout(now.monotonic);
     gaps.handle_timeout(now.monotonic);
@@ -207,7 +208,17 @@ void Engine::Parts::handle_timeout(Now now) {
     backpressure.update(now.monotonic);
     congestion.update(now.monotonic);
     links.flush(now);
+    queue_watch.update(now.monotonic);
     gate.handle_links_flushed(now.monotonic);
+}
+
+void Engine::Parts::follow_mode(Now now) {
+    const std::string_view why = auto_leaf.handle_timeout(now.monotonic);
+    if (why.empty()) return;
+    handshakes.reset();  // they say the old mode
+    membership.own().tell_mode(std::string(why), now.monotonic);
+    overlay.handle_mode_changed(now);
+    handle_closed(now.monotonic);
 }
 
 void Engine::Parts::run_commands(Now now) {
@@ -298,6 +309,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, repair.next_deadline());
     next = earliest(next, filters.next_deadline());
     next = earliest(next, gaps.next_deadline());
+    next = earliest(next, auto_leaf.next_deadline());
     next = earliest(next, fetch.next_deadline());
     next = earliest(next, handshakes.next_deadline());
     next = earliest(next, desk.next_deadline());
@@ -375,7 +387,7 @@ void Engine::Parts::handle_frame(Link& link, Channel& channel, const wire::Frame
     else if (const auto* ack = std::get_if<wire::Ack>(&frame))
         handle_ack(link, channel, *ack, now.monotonic);
     else if (const auto* have = std::get_if<wire::Have>(&frame))
-        repair.handle_have(link, *have, now);
+        handle_have(link, *have, now);
     else if (const auto* want = std::get_if<wire::Want>(&frame))
         repair.handle_want(link, *want, now.monotonic);
     else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&frame))
@@ -398,7 +410,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
     };
     if (!link.tracks_streams()) return false;
     if (extra == Extra::filter)  // also before it is admitted: it is told only once
-        return pass(decode_filter(bytes), [&](auto& it) { filters.handle_filter(link, it); });
+        return pass(decode_filter(bytes), [&](auto& it) { handle_filter(link, it, now); });
     if (link.service() != Link::Service::all) return true;
     if (extra == Extra::heads)
         return pass(decode_heads(bytes), [&](auto& it) { inventory.handle_heads(it, now); });
@@ -406,7 +418,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         return pass(decode_inquiry(bytes),
                     [&](auto& it) { inventory.handle_inquiry(link, it, now); });
     if (extra == Extra::listing)
-        return pass(decode_listing(bytes), [&](auto& it) { gaps.handle_listing(link, it, now); });
+        return pass(decode_listing(bytes), [&](auto& it) { handle_listing(link, it, now); });
     if (extra == Extra::congestion)
         return pass(decode_notice(bytes),
                     [&](auto& it) { congestion.handle_notice(link, it, now); });
@@ -414,10 +426,33 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         congestion.handle_receive_rate(link, ByteReader(bytes).u32());
         return true;
     }
+    if (extra == Extra::too_slow) {
+        auto_leaf.handle_too_slow(now);
+        return true;
+    }
     if (extra != Extra::backlog || bytes.size() != 1) return false;
     congestion.handle_backlog(link, bytes[0] != 0, now);
     repair.handle_backlog(link, now);
+    auto_leaf.handle_backlog(now);
     return true;
+}
+
+void Engine::Parts::handle_filter(Link& from, Filter filter, Instant now) {
+    const bool was_leaf = from.is_leaf();
+    filters.handle_filter(from, std::move(filter), now);
+    if (from.is_leaf() == was_leaf) return;
+    tree.handle_link_down(from.slot());
+    from.told = {};
+}
+
+void Engine::Parts::handle_listing(const Link& from, const Listing& listing, Instant now) {
+    auto_leaf.handle_listing(from, listing, now);
+    gaps.handle_listing(from, listing, now);
+}
+
+void Engine::Parts::handle_have(Link& from, const wire::Have& have, Now now) {
+    auto_leaf.handle_have(from, have, now.monotonic);
+    repair.handle_have(from, have, now);
 }
 
 void Engine::Parts::handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now) {
@@ -478,6 +513,8 @@ void Engine::Parts::handle_closed(Instant now) {
         backpressure.handle_link_down(closed.slot);
         fetch.handle_link_down(closed.slot);
         congestion.handle_link_down(closed.slot);
+        queue_watch.handle_link_down(closed.slot);
+        auto_leaf.handle_link_down(closed.slot);
         gaps.handle_link_down(closed.slot);
         kept.handle_link_down(closed.slot, now);
         membership.handle_link_down(closed.id, closed.slot, closed.is_silent, now);
@@ -580,7 +617,8 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
     if (extra == wire::Extra::secret_wanted || extra == wire::Extra::secret)
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
-    if (extra >= wire::Extra::heads && extra <= wire::Extra::congestion) {
+    if ((extra >= wire::Extra::heads && extra <= wire::Extra::congestion) ||
+        extra == wire::Extra::too_slow) {
         if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
             core.count(Counter::refused_malformed_frames);
         return;
@@ -797,7 +835,7 @@ void Engine::Parts::watch_for_rollback(std::uint64_t known_epoch, Now now) {
 // A leaf's filter may have changed meanwhile. Letters that were for others stay so.
 void Engine::Parts::account_restored(Instant now) {
     streams.reopen(now);
-    if (!core.config.flood.leaf) return;
+    if (!core.is_leaf()) return;
     auto awaited = deliverer.history().awaited();
     Progress& progress = streams.progress();
     for (const StreamKey& key : std::set(progress.with_holes()))

@@ -4,10 +4,12 @@
 #include "daemon/gossip/engine/engine.h"
 #include "daemon/gossip/engine/saved_deliveries.h"
 #include "daemon/gossip/engine/saved_state.h"
+#include "daemon/gossip/messages/auto_leaf.h"
 #include "daemon/gossip/messages/congestion.h"
 #include "daemon/gossip/messages/gaps.h"
 #include "daemon/gossip/messages/inventory.h"
 #include "daemon/gossip/messages/publishing.h"
+#include "daemon/gossip/messages/queue_watch.h"
 #include "daemon/gossip/messages/repair.h"
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
@@ -45,6 +47,10 @@ struct Engine::Parts {
     bool handle_fragment(Link& link, wire::Codec& codec, ByteView bytes, Now now);
     void handle_extra(Link& link, wire::Extra extra, ByteView bytes, Now now);
     bool handle_delivery_extra(Link& link, wire::Extra extra, ByteView bytes, Instant now);
+    void handle_filter(Link& from, Filter filter, Instant now);
+    void handle_listing(const Link& from, const Listing& listing, Instant now);
+    void handle_have(Link& from, const wire::Have& have, Now now);
+    void follow_mode(Now now);
     void handle_forget(Link& from, ByteView bytes, Instant now);
     void handle_roll(const Link& from, wire::Extra extra, ByteView bytes);
     bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
@@ -98,14 +104,16 @@ struct Engine::Parts {
     Fetch fetch;
     PublishPace pace;
     Throttle throttle{core};
-    LeafFilters filters{core, links, streams, membership, keeping};
+    LeafFilters filters{core, links, store, streams, membership, keeping};
     Congestion congestion{core, links, store, tree, filters, throttle};
+    QueueWatch queue_watch{links, congestion};
     Deliverer deliverer;
     Spread spread;
     Intake intake;
     Repair repair;
     Inventory inventory{core, message_parts(), repair};
     Gaps gaps{core, message_parts(), repair, deliverer.history()};
+    AutoLeaf auto_leaf{core, message_parts(), repair};
     Handshakes handshakes;
     Overlay overlay;
     Beacons beacons;

@@ -50,16 +50,19 @@ void Backpressure::handle_credits(const Link& from, std::span<const wire::Credit
 
 Backpressure::Room Backpressure::room(const crypto::NodeId& publisher, LinkMask but,
                                       std::size_t jammed_at, Instant now) {
-    const LinkMask skipped = tree_.lazy(publisher, now) | but | links_.leaves();
+    const LinkMask skipped = tree_.lazy(publisher, now) | but;
+    const auto counts = [&](const Link& link) {
+        return (skipped & link.mask()) == 0 && link.is_waited_for() && !link.is_slow();
+    };
     const Lane lane{flow_of(publisher), jammed_at};
     // Several links that stall together share a bottleneck, which is worth waiting for.
     std::size_t stalled = 0;
     links_.for_each([&](const Link& link) {
-        if ((skipped & link.mask()) == 0 && !link.is_slow() && link.is_stalled(now)) ++stalled;
+        if (counts(link) && link.is_stalled(now)) ++stalled;
     });
     Room room;
     links_.for_each([&](const Link& link) {
-        if ((skipped & link.mask()) != 0 || link.is_slow()) return;
+        if (!counts(link)) return;
         const bool is_excused = (stalled == 1 && link.is_stalled(now)) || link.is_catching_up(now);
         if (is_excused && link.chunks_queued() < kExcusedQueueMax) return;
         if (link.drain().is_narrow(now) && publisher == core_.self_id) return;

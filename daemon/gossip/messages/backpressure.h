@@ -21,9 +21,9 @@ namespace hearsay::gossip {
 // last, and Congestion deals with them.
 //
 // Nothing else waits for credit: relays always pass on, so two nodes cannot wait for each other.
-// Leaves and slow links (Link::is_slow) do not count. Nor does a host that has stalled or is
-// catching up, until kExcusedQueueMax: a flood that fills that so soon would also push what the
-// host misses out of the stores.
+// Configured leaves and slow links (Link::is_slow) do not count. Nor does a host that has stalled
+// or is catching up, until kExcusedQueueMax: a flood that fills that so soon would also push what
+// the host misses out of the stores.
 //
 // Credit rides on acks and is told while there is less than half, and once more when there is more
 // again. It is believed for kBelievedFor, so a lost update ends a wait late, not never.

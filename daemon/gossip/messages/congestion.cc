@@ -31,7 +31,7 @@ void Congestion::update(Instant now) {
             peer.backlog_at = now + kBacklogInterval;
             link.queue_extra(wire::Extra::backlog, {static_cast<std::uint8_t>(is_long)});
         }
-        const bool is_waited_for = !link.is_leaf() && !link.is_catching_up(now);
+        const bool is_waited_for = link.is_waited_for() && !link.is_catching_up(now);
         if (is_waited_for && peer.notice_at <= now && is_long) tell_publishers(link, peer, now);
     });
 }
@@ -54,15 +54,16 @@ void Congestion::tell_publishers(const Link& link, Peer& peer, Instant now) {
             .wait_ms = static_cast<std::uint32_t>(wait / std::chrono::milliseconds(1)),
             .share = capped_u32(rate / static_cast<double>(backlogs.size())),
             .host_rate = std::max(capped_u32(rate), peer.receive_rate)};
-        if (notice.publisher == core_.self_id)
-            tell_self(link, *batch, notice, now);
-        else
+        if (notice.publisher != core_.self_id)
             send(notice);
+        else if (!tell_self(link, *batch, notice, now))
+            continue;
+        peer.paced_until = now + Throttle::kPacedFor;
     }
 }
 
 // If no link that carries our messages is much faster, the bottleneck is this host's own uplink.
-void Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice,
+bool Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice,
                            Instant now) {
     const LinkMask unused =
         tree_.lazy(core_.self_id, now) | core_.sites.closed_to(core_.self_id) | link.mask();
@@ -80,6 +81,7 @@ void Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotic
     });
     if (has_others && !has_faster) notice.host = core_.self_id;
     throttle_.handle_notice(notice, notice.host, !has_faster, now);
+    return notice.host != core_.self_id;
 }
 
 // If it finds no way or no room, the publisher is not slowed down, and Gaps reports what is lost.

@@ -12,8 +12,8 @@ namespace hearsay::gossip {
 //     others for the same (Repair, Fetch). It answers with the rate at which it receives.
 //   - Each publisher whose chunks wait longer than kWaitMax gets a notice, for its Throttle. Relays
 //     pass it on at once and keep nothing, so notices cannot hold each other up in a circle.
-// Nobody is slowed down for a leaf, for what a neighbour catches up on after it was offline, or for
-// that neighbour while it begins to (Link::is_catching_up).
+// Nobody is slowed down for a configured leaf, for what a neighbour catches up on after it was
+// offline, or for that neighbour while it begins to (Link::is_catching_up).
 //
 // Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues;
 // kHopsMax hops; kForwardRate notices a second are passed on.
@@ -43,6 +43,10 @@ public:
     // Before links are flushed. While a queue drains, acks cause that often enough.
     void update(Instant now);
 
+    // Publishers are still slowed by a notice that blames this neighbour.
+    bool is_paced_for(const Link& link, Instant now) const {
+        return now < peers_[link.slot()].paced_until;
+    }
     // For how long neighbours have had a long queue for this host; zero: none has.
     Duration congested_for(Instant now) const;
 
@@ -50,11 +54,13 @@ private:
     struct Peer {
         Instant backlog_at{};  // it is told again
         Instant notice_at{};   // publishers are told again
+        Instant paced_until{};
         std::uint32_t receive_rate = 0;
     };
 
     void tell_publishers(const Link& link, Peer& peer, Instant now);
-    void tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice, Instant now);
+    // False: the bottleneck is this host's uplink.
+    bool tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice, Instant now);
     void send(const CongestionNotice& notice);
 
     Core& core_;

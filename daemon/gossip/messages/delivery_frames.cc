@@ -102,7 +102,9 @@ Bytes encode_filter(const Filter& filter) {
     Bytes bytes;
     ByteWriter writer(bytes);
     writer.u32(filter.version);
-    writer.u8(static_cast<std::uint8_t>((filter.is_primary ? 1 : 0) | (filter.wants_all ? 2 : 0)));
+    writer.u8(static_cast<std::uint8_t>((filter.is_primary ? 1 : 0) | (filter.wants_all ? 2 : 0) |
+                                        (filter.is_waited_for ? 4 : 0) | (filter.is_full ? 8 : 0) |
+                                        (filter.has_other_hub ? 16 : 0)));
     for (const std::string& pattern : filter.topics) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));
         writer.bytes(bytes_of(pattern));
@@ -114,7 +116,8 @@ std::optional<Filter> decode_filter(ByteView bytes) {
     ByteReader reader(bytes);
     const std::uint32_t version = reader.u32();
     const std::uint8_t flags = reader.u8();
-    Filter filter{version, (flags & 1) != 0, {}, (flags & 2) != 0};
+    const auto has = [&](unsigned flag) { return (flags & flag) != 0; };
+    Filter filter{version, has(1), {}, has(2), has(4), has(8), has(16)};
     while (!reader.rest().empty() && filter.topics.size() < config::kLeafTopicsMax) {
         const std::size_t size = reader.u8();
         filter.topics.emplace_back(text_of(reader.bytes(size)));

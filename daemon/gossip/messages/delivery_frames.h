@@ -60,7 +60,10 @@ struct Filter {
     std::uint32_t version = 0;
     bool is_primary = false;  // this neighbour also pushes batches of several chunks
     std::vector<std::string> topics;
-    bool wants_all = false;  // it has no hub, and relays like a full host
+    bool wants_all = false;      // it has no hub and relays like a full host, or tries its link
+    bool is_waited_for = false;  // publishers wait for it, as for a full host: see AutoLeaf
+    bool is_full = false;        // it is a leaf no more
+    bool has_other_hub = false;
 };
 Bytes encode_filter(const Filter& filter);
 std::optional<Filter> decode_filter(ByteView bytes);

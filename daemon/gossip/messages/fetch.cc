@@ -117,7 +117,7 @@ bool Fetch::may_publish(Instant now) const {
     if (now - own_since_ >= kSpreadTime) return true;
     bool has_room = true;
     links_.for_each([&](const Link& link) {
-        if (link.is_leaf()) return;
+        if (!link.is_waited_for()) return;
         // Congestion deals with narrow links.
         const bool is_waited_for = !link.is_stalled(now) && !link.drain().is_narrow(now);
         has_room = has_room && !own_ && (!is_waited_for || link.bulk_queued() <= kWindow);

@@ -63,7 +63,7 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     const Progress::Entry& entry = *progress_.find(key);
     // A leaf gets no Have, so what is older than its links it can find in no other way.
     std::uint64_t old = 0;
-    if (core_.config.flood.leaf)
+    if (core_.is_leaf())
         old = now - linked_at_ < kInquireAfter ? entry.head
                                                : std::max(entry.excused_to, entry.offline_to);
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
@@ -108,17 +108,17 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
     }
     RangeSet unwanted;
     for (const auto& [state, range] : listing.runs) {
-        if (state == held) {
-            offer(from, key, range, now);
+        if (state == held && !parts_.filters.is_too_wide(listing)) {
+            repair_.note_offer(from, key, range, false, now);
             if (range.first == overdue)
                 repair_.note_offer(from, key, {overdue, overdue}, true, now);
         } else if (state == filtered && parts_.filters.is_current(from, listing)) {
             progress_.account(key, range);
             deliveries_.note_skipped();
             unwanted.add(range);
-        } else if (state == filtered && round == nullptr && core_.config.flood.leaf &&
+        } else if (state == filtered && round == nullptr && core_.is_leaf() &&
                    (key.epoch & wire::kLetterEpoch) != 0) {
-            offer(from, key, range, now);  // new letters, judged by old tags
+            repair_.note_offer(from, key, range, false, now);  // new letters, judged by old tags
         }
         if (round == nullptr) continue;
         if (state == absent)
@@ -129,21 +129,10 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
     if (round != nullptr && round->is_excused) deliveries_.stop_awaiting(key, unwanted);
 }
 
-// An old letter that was for others is not fetched because this leaf's tags have changed since.
-void Gaps::offer(const Link& from, const StreamKey& key, wire::NumberRange held, Instant now) {
-    const Progress::Entry* const entry = progress_.find(key);
-    if (entry == nullptr || !core_.config.flood.leaf || (key.epoch & wire::kLetterEpoch) == 0)
-        return repair_.note_offer(from, key, held, false, now);
-    while (const auto hole = entry->accounted.first_absent(held)) {
-        repair_.note_offer(from, key, *hole, false, now);
-        held.first = hole->last + 1;
-    }
-}
-
 // A leaf's new hub may replace a dead one, whose answers are not to be waited for.
 void Gaps::handle_link_up(Instant now) {
     linked_at_ = now;
-    if (!core_.config.flood.leaf) return;
+    if (!core_.is_leaf()) return;
     for (auto& [key, search] : searches_) {
         search.round.reset();
         search.owed = {};
@@ -237,7 +226,7 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     if (holes.is_empty()) return;
     MissedBatches missed{key.epoch, {holes.lowest(), holes.highest()}};
     missed.batches = holes.remove(missed.within);
-    const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.config.flood.leaf;
+    const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.is_leaf();
     missed.messages = is_for_all ? missed.batches : 0;
     missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
     report(key, missed, now);

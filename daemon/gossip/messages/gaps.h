@@ -83,7 +83,6 @@ private:
 
     static std::optional<wire::NumberRange> next_page(const Progress::Entry& entry, Pass& pass,
                                                       wire::NumberRange within, Instant now);
-    void offer(const Link& from, const StreamKey& key, wire::NumberRange held, Instant now);
     bool inquire(const StreamKey& key, Search& search, Instant now);
     void conclude(const StreamKey& key, Search& search, Instant now);
     RangeSet still_coming(const StreamKey& key, const Round& round);

@@ -578,7 +578,7 @@ void Intake::publish_record(const Publication& publication, Now now) {
     if (publication.kind == wire::Kind::presence)
         header.flags = wire::kFlagReadsExtras | wire::kFlagObeysKeeper | wire::kFlagReadsLetters |
                        wire::kFlagKeepsMessages | wire::kFlagTracksStreams |
-                       (flood.leaf ? wire::kFlagLeaf : 0) |
+                       (core_.is_leaf() ? wire::kFlagLeaf : 0) |
                        (flood.site_tag.empty() ? 0 : wire::kFlagHasSite);
     header.flags |= static_cast<std::uint16_t>(publication.secrets_mark << wire::kSecretsMarkShift);
     if (!publication.is_news) header.flags |= wire::kFlagQuiet;

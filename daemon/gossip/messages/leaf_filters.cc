@@ -30,24 +30,55 @@ std::optional<Letter> address_of(StoredBatch& batch) {
     return decode_letter(tail_of(batch, batch.letter_size));
 }
 
+bool passes(const std::vector<std::string>& patterns, std::string_view topic) {
+    const auto matches = [&](std::string_view pattern) {
+        return config::glob_matches(pattern, topic);
+    };
+    return matches(config::kInternalTopics) || matches(config::kDutyTopics) ||
+           std::ranges::any_of(patterns, matches);
+}
+
+bool is_wider(const std::vector<std::string>& patterns, const std::vector<std::string>& than) {
+    return std::ranges::any_of(patterns, [&](const std::string& pattern) {
+        const auto covers = [&](std::string_view old) { return config::glob_covers(old, pattern); };
+        return !covers(config::kInternalTopics) && !covers(config::kDutyTopics) &&
+               std::ranges::none_of(than, covers);
+    });
+}
+
 }  // namespace
 
-void LeafFilters::handle_filter(Link& from, Filter filter) {
+void LeafFilters::handle_filter(Link& from, Filter filter, Instant now) {
     Peer& peer = peers_[from.slot()];
-    if (!from.is_leaf() || filter.version <= peer.filter.version) return;
+    if (filter.version <= peer.filter.version) return;
     list(from, peer);  // under the version that judged them
-    peer.filter = std::move(filter);
+    std::swap(peer.filter, filter);
     from.is_primary_hub = peer.filter.is_primary;
+    from.is_awaited_leaf = peer.filter.is_waited_for;
+    if (peer.filter.is_waited_for || peer.filter.is_full) follow_auto_leaf(from, filter, now);
+    links_.set_leaf(from, !peer.filter.is_full);
+}
+
+// Publishers wait neither for what it no longer wants, nor for the past of what it wants now.
+void LeafFilters::follow_auto_leaf(Link& from, const Filter& before, Instant now) {
+    const Filter& filter = peers_[from.slot()].filter;
+    if (from.is_leaf() && (filter.is_full || is_wider(filter.topics, before.topics)))
+        from.widened_at = now;
+    const auto is_unwanted = [&](StoredBatch& batch) {
+        return (batch.is_whole() || !wire::is_addressed(batch.header.kind)) && !wants(from, batch);
+    };
+    if (!filter.is_full) from.drop_messages_if(is_unwanted, store_);
+}
+
+bool LeafFilters::has_other_hub(const Link& leaf) {
+    const Filter& filter = peers_[leaf.slot()].filter;
+    return filter.version != 0 && (filter.has_other_hub || !filter.is_primary);
 }
 
 bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
     if (batch.header.publisher == leaf.id() || peers_[leaf.slot()].filter.wants_all) return true;
     if (wire::is_addressed(batch.header.kind)) return is_addressee(leaf, batch);
-    const auto matches = [&](std::string_view pattern) {
-        return config::glob_matches(pattern, batch.topic);
-    };
-    return matches(config::kInternalTopics) || matches(config::kDutyTopics) ||
-           std::ranges::any_of(peers_[leaf.slot()].filter.topics, matches);
+    return passes(peers_[leaf.slot()].filter.topics, batch.topic);
 }
 
 // What cannot be judged here is sent: the leaf judges it anyway.
@@ -78,7 +109,8 @@ void LeafFilters::note_whole(StoredBatch& message, Instant now) {
         peer.unlisted_count -= unlisted.size();
         (is_wanted ? unlisted.held : unlisted.filtered).add(header.seq);
         peer.unlisted_count += unlisted.size();
-        Instant due = now + (is_wanted ? kListAfter : kListFilteredAfter);
+        // What is unlisted when a reader starts is fetched as if that reader were owed it.
+        Instant due = now + (is_wanted || link.is_awaited_leaf ? kListAfter : kListFilteredAfter);
         // At once, or it would be delivered to a leaf that takes a fitting tag a moment later.
         if (header.kind == wire::Kind::letter && !is_wanted)
             due = std::max(now, peer.listed_at + kListAfter);
@@ -115,7 +147,7 @@ void LeafFilters::choose_primary(Instant now) {
     const Link* current = nullptr;
     const Link* other = nullptr;  // the oldest
     links_.for_each([&](const Link& link) {
-        if (!link.can_be_hub()) return;
+        if (!links_.is_fit_hub(link)) return;
         if (link.mask() == primary_)
             current = &link;
         else if (other == nullptr || link.opened_at < other->opened_at)
@@ -129,7 +161,7 @@ void LeafFilters::choose_primary(Instant now) {
 }
 
 bool LeafFilters::is_current(const Link& hub, const Listing& listing) {
-    if (!core_.config.flood.leaf) return false;
+    if (!core_.is_leaf()) return false;
     if ((listing.stream.epoch & wire::kLetterEpoch) == 0)
         return listing.filter_version >= topics_version_;
     follow_roles();
@@ -159,12 +191,53 @@ bool LeafFilters::is_informed(const Link& hub) const {
            (roles_.empty() || keeping_.agrees_with(hub));
 }
 
-void LeafFilters::tell_filter(Instant now) {
-    if (own_.topics != core_.config.flood.topics) {
-        own_.topics = core_.config.flood.topics;
-        topics_version_ = ++own_.version;
+// Nothing has been filtered out while this is a full host.
+bool LeafFilters::set_topics(std::vector<std::string> topics, Instant now) {
+    if (topics == own_.topics) return false;
+    const bool widens = is_wider(topics, own_.topics);
+    own_.topics = std::move(topics);
+    if (!core_.is_leaf()) return widens;
+    ++own_.version;
+    if (core_.is_auto_leaf && !widens) {
+        narrow_version_ = own_.version;
+    } else {
+        topics_version_ = own_.version;
         streams_.reopen(now);
     }
+    return widens;
+}
+
+void LeafFilters::handle_mode_changed(Instant now) {
+    is_trying_ = false;
+    topics_version_ = ++own_.version;
+    narrow_version_ = core_.is_auto_leaf ? own_.version : 0;
+    if (!core_.is_auto_leaf) streams_.reopen(now);
+}
+
+void LeafFilters::set_trying(bool is_trying) {
+    is_trying_ = is_trying;
+    ++own_.version;
+    if (!is_trying) narrow_version_ = own_.version;
+}
+
+void LeafFilters::weigh(StoredBatch& message) {
+    if (!weights || message.is_history || message.header.publisher == core_.self_id) return;
+    const auto is_for_this_host = [&] {
+        const auto letter = address_of(message);
+        const auto& roles = keeping_.decisions().roles_of(core_.self_id);
+        return !letter || is_for({core_.self_id, membership_.own().says().tags, roles}, *letter);
+    };
+    const bool is_wanted = wire::is_addressed(message.header.kind)
+                               ? is_for_this_host()
+                               : passes(own_.topics, message.topic);
+    weights->all += message.header.body_size;
+    if (!is_wanted) weights->unwanted += message.header.body_size;
+}
+
+void LeafFilters::tell_filter(Instant now) {
+    if (core_.config.flood.leaf && own_.topics != core_.config.flood.topics)
+        set_topics(core_.config.flood.topics, now);
+    if (core_.is_leaf() && std::exchange(hubs_, links_.hubs()) != hubs_) ++own_.version;
     choose_primary(now);
     follow_roles();
     links_.for_each([&](const Link& link) {
@@ -175,14 +248,19 @@ void LeafFilters::tell_filter(Instant now) {
         const Told current{own_.version, link.current().facts().our_session, link.extras_lost()};
         Told& told = peers_[link.slot()].told;
         if (!link.tracks_streams() || told == current) return;
-        own_.wants_all = primary_ == 0;
-        own_.is_primary = own_.wants_all || primary_ == link.mask();
+        if (!core_.is_leaf() && !link.reads(wire::Extra::too_slow)) return;
+        own_.wants_all = primary_ == 0 || is_trying_;
+        own_.is_primary = core_.is_leaf() && (primary_ == 0 || primary_ == link.mask());
+        own_.is_waited_for = core_.is_auto_leaf && !is_trying_;
+        own_.is_full = !core_.is_leaf();
+        own_.has_other_hub = (hubs_ & ~link.mask()) != 0;
         if (link.queue_extra(wire::Extra::filter, encode_filter(own_))) told = current;
     });
 }
 
 void LeafFilters::handle_timeout(Instant now) {
-    if (core_.config.flood.leaf) tell_filter(now);
+    // A handshake that was under way may still have said that this host is a leaf.
+    if (core_.is_leaf() || core_.was_auto_leaf) tell_filter(now);
     if (!list_at_ || *list_at_ > now) return;
     list_at_.reset();
     links_.for_each([&](Link& link) {

@@ -19,6 +19,8 @@ namespace hearsay::gossip {
 // after a change the leaf takes a hub's word on letters only from the first version of its filter
 // that it has told since that hub confirmed the change.
 //
+// The filter of an AutoLeaf also changes its mode at each neighbour, on the link that there is.
+//
 // Bound: kUnlistedMax ranges for a leaf. Beyond, it learns of numbers by Heads and asks (Gaps).
 class LeafFilters {
 public:
@@ -28,19 +30,22 @@ public:
     static constexpr Duration kSwitchAfter = std::chrono::seconds(15);  // of backlog
     static constexpr std::size_t kUnlistedMax = 1024;
 
-    LeafFilters(Core& core, Links& links, Streams& streams, const Membership& membership,
-                const Keeping& keeping)
+    LeafFilters(Core& core, Links& links, ChunkStore& store, Streams& streams,
+                const Membership& membership, const Keeping& keeping)
         : core_(core),
           links_(links),
+          store_(store),
           streams_(streams),
           membership_(membership),
           keeping_(keeping) {}
 
     // ---- as a hub
 
-    void handle_filter(Link& from, Filter filter);
+    void handle_filter(Link& from, Filter filter, Instant now);
     // 0: it has told none yet.
     std::uint32_t version_of(const Link& leaf) { return peers_[leaf.slot()].filter.version; }
+    // Leaves of 0.2.0 say so only to the hub that is not their primary.
+    bool has_other_hub(const Link& leaf);
     // Precondition: it has told a filter; a letter or an answer is whole.
     bool wants(const Link& leaf, StoredBatch& batch);
     // Whether it is sent without being asked for.
@@ -54,6 +59,27 @@ public:
     // Its own tags have changed, with the presence that was signed last.
     void handle_tags_changed();
     LinkMask primary_hub() const { return primary_; }
+    const std::vector<std::string>& topics() const { return own_.topics; }
+
+    // ---- for AutoLeaf
+
+    // Returns whether the filter has become wider.
+    bool set_topics(std::vector<std::string> topics, Instant now);
+    // Core::is_auto_leaf has changed.
+    void handle_mode_changed(Instant now);
+    // While it tries its link it takes everything, and nobody waits for it.
+    void set_trying(bool is_trying);
+    // Whether that listing was made by a filter that let through what this host no longer wants.
+    bool is_too_wide(const Listing& listing) const {
+        return listing.filter_version < narrow_version_;
+    }
+    // Of the messages that others have published since weighing began.
+    struct Weights {
+        std::uint64_t all = 0;
+        std::uint64_t unwanted = 0;  // by the topics that are set
+    };
+    std::optional<Weights> weights;
+    void weigh(StoredBatch& message);
 
     void handle_link_down(std::size_t slot) { peers_[slot] = {}; }
     void handle_timeout(Instant now);
@@ -83,6 +109,7 @@ private:
         std::uint32_t informed_version = 0;
     };
 
+    void follow_auto_leaf(Link& from, const Filter& before, Instant now);
     bool is_addressee(const Link& leaf, StoredBatch& batch) const;
     static void list(Link& leaf, Peer& peer);
     bool is_informed(const Link& hub) const;
@@ -93,6 +120,7 @@ private:
 
     Core& core_;
     Links& links_;
+    ChunkStore& store_;
     Streams& streams_;
     const Membership& membership_;
     const Keeping& keeping_;
@@ -100,6 +128,9 @@ private:
     std::optional<Instant> list_at_;
     Filter own_{1, false, core_.config.flood.topics};
     std::uint32_t topics_version_ = 1;
+    std::uint32_t narrow_version_ = 0;
+    bool is_trying_ = false;
+    LinkMask hubs_ = 0;                          // as last told
     std::optional<std::uint64_t> tags_version_;  // of our presence; unset: as at the start
     std::vector<std::string> roles_;
     LinkMask primary_ = 0;

@@ -85,7 +85,8 @@ void Repair::handle_have(Link& from, const wire::Have& have, Now now) {
     for (const wire::StreamRanges& stream : have.streams) {
         const StreamKey key{stream.publisher, stream.epoch};
         if (from.drain().is_narrow(now.monotonic)) from.drop_chunks_in(stream, parts_.store);
-        if (stream.ranges.empty() || !is_source(from, key)) continue;
+        // A hub sends a leaf none, so it is from before this host became one.
+        if (stream.ranges.empty() || !is_source(from, key) || parts_.links.acts_as_leaf()) continue;
         parts_.streams.progress().note_claim(key, stream.ranges.back().last, now.monotonic,
                                              now.monotonic);
         withdraw_offer(from, key, {1, stream.floor});
@@ -102,11 +103,38 @@ void Repair::handle_backlog(Link& from, Instant now) {
 
 bool Repair::is_source(const Link& link, const StreamKey& key) const {
     if (parts_.links.acts_as_leaf()) return link.can_be_hub();
-    return !link.is_leaf() || link.id() == key.publisher || core_.config.flood.leaf;
+    return !link.is_leaf() || link.id() == key.publisher || core_.is_leaf();
 }
 
 void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRange range,
                         bool is_overdue, Instant now) {
+    const auto add = [&](wire::NumberRange part, bool is_history) {
+        add_offer(from, {key, part, now, now, 0, 0, is_overdue, is_history}, now);
+    };
+    const bool is_letter = (key.epoch & wire::kLetterEpoch) != 0;
+    const bool has_filtered = core_.was_auto_leaf || (is_letter && core_.is_leaf());
+    const Progress::Entry* const entry =
+        has_filtered ? parts_.streams.progress().find(key) : nullptr;
+    if (entry == nullptr) return add(range, false);
+    if (is_letter) {
+        // An old letter that was for others is not fetched because this host's tags have changed.
+        while (const auto hole = entry->accounted.first_absent(range)) {
+            add(*hole, false);
+            if (hole->last == range.last) return;
+            range.first = hole->last + 1;
+        }
+        return;
+    }
+    // What was filtered out may be more than the link carries while it lives. It is asked for a
+    // little at a time, so that what a reader is owed does not expire behind it.
+    const std::uint64_t old = entry->excused_to;
+    if (range.last > old) add({std::max(range.first, old + 1), range.last}, false);
+    if (range.first <= old) add({range.first, std::min(range.last, old)}, true);
+}
+
+void Repair::add_offer(const Link& from, Announced offer, Instant now) {
+    const StreamKey& key = offer.key;
+    wire::NumberRange& range = offer.range;
     if (range.last - range.first >= kRangeSizeMax) range.first = range.last - kRangeSizeMax + 1;
     const auto first = next_missing(parts_.streams.find(key), range.first);
     if (!first || *first > range.last) return;
@@ -116,13 +144,16 @@ void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRang
         return known.range.first <= range.first && range.last <= known.range.last &&
                known.tries <= 1 && known.key == key;
     };
-    if (!is_overdue && std::ranges::any_of(peer.announced, covers)) return;
+    if (!offer.is_overdue && std::ranges::any_of(peer.announced, covers)) return;
     if (peer.announced.size() >= kAnnouncedMax) peer.announced.pop_front();
-    const Instant ready_at =
-        now + (is_only_sender(from, now) ? kWantDelay : delay_of(peer, key, now));
-    peer.announced.push_back({key, range, now, ready_at, 0, 0, is_overdue});
-    peer.ask_at = earliest(peer.ask_at, ready_at);
-    peers_due_ = std::min(peers_due_, ready_at);
+    offer.ready_at = now + (is_only_sender(from, now) ? kWantDelay : delay_of(peer, key, now));
+    peer.announced.push_back(offer);
+    peer.ask_at = earliest(peer.ask_at, offer.ready_at);
+    peers_due_ = std::min(peers_due_, offer.ready_at);
+}
+
+void Repair::forget_offers() {
+    parts_.links.for_each([&](const Link& link) { peers_[link.slot()].announced.clear(); });
 }
 
 // Offers are asked for from their low end, so only that end needs cutting.
@@ -286,7 +317,12 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
         announced.ready_at = now + 5 * kWantDelay;
         return true;
     }
-    if (!announced.is_overdue && is_coming_otherwise(link, announced.key, now)) {
+    const auto is_more_owed = [&] {
+        const Progress::Entry* const entry = parts_.streams.progress().find(announced.key);
+        return now < congested_until_ && entry != nullptr && entry->reported_to() < entry->head;
+    };
+    if ((!announced.is_overdue && is_coming_otherwise(link, announced.key, now)) ||
+        (announced.is_history && is_more_owed())) {
         announced.ready_at = now + kWantRetry;
         return true;
     }
@@ -298,7 +334,7 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
     Instant again_at = now + kWantRetry;
     while (seq && *seq <= end && !nearer.contains(*seq)) {
         const bool is_new = stream == nullptr || !stream->slots.contains(*seq);
-        if (has_asked_enough(peer) || ++looked_ >= kLookedMax ||
+        if (has_asked_enough(peer, announced.is_history) || ++looked_ >= kLookedMax ||
             asking.is_full() || (is_held_up && is_new)) {
             again_at = now + kWantPause;
             break;

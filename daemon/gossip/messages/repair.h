@@ -81,6 +81,8 @@ public:
     void note_offer(const Link& from, const StreamKey& key, wire::NumberRange range,
                     bool is_overdue, Instant now);
     void withdraw_offer(const Link& from, const StreamKey& key, wire::NumberRange range);
+    // This host wants less than before. Gaps finds again what it still wants.
+    void forget_offers();
     // What these neighbours have offered and is still being asked for.
     RangeSet offers(const StreamKey& key, LinkMask from);
 
@@ -98,6 +100,7 @@ private:
         unsigned tries = 0;          // of its lowest number still missing
         std::uint64_t asked_to = 0;  // the highest asked for
         bool is_overdue = false;
+        bool is_history = false;
     };
     struct Asked {
         std::size_t slot = 0;
@@ -130,6 +133,7 @@ private:
         bool is_full() const;
     };
 
+    void add_offer(const Link& from, Announced offer, Instant now);
     bool is_behind(const Link& link) const;
     void tell_streams(Link& link, Instant now);
     bool tell_round(Link& link, std::size_t round, Instant now);
@@ -141,9 +145,9 @@ private:
     bool is_only_sender(const Link& hub, Instant now) const;
     bool may_be_outside(const Link& link) const;
     bool is_coming_otherwise(const Link& link, const StreamKey& key, Instant now) const;
-    bool has_asked_enough(const Peer& peer) const {
+    bool has_asked_enough(const Peer& peer, bool is_history = false) const {
         const std::size_t most =
-            asked_.size() < kOutstandingMax ? kOutstandingMax : kOutstandingMin;
+            asked_.size() < kOutstandingMax && !is_history ? kOutstandingMax : kOutstandingMin;
         return peer.outstanding.size() >= most;
     }
     void ask(Link& link, Peer& peer, Instant now);

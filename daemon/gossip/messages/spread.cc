@@ -32,8 +32,7 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     // Records are rare and urgent: everybody sends them to everybody.
     const LinkMask lazy = batch.is_message() ? lazy_for(batch, now) : 0;
     LinkMask skipped = batch.chunks[index].held_by;
-    if (batch.is_message() && !core_.config.flood.leaf)
-        skipped |= core_.sites.closed_to(header.publisher);
+    if (batch.is_message() && !core_.is_leaf()) skipped |= core_.sites.closed_to(header.publisher);
     if (header.kind == wire::Kind::letter) skipped |= links_.leaves();  // until note_whole()
     const bool is_filtered =
         batch.is_message() || (header.kind == wire::Kind::answer && batch.is_whole());
@@ -60,11 +59,13 @@ void Spread::push(Link& link, StoredBatch& batch, std::uint16_t index, Instant n
 // What already waits for it would come late as well, and is dropped. A publisher that begins takes
 // every link, so that is most of what it costs then.
 void Spread::handle_prune(Link& from, const crypto::NodeId& publisher, Instant now) {
+    if (from.is_awaited_leaf) return;  // it was sent before that host became a leaf
     tree_.handle_prune(from, publisher, now);
     if (from.drop_chunks_of(publisher, store_)) untold_ |= from.mask();
 }
 
 void Spread::note_whole(StoredBatch& message, Instant now) {
+    filters_.weigh(message);
     // Those that are not sent a publisher's messages could not have used it before it was whole.
     if (message.is_large()) {
         const LinkMask lazy = lazy_for(message, now);

@@ -10,10 +10,7 @@ std::size_t count(LinkMask links) { return static_cast<std::size_t>(std::popcoun
 }  // namespace
 
 Tree::Branch& Tree::branch_of(const crypto::NodeId& publisher) {
-    if (branches_.size() >= kPublishersMax && !branches_.contains(publisher)) {
-        branches_.clear();
-        thinned_.clear();
-    }
+    if (branches_.size() >= kPublishersMax && !branches_.contains(publisher)) clear();
     return branches_[publisher];
 }
 

@@ -64,6 +64,11 @@ public:
     void handle_prune(const Link& from, const crypto::NodeId& publisher, Instant now);
     void handle_graft(const Link& from, const crypto::NodeId& publisher);
     void handle_link_down(std::size_t slot);
+    // This host has changed between leaf and full host, and its neighbours forget its prunes.
+    void clear() {
+        branches_.clear();
+        thinned_.clear();
+    }
     // Needs no deadline: heartbeats make turns often enough.
     void handle_timeout(Instant now);
 

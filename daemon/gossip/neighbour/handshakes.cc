@@ -91,7 +91,7 @@ Bytes Handshakes::seal_auth(crypto::Role role, const crypto::Secret& key,
         crypto::handshake_signed_bytes(role, core_.network.id, initiator, responder, transcript));
     payload.epoch = core_.epoch;
     payload.flags = wire::kFlagReadsExtras | wire::kFlagTracksStreams;
-    if (core_.config.flood.leaf) payload.flags |= wire::kFlagLeaf;
+    if (core_.is_leaf()) payload.flags |= wire::kFlagLeaf;
     if (core_.aes_sealer != nullptr) payload.flags |= wire::kFlagAesGcm;
     payload.datagram_size = static_cast<std::uint16_t>(core_.config.wire.datagram_size);
     for (const auto& codec : core_.codecs->all()) payload.codecs.push_back(codec->id());

@@ -254,6 +254,12 @@ bool Link::drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store) {
            }) > 0;
 }
 
+void Link::drop_messages_if(const std::function<bool(StoredBatch&)>& fits, ChunkStore& store) {
+    drop_chunks_if(store, [&](StoredBatch& batch, const ChunkRef&) {
+        return batch.is_message() && fits(batch);
+    });
+}
+
 void Link::drop_chunks_in(const wire::StreamRanges& held, ChunkStore& store) {
     drop_chunks_if(store, [&](const StoredBatch& batch, const ChunkRef&) {
         const wire::BatchHeader& header = batch.header;
@@ -410,6 +416,7 @@ LinkSnapshot Link::snapshot(Instant now) const {
     result.age = now - opened_at;
     result.idle = now - last_received_;
     result.rtt = round_trip();
+    if (round_trip_.has_sample()) result.rtt_min = round_trip_.least();
     result.clock_offset_ms = clock_offset_ms_;
     result.packets_sent = packets_sent_;
     result.packets_received = packets_received_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "daemon/gossip/neighbour/bundles.h"
@@ -61,6 +62,9 @@ public:
     void set_extras_read(std::uint64_t bits);
     bool tracks_streams() const { return tracks_streams_; }
     bool is_leaf() const { return is_leaf_; }
+    void set_leaf(bool is_leaf) { is_leaf_ = is_leaf; }  // for Links
+    // Whether publishers slow down for it.
+    bool is_waited_for() const { return !is_leaf_ || is_awaited_leaf; }
     bool can_be_hub() const { return tracks_streams_ && !is_leaf_; }
     std::uint64_t extras_lost() const { return extras_.given_up(); }
     // A piece of a large message came without the one that it leans on. Until the next session the
@@ -108,6 +112,7 @@ public:
     // The neighbour says that it holds these.
     void drop_chunks_in(const wire::StreamRanges& held, ChunkStore& store);
     void drop_chunks(ChunkStore& store);
+    void drop_messages_if(const std::function<bool(StoredBatch&)>& fits, ChunkStore& store);
     // Small messages of one publisher alone. False: none waited.
     bool drop_chunks_of(const crypto::NodeId& publisher, ChunkStore& store);
     bool queue_control(const wire::Frame& frame);
@@ -142,6 +147,9 @@ public:
     bool has_extras_under_way() const { return !extras_.is_empty(); }
     std::size_t bulk_queued() const { return chunks_.bulk_size(); }
     std::vector<SendQueue::Backlog> backlogs() const { return chunks_.backlogs(); }
+    // All of them but what the neighbour catches up on.
+    std::size_t live_chunks_queued() const { return chunks_queued() + chunks_.live_bulk_size(); }
+    std::uint64_t bytes_sent() const { return bytes_sent_; }
     const DrainMeter& drain() const { return drain_; }
 
     // Sends what is due and fits the outbox. True when it was cut short by the outbox's bound.
@@ -202,13 +210,18 @@ public:
     Instant backlog_until{};
     // The neighbour is a leaf that has this host as its first or only hub: see LeafFilters.
     bool is_primary_hub = false;
+    bool is_awaited_leaf = false;  // Filter::is_waited_for
+    // The neighbour has begun to want more then. Older messages are catch-up.
+    Instant widened_at{};
+    // The neighbour gets messages without this host: see Detours.
+    bool has_detour = false;
 
 private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
     bool is_catch_up(const StoredBatch& batch) const {
-        return batch.is_message() && batch.published_at < served_since_;
+        return batch.is_message() && batch.published_at < std::max(served_since_, widened_at);
     }
     ChunkRef queued_ref(const StoredBatch& batch, std::uint16_t index) const;
     template <typename Fits>

@@ -63,12 +63,17 @@ Link* Links::establish(Established established, Instant now, bool& is_new) {
     const auto slot = static_cast<std::size_t>(free - slots_.begin());
     *free = std::make_unique<Link>(core_, slot, std::move(established), now);
     used_ |= mask_of(slot);
-    if ((*free)->is_leaf()) leaves_ |= mask_of(slot);
-    if ((*free)->can_be_hub()) hubs_ |= mask_of(slot);
+    set_leaf(**free, (*free)->is_leaf());
     by_id_.emplace((*free)->id(), slot);
     by_session_.emplace(session, slot);
     core_.count(Counter::links_opened);
     return free->get();
+}
+
+void Links::set_leaf(Link& link, bool is_leaf) {
+    link.set_leaf(is_leaf);
+    leaves_ = (leaves_ & ~link.mask()) | (is_leaf ? link.mask() : 0);
+    hubs_ = (hubs_ & ~link.mask()) | (link.can_be_hub() ? link.mask() : 0);
 }
 
 Link* Links::random() {

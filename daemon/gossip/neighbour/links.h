@@ -46,7 +46,13 @@ public:
     std::size_t heard_count(Instant now) const;
     LinkMask leaves() const { return leaves_; }
     // This host is a leaf and has a hub. Without one it does a full host's work.
-    bool acts_as_leaf() const { return core_.config.flood.leaf && hubs_ != 0; }
+    bool acts_as_leaf() const { return core_.is_leaf() && hubs_ != 0; }
+    // A host that has become a leaf by itself needs hubs that make publishers wait for it.
+    bool is_fit_hub(const Link& link) const {
+        return link.can_be_hub() && (!core_.is_auto_leaf || link.reads(wire::Extra::too_slow));
+    }
+    LinkMask hubs() const { return hubs_; }
+    void set_leaf(Link& link, bool is_leaf);
     bool is_full() const { return size() >= core_.config.limits.links; }
 
     template <typename Visit>

@@ -54,7 +54,7 @@ SendQueue::Lane* SendQueue::next_quick(const LossRecovery& recovery) {
 
 std::vector<SendQueue::Backlog> SendQueue::backlogs() const {
     std::vector<Backlog> result;
-    if (!bulk_.empty() && !bulk_.back().is_catch_up) result.push_back({bulk_.size(), bulk_.back()});
+    if (live_bulk_size() > 0) result.push_back({bulk_.size(), bulk_.back()});
     for (const Flow& flow : quick_) {
         Backlog backlog;
         for (const Topic& topic : flow.topics) {

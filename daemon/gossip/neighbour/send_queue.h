@@ -52,6 +52,10 @@ public:
         return found == quick_.end() ? 0 : found->size(is_catch_up);
     }
     std::size_t bulk_size() const { return bulk_.size(); }
+    // Judged by the newest piece, as the lane is shared.
+    std::size_t live_bulk_size() const {
+        return bulk_.empty() || bulk_.back().is_catch_up ? 0 : bulk_.size();
+    }
     std::size_t size() const { return quick_size(false) + quick_size(true) + bulk_size(); }
     std::vector<Backlog> backlogs() const;
 

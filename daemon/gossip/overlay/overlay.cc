@@ -98,7 +98,7 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     // Whoever asks by hand has changed their mind about a disconnect.
     if (source == LearntFrom::operator_ && candidate.id) {
         avoided_.erase(*candidate.id);
-        if (core_.config.flood.leaf) full_.erase(*candidate.id);  // it closed that link itself
+        if (core_.is_leaf()) full_.erase(*candidate.id);  // it closed that link itself
     }
     // Of two members that hear of each other, the one with the higher key dials first, so that
     // usually only one handshake is made.
@@ -170,7 +170,7 @@ void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant 
     }
     // Hubs that it had no use for, or that had no room for a second link, are needed now.
     const bool needs_hub = closed.is_surplus ? !links_.acts_as_leaf() : links_.size() < kHubs;
-    if (core_.config.flood.leaf && needs_hub)
+    if (core_.is_leaf() && needs_hub)
         std::erase_if(full_, [&](const auto& entry) { return entry.first != id; });
     if (closed.is_surplus && links_.acts_as_leaf() && links_.size() < kHubs && full_.contains(id))
         full_[id] = now + kFullHubTime;
@@ -241,7 +241,7 @@ bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Insta
 
 bool Overlay::is_spared_leaf(const Member& member) const {
     return member.state == MemberState::alive && member.has_flag(wire::kFlagLeaf) &&
-           (!core_.config.flood.leaf || links_.acts_as_leaf());
+           (!core_.is_leaf() || links_.acts_as_leaf());
 }
 
 // A full host that is running out of relays asks again whoever had no room: by rule 3 each takes it
@@ -249,7 +249,7 @@ bool Overlay::is_spared_leaf(const Member& member) const {
 bool Overlay::has_no_room(const crypto::NodeId& id, Instant now) const {
     const auto found = full_.find(id);
     if (found == full_.end() || found->second <= now) return false;
-    return core_.config.flood.leaf || heard_relays(now) >= kRelaysMin;
+    return core_.is_leaf() || heard_relays(now) >= kRelaysMin;
 }
 
 bool Overlay::is_wanted(const Candidate& candidate, Instant now) const {
@@ -368,7 +368,7 @@ void Overlay::tend(Now now) {
         return now.monotonic - entry.second.last > 2 * kFullTime;
     });
     if (links_.acts_as_leaf()) return tend_hubs(now);
-    if (is_small()) return core_.config.flood.leaf ? choose(now.monotonic) : void();
+    if (is_small()) return core_.is_leaf() ? choose(now.monotonic) : void();
     find_dependents();
     choose(now.monotonic);
     choose_kin(now.monotonic);
@@ -596,7 +596,7 @@ void Overlay::tend_hubs(Now now) {
     std::vector<Link*> hubs;
     std::vector<Link*> surplus;
     links_.for_each([&](Link& link) {
-        const bool is_hub = link.can_be_hub() && link.service() == Link::Service::all;
+        const bool is_hub = links_.is_fit_hub(link) && link.service() == Link::Service::all;
         (is_hub ? hubs : surplus).push_back(&link);
     });
     std::ranges::stable_sort(hubs, {}, [&](const Link* link) {
@@ -606,6 +606,7 @@ void Overlay::tend_hubs(Now now) {
     for (; hubs.size() > kHubs; hubs.pop_back()) surplus.push_back(hubs.back());
     for (Link* const link : surplus) {
         if (hubs.empty() || now.monotonic - link->opened_at < kSurplusTime) continue;
+        if (core_.is_auto_leaf && !link->has_detour) continue;
         if (link->tracks_streams()) {
             close_full(*link, now);
         } else {  // it floods us, and only this reason keeps a released version away for long
@@ -619,8 +620,18 @@ void Overlay::tend_hubs(Now now) {
         if (core_.outbox.has_room()) dial_member(*member, now.monotonic);
 }
 
+// Hosts of 0.2.0 learn the mode from the handshake alone.
+void Overlay::handle_mode_changed(Now now) {
+    full_.clear();
+    tend_at_ = plan_at_ = now.monotonic;
+    links_.for_each([&](Link& link) {
+        if (link.tracks_streams() && !link.reads(wire::Extra::too_slow)) close_full(link, now);
+    });
+    for (const auto& [id, member] : membership_.all()) add_member(id, now.monotonic);
+}
+
 std::size_t Overlay::leaf_count() const {
-    return core_.config.flood.leaf ? 0 : static_cast<std::size_t>(std::popcount(links_.leaves()));
+    return core_.is_leaf() ? 0 : static_cast<std::size_t>(std::popcount(links_.leaves()));
 }
 
 std::size_t Overlay::leaves_max() const {
@@ -682,7 +693,7 @@ void Overlay::follow_sites(Instant now) {
     partners_at_ = now + kPartnerInterval;
     for (const crypto::NodeId& id : sites_.partners())
         if (links_.find(id) == nullptr && !is_avoided(id, now) &&
-            !(core_.config.flood.leaf && has_no_room(id, now)))
+            !(core_.is_leaf() && has_no_room(id, now)))
             dial_member(*membership_.find(id), now);
 }
 
@@ -710,7 +721,8 @@ std::vector<const Member*> Overlay::draw_kin(std::uint16_t flag, std::size_t cou
     return membership_.draw(count, [&](const Member& member) {
         return member.state == MemberState::alive && !member.is_linked &&
                !is_avoided(member.id, now) && !has_no_room(member.id, now) &&
-               member.has_flag(flag) && !member.has_flag(wire::kFlagLeaf);
+               member.has_flag(flag) && !member.has_flag(wire::kFlagLeaf) &&
+               (!core_.is_auto_leaf || member.has_feature(kFeatureServesAutoLeaves));
     });
 }
 

@@ -30,9 +30,10 @@ namespace hearsay::gossip {
 //   5. Who reads extras (wire/plaintext.h) keeps links with kKin others that do, where there are
 //      any: what is for them alone has a way then. Likewise who keeps messages, and who can
 //      be a hub.
-//   6. A leaf keeps kHubs hubs and, once it has one, no other link. No full host dials it.
-//      A hub takes as many leaves as its table has room for. Beyond that it closes those first that
-//      have another hub, so that each leaf keeps one for as long as that is possible.
+//   6. A leaf keeps kHubs hubs and, once it has one, no other link. No full host dials it. One
+//      that is a leaf by itself keeps each link until that neighbour has shown another way
+//      (Detours). A hub takes as many leaves as its table has room for. Beyond that it closes those
+//      first that have another hub, so that each leaf keeps one for as long as that is possible.
 //   7. Some links do not count for rule 2: those of leaves, those that Sites asks for, and up to
 //      kDependentsMax, less the leaves, of hosts that have few others to go to. These are hosts
 //      behind NAT, and hosts that keep coming back after they were closed for want of room, as
@@ -96,6 +97,8 @@ public:
     void handle_link_up(const crypto::NodeId& id, const Endpoint& at);
     // Dialled again soon, unless it said that it leaves.
     void handle_link_down(const ClosedLink& closed, bool has_left, Instant now);
+    // Core::is_auto_leaf has changed.
+    void handle_mode_changed(Now now);
     // Somebody at this address has answered a stateless HELLO.
     void handle_answer(const Endpoint& at, Instant now);
     void handle_routes(const Link& from, ByteView bytes, Instant now);
@@ -157,7 +160,7 @@ private:
     void find_dependents();
     void follow_sites(Instant now);
     void tend_hubs(Now now);
-    bool is_own_leaf(const Link& link) const { return link.is_leaf() && !core_.config.flood.leaf; }
+    bool is_own_leaf(const Link& link) const { return link.is_leaf() && !core_.is_leaf(); }
     std::size_t leaf_count() const;
     std::size_t leaves_max() const;
     Link* spare_leaf(Instant now);

@@ -27,7 +27,7 @@ void Sites::plan() {
         if (!is_leaf) sites[site].push_back(id);
     };
     const std::string_view own = site_of(membership_.own().says());
-    add(core_.self_id, own, core_.config.flood.leaf);
+    add(core_.self_id, own, core_.is_leaf());
     for (const auto& [id, member] : membership_.all())
         if (!member.is_gone()) add(id, site_of(member), member.has_flag(wire::kFlagLeaf));
     if (!sites.contains(own) || sites.size() > kSitesMax) return;
@@ -49,7 +49,7 @@ void Sites::plan() {
 void Sites::choose_partners(const std::map<std::string_view, Hosts>& sites, const Hosts& local) {
     const auto place =
         static_cast<std::size_t>(std::ranges::lower_bound(local, core_.self_id) - local.begin());
-    if (core_.config.flood.leaf) {
+    if (core_.is_leaf()) {
         partners_ = {local[place % local.size()], local[(place + 1) % local.size()]};
         return;
     }

@@ -57,6 +57,7 @@ struct Member {
     bool has_flag(std::uint16_t flag) const {
         return spoken != nullptr && (spoken->header.flags & flag) != 0;
     }
+    bool has_feature(std::uint64_t feature) const { return (presence().features & feature) != 0; }
     // True while it is not known, as of a member that has only been seen to leave.
     bool opens_sealed() const {
         return spoken == nullptr || (presence().features & kFeatureOpensSealed) != 0;

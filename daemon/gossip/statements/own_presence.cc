@@ -11,7 +11,7 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
     presence_.features = kFeatureOpensSealed | kFeatureReadsMoreHosts | kFeatureReadsSummaries |
-                         kFeatureSweepsRing;
+                         kFeatureSweepsRing | kFeatureServesAutoLeaves;
 }
 
 void OwnPresence::handle_timeout(Instant now) {
@@ -120,10 +120,22 @@ void OwnPresence::set_name(std::string name, Instant now) {
     if (presence_.name == name) return;
     presence_.name = std::move(name);
     publish(true, now);
+    tell_updated("");
+}
+
+void OwnPresence::tell_mode(std::string why, Instant now) {
+    presence_.features &= ~kFeatureIsAutoLeaf;
+    if (core_.is_auto_leaf) presence_.features |= kFeatureIsAutoLeaf;
+    publish(true, now);
+    tell_updated(std::move(why));
+}
+
+void OwnPresence::tell_updated(std::string text) {
     Event event;
     event.kind = EventKind::member_updated;
     event.member = core_.self_id;
     event.name = presence_.name;
+    event.text = std::move(text);
     core_.outbox.tell(std::move(event));
 }
 

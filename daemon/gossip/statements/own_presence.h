@@ -44,6 +44,8 @@ public:
     void set_tags(std::vector<config::Tag> tags, Instant now);
     void set_name(std::string name, Instant now);
     void set_addresses(std::vector<Endpoint> addresses, Instant now);
+    // Core::is_auto_leaf has changed. `why` is for the log.
+    void tell_mode(std::string why, Instant now);
     std::uint8_t secrets_mark() const { return secrets_mark_; }
     void set_secrets_mark(std::uint8_t mark, Instant now);
     void leave();
@@ -71,6 +73,7 @@ public:
 
 private:
     void publish(bool is_news, Instant now);
+    void tell_updated(std::string text);
     bool put_off_refresh(Instant now);
     void rise_above(std::uint64_t epoch, Instant now, bool is_goodbye);
     void tell_of_clone(std::string text, const Endpoint& at = {});

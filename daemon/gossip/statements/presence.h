@@ -28,6 +28,8 @@ inline constexpr std::uint64_t kFeatureOpensSealed = 1;
 inline constexpr std::uint64_t kFeatureReadsMoreHosts = 2;  // Letter::more_hosts
 inline constexpr std::uint64_t kFeatureReadsSummaries = 4;  // of withdrawals of kept messages
 inline constexpr std::uint64_t kFeatureSweepsRing = 8;      // see Sweep
+inline constexpr std::uint64_t kFeatureServesAutoLeaves = 16;  // see AutoLeaf
+inline constexpr std::uint64_t kFeatureIsAutoLeaf = 32;
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

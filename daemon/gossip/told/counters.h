@@ -93,6 +93,10 @@ enum class Counter : std::uint8_t {
     accusers_doubted,  // members that accused more others than a correct one can
     batches_missed,    // never arrived; readers got a gap
     hosts_outrun,      // stayed below the minimum rate, so publishing stopped waiting for them
+    // Automatic changes between leaf and full host.
+    became_leaf,
+    became_full,
+    leaf_tries,  // of whether the link carries all messages again
     // Links.
     links_opened,
     links_lost,

@@ -58,7 +58,7 @@ struct Delivery {
 enum class EventKind : std::uint8_t {
     accepted,          // ticket, id: a publish is on its way
     member_joined,     // first seen, or back after it had left or failed
-    member_updated,    // name, address or tags changed
+    member_updated,    // name, address, tags or mode changed; `text` says why this host's mode has
     member_suspected,  // by `other`
     member_failed,     // by `other`, `text` says why
     member_left,

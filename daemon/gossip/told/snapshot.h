@@ -37,10 +37,11 @@ struct MemberSnapshot {
     std::optional<Duration> rtt;       // linked members
     std::optional<std::int64_t> clock_offset_ms;  // theirs minus ours, linked members
     bool keeps_messages = false;                  // that live for more than an hour
-    bool is_leaf = false;                         // flood.leaf
+    bool is_leaf = false;                         // by flood.leaf, or by itself
     bool can_be_hub = false;                      // a full host of 0.2.0 or later
     bool opens_sealed = false;
     bool reads_more_hosts = false;  // Letter::more_hosts
+    bool is_auto_leaf = false;
 
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
 };
@@ -65,6 +66,7 @@ struct LinkSnapshot {
     std::size_t packets_in_flight = 0;
     bool is_slow = false;
     bool is_behind_nat = false;  // the other host does not know `at` as its own
+    std::optional<Duration> rtt_min{};
 };
 
 struct CandidateSnapshot {
@@ -131,11 +133,19 @@ struct DeliverySnapshot {
         bool is_outrun = false;      // below kRateMin: it is not waited for, and gets gaps
     };
 
+    // This host has become a leaf by itself.
+    struct AutoLeaf {
+        Duration duration{};
+        Duration next_try{};     // from now
+        std::vector<std::string> topics;
+    };
+
     std::vector<Loss> losses;
     std::vector<SlowHost> slow_hosts;
     // For how long neighbours have had more for this host than its link carries; zero: not now.
     Duration congested_for{};
     std::vector<crypto::NodeId> hubs;  // of a leaf; without one it acts as a full host
+    std::optional<AutoLeaf> auto_leaf{};
 };
 
 struct Snapshot {

@@ -183,7 +183,7 @@ void ChurnAudit::check_delays() {
     for (const Workload::Message& message : workload_.messages()) {
         const Span span{message.offered_at - kWarmUp, message.offered_at + kDelayOfManyMax + path};
         const Flow& flow = workload_.flow_of(message);
-        if (was_disturbed(flow.publisher, span)) continue;
+        if (flow.may_wait || was_disturbed(flow.publisher, span)) continue;
         const bool are_many = faults_within({span.from - kAftermath, span.until}) > 1;
         const Duration limit = (are_many ? kDelayOfManyMax : kDelayMax) + path;
         if (flow.lifetime <= limit) continue;
@@ -222,9 +222,7 @@ std::size_t ChurnAudit::faults_within(Span span) const {
     return count;
 }
 
-bool ChurnAudit::is_leaf(std::size_t node) const {
-    return network_.node(node).settings.config.flood.leaf;
-}
+bool ChurnAudit::is_leaf(std::size_t node) const { return network_.is_leaf(node); }
 
 bool ChurnAudit::had_one_hub(std::size_t node, Instant at) const {
     std::set<crypto::NodeId> hubs;

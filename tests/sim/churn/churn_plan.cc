@@ -36,6 +36,7 @@ const std::vector<std::pair<std::string, ChurnPlan::Play>>& ChurnPlan::catalogue
         {"pause", &ChurnPlan::pause},
         {"partition", &ChurnPlan::partition},
         {"late router", &ChurnPlan::start_before_router},
+        {"slow bystander", &ChurnPlan::slow_down_bystander},
         {"fault beside a flood", &ChurnPlan::fail_beside_flood}};
     return all;
 }
@@ -123,6 +124,7 @@ ChurnAudit::Violations ChurnPlan::run() try {
     }
     network_.run_for(ChurnAudit::kListTime + 15s);
     violations_.merge(audit_->finish());
+    if (const auto flapping = workload_.flapping()) violations_.try_emplace("mode", *flapping);
     text_ << "  longest delay beside one fault: " << audit_->delay_max() / 1ms << " ms\n";
     return violations_;
 } catch (const std::runtime_error& breach) {
@@ -263,6 +265,33 @@ bool ChurnPlan::fail_beside_flood() {
 
 // ---- episodes: hosts change
 
+// The next episodes meet a host that has become a leaf by itself, and that returns among them.
+bool ChurnPlan::slow_down_bystander() {
+    constexpr Duration kSlowTime = 25s;
+    const std::vector<std::size_t> hosts = victims(1, true);
+    if (hosts.empty() || is_leaf(hosts.front()) || network_.running_count() > 16 ||
+        episodes_.contains("slow bystander"))
+        return false;
+    const std::size_t node = hosts.front();
+    audit_->note_fault(node);
+    const std::size_t publisher = steady_full_host();
+    text_ << "  node" << node << " is slow, and node" << publisher << " floods;";
+    workload_.set_readers(node, {"logs/*", "alarm/*"});
+    network_.bottlenecks().set_access(node, {}, {kMbit});
+    network_.at(kSlowTime, [this, node] { network_.bottlenecks().set_access(node, {}); });
+    workload_.start({.publisher = publisher,
+                     .topic = "bulk",
+                     .size = 4000,
+                     .burst = 2,
+                     .interval = 50ms,
+                     .duration = kSlowTime,
+                     .may_wait = true});
+    if (!network_.run_until([&] { return is_leaf(node); }, kSlowTime)) text_ << " it stays full;";
+    network_.run_for(2s);
+    audit_->note_return(node);
+    return true;
+}
+
 bool ChurnPlan::change_tag() {
     const auto node = changeable_host();
     if (!node) return false;
@@ -393,8 +422,6 @@ std::optional<std::size_t> ChurnPlan::changeable_host() {
     return leaf == hosts.end() ? hosts.front() : *leaf;
 }
 
-bool ChurnPlan::is_leaf(std::size_t node) const {
-    return network_.node(node).settings.config.flood.leaf;
-}
+bool ChurnPlan::is_leaf(std::size_t node) const { return network_.is_leaf(node); }
 
 }  // namespace hearsay::sim

@@ -31,6 +31,7 @@ private:
     bool arrive_in_bulk();
     bool visit();
     bool visit_in_vain();
+    bool slow_down_bystander();
     bool change_tag();
     bool change_role();
     bool change_filter();

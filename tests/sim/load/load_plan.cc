@@ -88,8 +88,23 @@ void LoadPlan::draw_host(std::size_t node, std::size_t sites) {
             host.config.flood.topics.emplace_back(pattern);
             text_ << " " << pattern;
         }
+    } else if (happens(0.7)) {
+        host.readers = draw_readers();
+        if (happens(0.5)) {
+            const Duration at = random_.between(0s, kTrafficTime + kFaultTimeMax);
+            text_ << ", from +" << in_seconds(at) << " s";
+            changes_.push_back({node, at, draw_readers()});
+        }
     }
     text_ << "\n";
+}
+
+std::set<std::string> LoadPlan::draw_readers() {
+    std::set<std::string> readers;
+    text_ << ", reads:";
+    for (const char* pattern : {"logs/*", "alarm/*", "deploy"})
+        if (happens(0.3)) text_ << " " << *readers.insert(pattern).first;
+    return readers;
 }
 
 void LoadPlan::draw_flow(std::size_t bytes_max) {
@@ -165,6 +180,9 @@ std::optional<std::string> LoadPlan::run() try {
         network.at(outage.from, [&workload, outage] { workload.kill(outage.node, outage.stop); });
         network.at(outage.until, [&network, outage] { network.restart(outage.node); });
     }
+    for (const ReaderChange& change : changes_)
+        network.at(change.at,
+                   [&workload, change] { workload.set_readers(change.node, change.readers); });
     if (partition_) {
         network.at(partition_->from, [&, side = partition_->side] { network.partition({side}); });
         network.at(partition_->until, [&] { network.heal(); });
@@ -176,7 +194,7 @@ std::optional<std::string> LoadPlan::run() try {
     if (!violation && !network.run_until([&] { return network.is_connected(); }, kSettleLimit))
         violation = "the network never reconnected";
     text_ << workload.summary();
-    return violation;
+    return violation ? violation : workload.flapping();
 } catch (const std::runtime_error& breach) {
     return breach.what();
 }

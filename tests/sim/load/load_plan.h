@@ -28,6 +28,11 @@ private:
         Duration from{};
         Duration until{};
     };
+    struct ReaderChange {
+        std::size_t node = 0;
+        Duration at{};
+        std::set<std::string> readers;
+    };
     struct Partition {
         std::vector<std::size_t> side;
         Duration from{};
@@ -43,6 +48,7 @@ private:
     LinkShape draw_link();
     void draw_network();
     void draw_host(std::size_t node, std::size_t sites);
+    std::set<std::string> draw_readers();
     void draw_flow(std::size_t bytes_max);
     void draw_partition();
     void draw_outages();
@@ -53,6 +59,7 @@ private:
     bool is_benign_ = true;
     std::vector<Flow> flows_;
     std::vector<Outage> outages_;
+    std::vector<ReaderChange> changes_;
     std::optional<Partition> partition_;
     std::ostringstream text_;
 };

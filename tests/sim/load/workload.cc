@@ -10,6 +10,7 @@
 #include "config/text/glob.h"
 #include "crypto/hash.h"
 #include "crypto/labels.h"
+#include "daemon/gossip/messages/auto_leaf.h"
 #include "daemon/gossip/store/progress.h"
 
 namespace hearsay::sim {
@@ -111,6 +112,13 @@ void Workload::note_changed(std::size_t node) {
             message.is_wanted[node] = wants(node, sources_[message.flow]);
 }
 
+void Workload::set_readers(std::size_t node, std::set<std::string> patterns) {
+    network_.set_readers(node, std::move(patterns));
+    for (Message& message : messages_)
+        if (is_wanted_by(message, node) && !sources_[message.flow].options.letter)
+            message.is_wanted[node] = wants(node, sources_[message.flow]);
+}
+
 void Workload::add_role(std::size_t node, std::string role) {
     hosts_.resize(network_.size());
     hosts_[node].roles.push_back(std::move(role));
@@ -170,8 +178,9 @@ bool Workload::wants(std::size_t node, const Source& source) const {
     const auto matches = [&](std::string_view pattern) {
         return config::glob_matches(pattern, source.flow.topic);
     };
-    return !flood.leaf || matches(config::kInternalTopics) ||
-           std::ranges::any_of(flood.topics, matches);
+    return matches(config::kInternalTopics) ||
+           (flood.leaf ? std::ranges::any_of(flood.topics, matches)
+                       : std::ranges::any_of(host.settings.readers, matches));
 }
 
 // Whether others can learn that the message existed: from its publisher, or because some
@@ -211,13 +220,31 @@ std::optional<std::string> Workload::violation(Duration must_arrive_from) {
         for (std::size_t node = 0; node < hosts_.size(); ++node) {
             if (network_.ledger().deliveries(message.id, node) > 0 || !is_owed(node, message))
                 continue;
+            // Over a slow way the neighbour's first word follows the link by up to a second.
             const bool was_joining =
-                message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime;
+                message.accepted_at < hosts_[node].joined_at + gossip::Progress::kJoinTime + 1s;
             if (!was_joining && !is_reported(node, message))
                 return "silent loss: " + describe(node, message);
             if (sources_[message.flow].flow.lifetime >= must_arrive_from)
                 return "a gap in place of delivery: " + describe(node, message);
         }
+    return std::nullopt;
+}
+
+std::optional<std::string> Workload::flapping() const {
+    std::map<std::size_t, Instant> leaf_at;
+    std::set<std::size_t> returned;
+    for (const auto& [at, node, event, is_about_running] : network_.noticed()) {
+        if (event.kind != gossip::EventKind::member_updated || event.text.empty()) continue;
+        if (!event.text.starts_with("this host is now a leaf")) {
+            returned.insert(node);
+            continue;
+        }
+        if (returned.erase(node) > 0 && at - leaf_at[node] < gossip::AutoLeaf::kSwitchPause &&
+            network_.node(node).process == 1)
+            return network_.node(node).name() + " changes its mode too often";
+        leaf_at[node] = at;
+    }
     return std::nullopt;
 }
 
@@ -295,6 +322,7 @@ std::string Workload::summary() {
     out << "  gaps " << gaps().size() << ", links lost "
         << network_.counter_total(gossip::Counter::links_lost) - links_lost_before_
         << ", hosts outrun " << network_.counter_total(gossip::Counter::hosts_outrun)
+        << ", became leaves " << network_.counter_total(gossip::Counter::became_leaf)
         << ", ended at " << in_seconds(network_.elapsed()) << " s\n";
     return out.str();
 }

@@ -27,6 +27,7 @@ struct Flow {
     Duration lifetime = 60s;
     std::vector<std::size_t> to{};  // a letter for these hosts; none: a message for all
     std::vector<std::string> words{};  // and for those with these tags or roles
+    bool may_wait = false;             // for a slow host: its delay is not judged
 };
 
 // What became of a flow. Deliveries count once for each host that is owed the message.
@@ -85,6 +86,8 @@ public:
     void note_crash(std::size_t node);
     // Its tags or its filter have changed.
     void note_changed(std::size_t node);
+    // In place of Network::set_readers(). What no reader is left for is no longer owed.
+    void set_readers(std::size_t node, std::set<std::string> patterns);
     // The host has learnt that it has this role.
     void add_role(std::size_t node, std::string role);
 
@@ -100,6 +103,9 @@ public:
     // Runs until the flows have ended, then until there is no violation; returns the one that is
     // left after `limit`.
     std::optional<std::string> settle(Duration limit, Duration must_arrive_from = Duration::max());
+
+    // A process that has become a leaf twice within AutoLeaf::kSwitchPause.
+    std::optional<std::string> flapping() const;
 
     // On one host, or on all but the publisher.
     Figures figures(std::size_t flow, std::optional<std::size_t> host = std::nullopt);

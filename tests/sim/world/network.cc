@@ -147,6 +147,21 @@ void Network::set_tags(std::size_t index, std::vector<config::Tag> tags) {
     settle(node);
 }
 
+bool Network::is_leaf(std::size_t index) const {
+    const Node& node = *nodes_[index];
+    return node.settings.config.flood.leaf ||
+           (node.is_running() && node.engine->counters()[gossip::Counter::became_leaf] >
+                                     node.engine->counters()[gossip::Counter::became_full]);
+}
+
+void Network::set_readers(std::size_t index, std::set<std::string> patterns) {
+    Node& node = *nodes_[index];
+    node.settings.readers = std::move(patterns);
+    if (!node.is_running()) return;
+    node.engine->set_readers(node.settings.readers);
+    settle(node);
+}
+
 std::optional<gossip::Refusal> Network::decide(std::size_t index, const gossip::Order& order) {
     Node& node = *nodes_[index];
     const auto refused = node.engine->decide(order, now_of(node));
@@ -308,6 +323,7 @@ void Network::start(Node& node) {
     setup.seed = secret_of(options_.seed, "engine", node.index << 32 | node.process);
     if (options_.shares_records) setup.record_pool = &records_;
     node.engine = std::make_unique<gossip::Engine>(std::move(setup), now);
+    node.engine->set_readers(node.settings.readers);
 
     const gossip::Interface interface = interface_of(node.at);
     act(node, node.engine->handle_interfaces({&interface, 1}, now));

@@ -82,6 +82,7 @@ public:
     // ---- settings: they hold at once, as after a reload, and for later processes
     void configure(std::size_t node, const config::Gossip& config);
     void set_tags(std::size_t node, std::vector<config::Tag> tags);
+    void set_readers(std::size_t node, std::set<std::string> patterns);
     // Precondition: the node has the keeper key.
     std::optional<gossip::Refusal> decide(std::size_t node, const gossip::Order& order);
 
@@ -126,6 +127,8 @@ public:
     std::size_t running_count() const;
     std::vector<std::size_t> running() const;
     bool is_running(std::size_t node) const { return nodes_[node]->is_running(); }
+    // By its settings or by itself.
+    bool is_leaf(std::size_t node) const;
     const Node& node(std::size_t node) const { return *nodes_[node]; }
     gossip::Engine& engine(std::size_t node) { return *nodes_[node]->engine; }
     gossip::Snapshot snapshot(std::size_t node) const;

@@ -27,6 +27,7 @@ struct HostSettings {
     // It cannot be dialled: it hears only addresses that it has lately sent to, and, as behind NAT,
     // never another such host.
     bool is_firewalled = false;
+    std::set<std::string> readers{"*"};  // the patterns that its programs subscribe to
 };
 
 struct Options {

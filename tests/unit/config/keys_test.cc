@@ -109,8 +109,8 @@ TEST_CASE("a running daemon takes over what needs no new socket or table", "[con
     for (const char* path :
          {"node.tags", "discovery.seeds", "discovery.beacon_interval", "flood.lifetime",
           "flood.clock_skew_max", "flood.batch_delay", "flood.redundancy", "flood.adaptive",
-          "flood.rate", "limits.verify_per_second", "limits.publisher_rate", "api.publishers",
-          "api.administrators", "log.level"})
+          "flood.auto_leaf", "flood.rate", "limits.verify_per_second", "limits.publisher_rate",
+          "api.publishers", "api.administrators", "log.level"})
         CHECK(is_reloadable(path));
     for (const char* path : {"node.name", "node.state_dir", "network.file", "listen.addresses",
                              "listen.port", "link.dead_after", "limits.members", "limits.workers",

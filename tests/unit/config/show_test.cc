@@ -45,6 +45,13 @@ TEST_CASE("a redundancy that is set does not adapt, and released commands can re
     CHECK(reloaded(both) == both);
 }
 
+TEST_CASE("a host that is told not to be a leaf does not become one", "[config][show]") {
+    const Config fixed = load_text("[flood]\nleaf = false\n", "file").config;
+    CHECK_FALSE(fixed.flood.auto_leaf);
+    CHECK(reloaded(fixed) == fixed);
+    CHECK(reloaded(Config{}).flood.auto_leaf);
+}
+
 TEST_CASE("every section and key is shown", "[config][show]") {
     const std::string text = "\n" + show(Config{});
     for (const Key& key : keys()) {
@@ -76,7 +83,7 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
                         false,
                         {{Endpoint::ipv4(10, 1, 2, 0, 0), 24}}};
     config.link = {51ms, 61'001us, 10min / 2};
-    config.flood = {3600s, 1001ms, 0s, 4, false, 0, true, {"alarm/*", "a\"b"}, "site"};
+    config.flood = {3600s, 1001ms, 0s, 4, false, 0, true, false, {"alarm/*", "a\"b"}, "site"};
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
     config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, {}, {}, {}, 1, 64 << 10};

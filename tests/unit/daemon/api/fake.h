@@ -163,6 +163,8 @@ public:
     }
     gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
                               std::size_t& looks) const override;
+    void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
+    std::set<std::string> readers;
     bool has_more(const gossip::ReplayPlace& place) const override {
         return place.gap != gossip::ReplayGap::none || place.number < stored.size();
     }

@@ -54,7 +54,7 @@ struct Stage {
     Backpressure backpressure;
     Fetch fetch;
     PublishPace pace;
-    LeafFilters filters{core, links, streams, membership, keeping};
+    LeafFilters filters{core, links, store, streams, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;

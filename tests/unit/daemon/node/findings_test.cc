@@ -337,6 +337,27 @@ TEST_CASE("hubs are short when they cannot give each leaf two places", "[finding
     CHECK(codes_with(1, 49) == Codes{"few_hubs"});
 }
 
+TEST_CASE("sites are suggested for several busy long links beside a short one", "[findings]") {
+    const auto advises = [](std::initializer_list<Duration> round_trips, std::uint64_t bytes,
+                            const char* site_tag = "") {
+        NodeFacts facts = healthy();
+        for (const Duration round_trip : round_trips) {
+            gossip::LinkSnapshot& link = facts.snapshot.links.emplace_back();
+            link.age = 100s;
+            link.rtt_min = round_trip;
+            link.bytes_received = bytes;
+        }
+        config::Config config;
+        config.flood.site_tag = site_tag;
+        return advice_on_sites(facts.snapshot, config.flood).has_value();
+    };
+    CHECK(advises({1ms, 30ms, 30ms}, 1'000'000));
+    CHECK_FALSE(advises({1ms, 30ms, 30ms}, 1'000'000, "dc"));
+    CHECK_FALSE(advises({1ms, 30ms, 30ms}, 50'000));
+    CHECK_FALSE(advises({1ms, 1ms, 30ms}, 1'000'000));
+    CHECK_FALSE(advises({30ms, 30ms, 30ms}, 1'000'000));
+}
+
 TEST_CASE("a stop names the topics of what it could not send", "[findings]") {
     CHECK(unsent_text({}).empty());
     CHECK(unsent_text({{"alarm", 1}}) ==

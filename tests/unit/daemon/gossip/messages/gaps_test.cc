@@ -181,13 +181,13 @@ TEST_CASE("a hub pushes by the newest filter, and nothing before the first", "[l
         return leaf.chunks_queued() > before;
     };
     CHECK_FALSE(is_pushed("alarm/disk"));
-    hub.filters.handle_filter(leaf, {2, false, {"alarm/*"}});
-    hub.filters.handle_filter(leaf, {1, true, {"logs"}});
+    hub.filters.handle_filter(leaf, {2, false, {"alarm/*"}}, {});
+    hub.filters.handle_filter(leaf, {1, true, {"logs"}}, {});
     for (const char* topic : {"alarm/disk", "hearsay/files", "duty/backup"})
         CHECK(is_pushed(topic));
     CHECK_FALSE(is_pushed("logs"));
     CHECK_FALSE(is_pushed("alarm/disk", 2000));
-    hub.filters.handle_filter(leaf, {3, true, {"alarm/*"}});
+    hub.filters.handle_filter(leaf, {3, true, {"alarm/*"}}, {});
     CHECK(is_pushed("alarm/disk", 2000));
 }
 

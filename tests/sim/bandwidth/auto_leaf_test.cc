@@ -1,0 +1,192 @@
+#include "daemon/gossip/messages/auto_leaf.h"
+
+#include "tests/sim/bandwidth/scenario.h"
+
+// A slow host that reads little becomes a leaf by itself, and a full host again.
+namespace hearsay::sim {
+namespace {
+
+using gossip::AutoLeaf;
+using gossip::Counter;
+
+// All read alarms, and the first two also logs. The last `slow_count` are behind the link.
+Options with_bystanders(std::size_t nodes, std::size_t slow_count = 1,
+                        const LinkShape& link = {2 * kMbit}, std::uint64_t seed = base_seed()) {
+    Options options = ethernet(nodes, seed);
+    for (std::size_t node = 2; node < nodes; ++node) options.host(node).readers = {"alarm/*"};
+    for (std::size_t node = nodes - slow_count; node < nodes; ++node)
+        options.bottlenecks.set_access(node, link);
+    return options;
+}
+
+// In large messages, which cost the simulator less.
+Flow bulk_at(std::size_t rate, Duration duration) {
+    return {.size = rate / 100, .interval = 10ms, .duration = duration};
+}
+
+std::size_t leaf_count(const Network& network) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        network.running(), [&](std::size_t node) { return network.is_leaf(node); }));
+}
+
+void await_mode(Network& network, std::size_t node, bool is_leaf, Duration limit) {
+    REQUIRE(network.run_until([&] { return network.is_leaf(node) == is_leaf; }, limit));
+}
+
+}  // namespace
+
+TEST_CASE("slow bystanders give a publisher its rate back", "[sim][slow_links][auto_leaf]") {
+    struct Row {
+        std::size_t nodes;
+        std::size_t slow;
+        LinkShape link;
+        std::size_t rate;
+    };
+    const auto [nodes, slow, link, rate] =
+        GENERATE(Row{3, 1, {2 * kMbit}, 1'000'000}, Row{6, 1, {2 * kMbit, 20ms, 400ms}, 500'000},
+                 Row{12, 3, {2 * kMbit}, 400'000}, Row{4, 1, {20 * kMbit}, 4'000'000});
+    CAPTURE(nodes, slow, rate);
+    Scenario run(with_bystanders(nodes, slow, link));
+    run.workload.start(bulk_at(rate, 15s));
+    run.network.run_for(15s);
+    CHECK(leaf_count(run.network) == slow);
+    const std::size_t logs = run.workload.start(bulk_at(rate, load_time(5)));
+    const std::size_t alarms = run.workload.start(alarms_for(load_time(5)));
+    run.check_no_loss();
+    CHECK(run.workload.figures(logs, 1).rate >= 0.95 * static_cast<double>(rate));
+    CHECK(run.workload.figures(alarms, nodes - 1).p99_ms <= 50);
+    CHECK(run.network.counter_total(Counter::became_leaf) == slow);
+}
+
+TEST_CASE("a bystander tries ever more rarely, and returns when it can",
+          "[sim][slow_links][auto_leaf]") {
+    Scenario run(with_bystanders(3, 1, {kMbit}));
+    run.workload.start(bulk_at(200'000, 270s));
+    await_mode(run.network, 2, true, 15s);
+    run.network.run_for(100s);
+    CHECK(run.network.counter_total(Counter::leaf_tries) == 2);  // after 30 and 90 s
+    run.network.bottlenecks().set_access(2, {100 * kMbit});
+    await_mode(run.network, 2, false, 120s);
+    run.check_no_loss();
+    CHECK(run.network.counter_total(Counter::became_leaf) == 1);
+    CHECK(run.workload.figures(0, 2).delivered >= 100 * 100);  // with what still lived
+}
+
+TEST_CASE("a new reader on a bystander loses nothing", "[sim][slow_links][auto_leaf]") {
+    const std::size_t rate = GENERATE(500'000U, 5'000'000U);
+    Scenario run(with_bystanders(3));
+    run.workload.start(bulk_at(rate, 70s));
+    await_mode(run.network, 2, true, 15s);
+    run.network.run_for(4s);
+    run.workload.set_readers(2, {"logs"});
+    await_mode(run.network, 2, false, 15s);
+    CHECK(run.run_and_watch(5s).slow == std::set<std::size_t>{2});
+    run.network.run_for(35s);
+    CHECK(run.workload.figures(0, 2).lost < 500);  // those that are on their way
+    CHECK_FALSE(run.network.is_leaf(2));
+    run.check_no_loss();
+}
+
+TEST_CASE("a new reader gets what a bystander has filtered out", "[sim][slow_links][auto_leaf]") {
+    Scenario run(with_bystanders(3));
+    run.workload.start(bulk_at(500'000, 25s));
+    await_mode(run.network, 2, true, 15s);
+    const std::size_t orders = run.workload.start({.topic = "orders", .duration = 3s});
+    run.network.run_for(5s);
+    CHECK(run.workload.figures(orders, 2).delivered == 0);
+    run.workload.set_readers(2, {"orders"});
+    run.network.run_for(3s);
+    CHECK(run.workload.figures(orders, 2).delivered == 30);
+    CHECK(run.network.is_leaf(2));
+    run.check_no_loss();
+}
+
+TEST_CASE("hosts stay full that are not slow bystanders", "[sim][slow_links][auto_leaf]") {
+    Options options = with_bystanders(6, 0);
+    Flow flow = bulk_at(1'000'000, 20s);
+    SECTION("one reads the stream") {
+        options = with_bystanders(6);
+        options.host(5).readers = {"lo?s"};
+    }
+    SECTION("one is told to") {
+        options = with_bystanders(6);
+        options.host(5).config.flood.auto_leaf = false;
+    }
+    SECTION("one is busy for a moment") {
+        options = with_bystanders(6);
+        flow = {.size = 5000, .burst = 50, .interval = 10s, .duration = 40s};
+    }
+    SECTION("the publisher's uplink is slow") { options.bottlenecks.set_access(0, {2 * kMbit}); }
+    SECTION("only one hub would be left") {
+        options = with_slow_host(2, {2 * kMbit});
+        options.host(1).readers = {};
+    }
+    Scenario run(options);
+    run.workload.start(flow);
+    run.check_no_loss();
+    CHECK(run.network.counter_total(Counter::became_leaf) == 0);
+}
+
+TEST_CASE("equally slow links do not empty the overlay", "[sim][slow_links][auto_leaf]") {
+    Options options = with_bystanders(GENERATE(6U, 14U), 0);
+    const LinkShape link{GENERATE(2U, 10U) * kMbit};
+    for (std::size_t node = 0; node < options.nodes; ++node)
+        options.bottlenecks.set_access(node, link);
+    Scenario run(options);
+    run.workload.start(bulk_at(1'000'000, 90s));
+    const std::size_t alarms = run.workload.start(alarms_for(90s));
+    CHECK_FALSE(run.network.run_until(
+        [&] { return leaf_count(run.network) > options.nodes * 2 / 3; }, 90s));
+    run.check_no_silent_loss();
+    CHECK(run.workload.figures(alarms).lost == 0);
+    CHECK_FALSE(run.workload.flapping());
+}
+
+TEST_CASE("the only path between two parts stays a relay", "[sim][slow_links][auto_leaf]") {
+    // Hosts 0 to 2 and 3 to 5 reach each other only through 6 and 7.
+    const bool is_other_slow = GENERATE(false, true);
+    const bool is_killed_first = GENERATE(false, true);
+    CAPTURE(is_other_slow, is_killed_first);
+    Options options = with_bystanders(8, is_other_slow ? 2 : 1);
+    options.host(4).readers = {"*"};
+    Scenario run(options);
+    for (std::size_t one = 0; one < 3; ++one)
+        for (std::size_t other = 3; other < 6; ++other) {
+            run.network.fabric().block(one, other);
+            run.network.fabric().block(other, one);
+        }
+    if (is_killed_first) run.workload.kill(6, Stop::crash_members_kept);
+    run.network.run_for(20s);
+    run.workload.start(bulk_at(300'000, 50s));
+    const std::size_t alarms = run.workload.start(alarms_for(50s));
+    run.network.run_for(25s);
+    if (is_killed_first) {
+        CHECK(run.network.counter_total(Counter::became_leaf) == 0);
+    } else {
+        CHECK((is_other_slow || run.network.is_leaf(7)));
+        run.workload.kill(run.network.is_leaf(7) ? 6 : 7, Stop::crash_members_kept);
+        CHECK(run.network.run_until([&] { return leaf_count(run.network) == 0; }, 15s));
+    }
+    run.check_no_silent_loss();
+    CHECK(run.workload.figures(alarms).lost == 0);
+}
+
+TEST_CASE("a bystander relays for a newcomer that reaches only it",
+          "[sim][slow_links][auto_leaf]") {
+    Scenario run(with_bystanders(3));
+    run.workload.start(bulk_at(300'000, 40s));
+    await_mode(run.network, 2, true, 15s);
+    for (const std::size_t node : {0U, 1U}) run.network.fabric().block(3, node);
+    Newcomer newcomer{.seeds = {2}};
+    newcomer.settings.config.flood.leaf = GENERATE(false, true);
+    newcomer.settings.config.flood.topics = {"alarm/*"};
+    newcomer.settings.readers = {"alarm/*"};
+    run.network.add_host(newcomer);
+    await_mode(run.network, 2, false, AutoLeaf::kDoubtTime + 2s);
+    const std::size_t alarms = run.workload.start(alarms_for(30s));
+    run.check_no_silent_loss();
+    CHECK(run.workload.figures(alarms, 3).delivered == 240);
+    CHECK(run.network.engine(2).counters()[Counter::became_leaf] == 1);
+}
+
+}  // namespace hearsay::sim
