@@ -50,7 +50,7 @@ struct Member {
         field.required("epoch", self.epoch);
         field.defaulted("keeps_messages", self.keeps_messages);
         field.defaulted("leaf", self.is_leaf);
-        field.defaulted("auto_leaf", self.is_auto_leaf);
+        field.sparse("auto_leaf", self.is_auto_leaf);
         field.defaulted("opens_sealed", self.opens_sealed);
         field.required("age", self.age);
         field.required("last_heard", self.last_heard);

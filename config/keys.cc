@@ -118,7 +118,7 @@ constexpr Key kKeys[] = {
     {"flood", "auto_leaf", Kind::flag, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.flood.auto_leaf; },
      "Whether this host becomes a leaf by itself while it slows publishers with topics that no "
-     "program here reads. Setting flood.leaf turns this off, unless this is set too."},
+     "program here reads. flood.leaf = false turns this off, unless this is set too."},
     {"flood", "topics", Kind::names, {0, kLeafTopicsMax}, kReloadable,
      [](Config& c) -> Field { return &c.flood.topics; },
      "Topics that a leaf receives, as patterns such as \"alarm/*\", of at most 900 bytes "

@@ -95,7 +95,8 @@ public:
         // A number of copies that somebody has chosen is kept for every publisher.
         if (places_.contains("flood.redundancy") && !places_.contains("flood.adaptive"))
             loaded_.config.flood.adaptive = false;
-        if (places_.contains("flood.leaf") && !places_.contains("flood.auto_leaf"))
+        if (places_.contains("flood.leaf") && !loaded_.config.flood.leaf &&
+            !places_.contains("flood.auto_leaf"))
             loaded_.config.flood.auto_leaf = false;
         cross_check();
         std::ranges::stable_sort(loaded_.problems, {}, [this](const Problem& problem) {

@@ -91,7 +91,7 @@ struct Flood {
     bool adaptive = true;                         // false if a file sets only `redundancy`
     std::uint64_t rate = 0;                       // bytes a second; 0: no limit
     bool leaf = false;                            // receives `topics` only, and relays nothing
-    bool auto_leaf = true;                        // false if a file sets only `leaf`
+    bool auto_leaf = true;                        // false if a file sets only `leaf = false`
     std::vector<std::string> topics;              // patterns; see kLeafTopicsMax
     std::string site_tag;                         // the tag that names a host's site; empty: none
     bool operator==(const Flood&) const = default;

@@ -83,6 +83,12 @@ gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
     return found;
 }
 
+void Follower::remember_patterns() {
+    if (named_ == nullptr || named_->patterns == topics_.texts()) return;
+    named_->patterns = topics_.texts();
+    feed_.confirmations().urge_saving();
+}
+
 void Follower::stop() {
     if (!place_) return;
     if (named_ != nullptr) named_->leave(*place_, feed_.now().wall);

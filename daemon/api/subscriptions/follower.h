@@ -23,9 +23,7 @@ public:
     void reply_when_placed(std::string reply);
     bool is_unsaved() const { return is_unsaved_; }
     // A name goes on wanting them while nobody reads under it.
-    void remember_patterns() {
-        if (named_ != nullptr) named_->patterns = topics_.texts();
-    }
+    void remember_patterns();
     void stop();
     bool is_on() const { return place_.has_value(); }
     void confirm(const ApiRequest& request);

@@ -217,6 +217,7 @@ void Engine::Parts::follow_mode(Now now) {
     if (why.empty()) return;
     handshakes.reset();  // they say the old mode
     membership.own().tell_mode(std::string(why), now.monotonic);
+    gaps.hurry(now.monotonic);
     overlay.handle_mode_changed(now);
     handle_closed(now.monotonic);
 }

@@ -12,6 +12,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t kHubsMin = 2;
 constexpr Duration kHublessMax = 3s;  // a lost hub is replaced within 2 s
 constexpr Duration kProofLife = 3s;
+constexpr Duration kNewReaderTime = 20s;  // slowness within it is put down to that reader
 // So that two hosts that are each other's only detour do not keep switching together.
 constexpr Duration kSwitchJitter = 10s;
 // Neighbours may still get through this host what it relayed before it became a leaf.
@@ -32,9 +33,8 @@ void AutoLeaf::follow_readers(Instant now) {
         config::covering_patterns(*std::exchange(readers_, std::nullopt), config::kLeafTopicsMax,
                                   config::kLeafTopicBytesMax),
         now);
-    has_new_reader_ |= widens;
+    if (widens && core_.is_auto_leaf) new_reader_until_ = now + kNewReaderTime;
     if (core_.is_auto_leaf && !widens && before != parts_.filters.topics()) repair_.forget_offers();
-    if (widens) abort_try(now);  // publishers must wait for the new reader
 }
 
 void AutoLeaf::handle_too_slow(Instant now) {
@@ -43,6 +43,8 @@ void AutoLeaf::handle_too_slow(Instant now) {
     // Several neighbours may tell of the same second.
     if (slow_seconds_ > 0 && now - slow_at_ < 900ms) return;
     slow_at_ = now;
+    if (auto& weights = parts_.filters.weights)  // so that the last seconds decide
+        *weights = {weights->all / 2, weights->unwanted / 2};
     if (slow_seconds_++ > 0) return;
     patience_ = kSlowSeconds + static_cast<unsigned>(core_.random.below(2));
     follow_readers(now);
@@ -139,7 +141,7 @@ std::string_view AutoLeaf::reason_to_return(Instant now) {
         return "this host is a full host again: there are too few hubs";
     if (const auto since = detours_.doubted_since(); since && now - *since >= kDoubtTime)
         return "this host is a full host again: others may need it as a relay";
-    if (has_new_reader_ && slow_seconds_ >= patience_)
+    if (now < new_reader_until_ && slow_seconds_ >= patience_)
         return "this host is a full host again: its programs read more than its link carries";
     if (is_trying_ && now - try_at_ >= kTryTime)
         return "this host is a full host again: its link carries all messages";
@@ -164,7 +166,8 @@ void AutoLeaf::change_mode(Instant now) {
         repair_.forget_offers();
     }
     changed_at_ = hub_at_ = now;
-    is_trying_ = has_new_reader_ = false;
+    is_trying_ = false;
+    new_reader_until_ = {};
     forget_slowness();
     detours_.restart(now + kRelayedTime);
     parts_.filters.handle_mode_changed(now);

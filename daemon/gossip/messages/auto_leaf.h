@@ -13,7 +13,7 @@ namespace hearsay::gossip {
 //
 // It becomes a leaf when all of these hold:
 //   - Neighbours have called it too slow (QueueWatch) in kSlowSeconds seconds, or one more.
-//   - A quarter of what it has received meanwhile was unwanted.
+//   - A quarter of what it has lately received was unwanted.
 //   - All neighbours get messages without it (Detours), and enough hubs are left.
 // It becomes a full host again when one of these does:
 //   - It has taken everything for kTryTime without a queue. Each try that fails doubles the pause
@@ -71,7 +71,7 @@ private:
     Detours detours_;
     // Those that the filter does not follow yet. Until the host says, they may want anything.
     std::optional<std::set<std::string>> readers_ = std::set<std::string>{"*"};
-    bool has_new_reader_ = false;  // since it became a leaf
+    Instant new_reader_until_{};
     unsigned slow_seconds_ = 0;
     unsigned patience_ = kSlowSeconds;
     Instant slow_at_{};

@@ -64,8 +64,8 @@ bool Gaps::inquire(const StreamKey& key, Search& search, Instant now) {
     // A leaf gets no Have, so what is older than its links it can find in no other way.
     std::uint64_t old = 0;
     if (core_.is_leaf())
-        old = now - linked_at_ < kInquireAfter ? entry.head
-                                               : std::max(entry.excused_to, entry.offline_to);
+        old = now - hurried_at_ < kInquireAfter ? entry.head
+                                                : std::max(entry.excused_to, entry.offline_to);
     const std::uint64_t last = std::max(search.head_at(now - kInquireAfter), old);
     auto page = next_page(entry, search.owed, {entry.excused_to + 1, last}, now);
     const bool is_excused = !page;
@@ -113,12 +113,15 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
             if (range.first == overdue)
                 repair_.note_offer(from, key, {overdue, overdue}, true, now);
         } else if (state == filtered && parts_.filters.is_current(from, listing)) {
-            progress_.account(key, range);
+            progress_.account_filtered(key, range);
             deliveries_.note_skipped();
             unwanted.add(range);
-        } else if (state == filtered && round == nullptr && core_.is_leaf() &&
-                   (key.epoch & wire::kLetterEpoch) != 0) {
-            repair_.note_offer(from, key, range, false, now);  // new letters, judged by old tags
+        } else if (state == filtered && round == nullptr && core_.is_leaf()) {
+            // They are new, and were judged by old tags or an old filter.
+            if ((key.epoch & wire::kLetterEpoch) != 0)
+                repair_.note_offer(from, key, range, false, now);
+            else
+                hurry(now);
         }
         if (round == nullptr) continue;
         if (state == absent)
@@ -131,12 +134,14 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
 
 // A leaf's new hub may replace a dead one, whose answers are not to be waited for.
 void Gaps::handle_link_up(Instant now) {
-    linked_at_ = now;
     if (!core_.is_leaf()) return;
-    for (auto& [key, search] : searches_) {
-        search.round.reset();
-        search.owed = {};
-    }
+    hurry(now);
+    for (auto& [key, search] : searches_) search.round.reset();
+}
+
+void Gaps::hurry(Instant now) {
+    hurried_at_ = now;
+    for (auto& [key, search] : searches_) search.owed = {};
 }
 
 void Gaps::handle_link_down(std::size_t slot) {

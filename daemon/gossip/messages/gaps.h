@@ -42,6 +42,8 @@ public:
 
     void handle_listing(const Link& from, const Listing& listing, Instant now);
     void handle_link_up(Instant now);
+    // A leaf asks about its holes at once, before short-lived batches expire and look lost.
+    void hurry(Instant now);
     void handle_link_down(std::size_t slot);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -100,7 +102,7 @@ private:
     std::map<crypto::NodeId, Loss> losses_;
     std::uint32_t last_id_ = 0;
     Instant tick_at_{};
-    Instant linked_at_{};  // the newest link came up
+    Instant hurried_at_{};
 };
 
 }  // namespace hearsay::gossip

@@ -382,9 +382,16 @@ void Intake::settle(StoredBatch& batch, Now now) {
     dedup_.insert(batch.uid, batch.deadline, now.monotonic);
     Stream& stream = parts_.streams.get(stream_of(header), now.monotonic);
     parts_.streams.settle(stream, {header.seq, header.seq});
+    // A letter that was for others does not become this host's because its tags have changed since.
+    const Progress::Entry* const progress = core_.was_auto_leaf && header.kind == wire::Kind::letter
+                                                ? parts_.streams.progress().find(stream.key)
+                                                : nullptr;
+    const bool was_filtered = progress != nullptr && header.seq <= progress->filtered_to &&
+                              progress->accounted.contains(header.seq);
     parts_.streams.progress().account(stream.key, {header.seq, header.seq});
     parts_.streams.note_whole(stream, header.seq);
     spread_.note_whole(batch, now.monotonic);
+    if (was_filtered) return;
     deliverer_.follow_clock(now);
     // It may have been banned while its message was arriving in pieces.
     if (batch.chunks.size() > 1 && check_right(header) == Gate::refused) return;

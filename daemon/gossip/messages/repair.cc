@@ -116,17 +116,17 @@ void Repair::note_offer(const Link& from, const StreamKey& key, wire::NumberRang
     const Progress::Entry* const entry =
         has_filtered ? parts_.streams.progress().find(key) : nullptr;
     if (entry == nullptr) return add(range, false);
-    if (is_letter) {
-        // An old letter that was for others is not fetched because this host's tags have changed.
-        while (const auto hole = entry->accounted.first_absent(range)) {
-            add(*hole, false);
-            if (hole->last == range.last) return;
-            range.first = hole->last + 1;
-        }
-        return;
-    }
     // What was filtered out may be more than the link carries while it lives. It is asked for a
     // little at a time, so that what a reader is owed does not expire behind it.
+    if (is_letter) {
+        for (auto hole = entry->accounted.first_absent(range); hole;
+             hole = hole->last == range.last
+                        ? std::nullopt
+                        : entry->accounted.first_absent({hole->last + 1, range.last}))
+            add(*hole, false);
+        if (!core_.is_leaf()) add(range, true);  // letters for others, to relay them
+        return;
+    }
     const std::uint64_t old = entry->excused_to;
     if (range.last > old) add({std::max(range.first, old + 1), range.last}, false);
     if (range.first <= old) add({range.first, std::min(range.last, old)}, true);

@@ -143,6 +143,12 @@ void Progress::account(const StreamKey& key, wire::NumberRange range) {
     if (!entry.first_hole()) with_holes_.erase(key);
 }
 
+void Progress::account_filtered(const StreamKey& key, wire::NumberRange range) {
+    account(key, range);
+    if (const auto found = entries_.find(key); found != entries_.end())
+        found->second.filtered_to = std::max(found->second.filtered_to, range.last);
+}
+
 void Progress::reopen(Instant now) {
     for (auto& [key, entry] : entries_) {
         if ((key.epoch & wire::kLetterEpoch) != 0) continue;

@@ -50,6 +50,7 @@ public:
         Instant refuted_at = Instant::min();        // claims of an earlier growth were false
         std::uint64_t changed = 0;                  // see changed_after()
         std::uint64_t verified_to = 0;              // the highest number seen with a signature
+        std::uint64_t filtered_to = 0;              // the highest that a hub has filtered out
         // When numbers that can no longer be fetched were published, ascending. By these a host
         // that has found the network late tells what was before its time from what it has missed.
         std::vector<Milestone> milestones{};
@@ -75,6 +76,7 @@ public:
     // That number has left the store, or a neighbour has dated it.
     void note_milestone(const StreamKey& key, Milestone milestone);
     void account(const StreamKey& key, wire::NumberRange range);
+    void account_filtered(const StreamKey& key, wire::NumberRange range);
     // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
     // Letters do not depend on that, and must not be judged again by later tags.
     void reopen(Instant now);

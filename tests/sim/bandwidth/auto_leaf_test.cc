@@ -101,6 +101,54 @@ TEST_CASE("a new reader gets what a bystander has filtered out", "[sim][slow_lin
     run.check_no_loss();
 }
 
+TEST_CASE("readers that come and go cause no gap and delay no return",
+          "[sim][slow_links][auto_leaf]") {
+    Scenario run(with_bystanders(3));
+    Flow logs = bulk_at(400'000, 60s);
+    logs.lifetime = 2s;
+    run.workload.start(logs);
+    run.workload.start(alarms_for(60s));
+    await_mode(run.network, 2, true, 15s);
+    run.network.run_for(15s);
+    const std::size_t gaps = run.workload.gaps().size();  // of the time when it was too slow
+    for (int round = 0; round < 15; ++round) {
+        if (round == 5) run.network.bottlenecks().set_access(2, {});
+        run.workload.set_readers(2, {"alarm/*", "silent"});
+        run.network.run_for(530ms);
+        run.workload.set_readers(2, {"alarm/*"});
+        run.network.run_for(1s);
+    }
+    CHECK_FALSE(run.network.is_leaf(2));
+    run.check_no_silent_loss();
+    CHECK(run.workload.gaps().size() == gaps);
+}
+
+TEST_CASE("a host becomes a leaf soon after its reader has stopped",
+          "[sim][slow_links][auto_leaf]") {
+    Options options = with_bystanders(3);
+    options.host(2).readers = {"logs"};
+    Scenario run(options);
+    run.workload.start(bulk_at(400'000, 200s));
+    run.network.run_for(150s);
+    run.workload.set_readers(2, {});
+    await_mode(run.network, 2, true, 8s);
+}
+
+TEST_CASE("an old letter for a tag that a bystander takes later is not delivered",
+          "[sim][slow_links][auto_leaf]") {
+    Scenario run(with_bystanders(3));
+    run.workload.start(bulk_at(400'000, 15s));
+    await_mode(run.network, 2, true, 15s);
+    const std::size_t order =
+        run.workload.start({.topic = "order", .lifetime = 1h, .words = {"wave=1"}});
+    run.network.run_for(3s);
+    run.network.set_tags(2, {{"wave", "1"}});
+    await_mode(run.network, 2, false, 40s);
+    run.network.run_for(60s);
+    CHECK(run.workload.figures(order, 2).delivered == 0);
+    CHECK(run.network.snapshot(2).batches_stored == run.network.snapshot(1).batches_stored);
+}
+
 TEST_CASE("hosts stay full that are not slow bystanders", "[sim][slow_links][auto_leaf]") {
     Options options = with_bystanders(6, 0);
     Flow flow = bulk_at(1'000'000, 20s);
@@ -159,6 +207,8 @@ TEST_CASE("the only path between two parts stays a relay", "[sim][slow_links][au
     run.network.run_for(20s);
     run.workload.start(bulk_at(300'000, 50s));
     const std::size_t alarms = run.workload.start(alarms_for(50s));
+    const std::size_t letters =
+        run.workload.start({.topic = "order", .interval = 500ms, .duration = 50s, .to = {4}});
     run.network.run_for(25s);
     if (is_killed_first) {
         CHECK(run.network.counter_total(Counter::became_leaf) == 0);
@@ -169,6 +219,7 @@ TEST_CASE("the only path between two parts stays a relay", "[sim][slow_links][au
     }
     run.check_no_silent_loss();
     CHECK(run.workload.figures(alarms).lost == 0);
+    CHECK(run.workload.figures(letters).lost == 0);
 }
 
 TEST_CASE("a bystander relays for a newcomer that reaches only it",

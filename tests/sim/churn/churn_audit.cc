@@ -183,7 +183,8 @@ void ChurnAudit::check_delays() {
     for (const Workload::Message& message : workload_.messages()) {
         const Span span{message.offered_at - kWarmUp, message.offered_at + kDelayOfManyMax + path};
         const Flow& flow = workload_.flow_of(message);
-        if (flow.may_wait || was_disturbed(flow.publisher, span)) continue;
+        if (was_disturbed(flow.publisher, span)) continue;
+        if (slowed_.from <= message.offered_at && message.offered_at < slowed_.until) continue;
         const bool are_many = faults_within({span.from - kAftermath, span.until}) > 1;
         const Duration limit = (are_many ? kDelayOfManyMax : kDelayMax) + path;
         if (flow.lifetime <= limit) continue;

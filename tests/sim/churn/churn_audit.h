@@ -44,6 +44,8 @@ public:
     void note_return(std::size_t node);
     // It has lost what it knew: earlier messages are no longer its concern.
     void note_fresh_start(std::size_t node);
+    // Publishers may have waited for a slow host since then, and until now.
+    void note_slowed(Instant since) { slowed_ = {since, network_.time()}; }
     // Whatever it has just published, or holds alone, is lost.
     void note_crash(std::size_t node);
 
@@ -83,6 +85,7 @@ private:
     Network& network_;
     Workload& workload_;
     std::vector<Host> hosts_;
+    Span slowed_{{}, {}};
     Instant lists_checked_at_;
     Duration delay_max_{};
     Violations violations_;

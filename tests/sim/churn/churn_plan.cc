@@ -276,7 +276,11 @@ bool ChurnPlan::slow_down_bystander() {
     audit_->note_fault(node);
     const std::size_t publisher = steady_full_host();
     text_ << "  node" << node << " is slow, and node" << publisher << " floods;";
-    workload_.set_readers(node, {"logs/*", "alarm/*"});
+    workload_.set_readers(node, {"status", "alarm/job"});
+    workload_.start({.publisher = steady_full_host(),
+                     .topic = "status",
+                     .interval = 200ms,
+                     .duration = kSlowTime});
     network_.bottlenecks().set_access(node, {}, {kMbit});
     network_.at(kSlowTime, [this, node] { network_.bottlenecks().set_access(node, {}); });
     workload_.start({.publisher = publisher,
@@ -284,10 +288,11 @@ bool ChurnPlan::slow_down_bystander() {
                      .size = 4000,
                      .burst = 2,
                      .interval = 50ms,
-                     .duration = kSlowTime,
-                     .may_wait = true});
+                     .duration = kSlowTime});
+    const Instant began = network_.time();
     if (!network_.run_until([&] { return is_leaf(node); }, kSlowTime)) text_ << " it stays full;";
-    network_.run_for(2s);
+    network_.run_for(5s);  // publishers double their rate each second
+    audit_->note_slowed(began);
     audit_->note_return(node);
     return true;
 }

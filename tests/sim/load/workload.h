@@ -27,7 +27,6 @@ struct Flow {
     Duration lifetime = 60s;
     std::vector<std::size_t> to{};  // a letter for these hosts; none: a message for all
     std::vector<std::string> words{};  // and for those with these tags or roles
-    bool may_wait = false;             // for a slow host: its delay is not judged
 };
 
 // What became of a flow. Deliveries count once for each host that is owed the message.
