@@ -102,7 +102,7 @@ def changing_readers(lab):
     return found | {"full_after_s": full_after, "kB_per_s": rate}
 
 
-def flood_on_uniform_lan(lab, host_count=8, mbit=None, seconds=30):
+def flood_on_uniform_lan(lab, host_count=8, mbit=None, seconds=20):
     """One host publishes as fast as it can, and one reads."""
     source, sink, *_ = hosts = add_fast_hosts(lab, host_count)
     for host in hosts if mbit else ():

@@ -38,16 +38,16 @@ struct Share {
     Stage stage = Stage::heard;
     bool is_held = false;    // for others, by its publisher: it never lands
     bool owns_name = false;  // what stands under the name was put there by this service
+    bool has_left_directory = false;  // a removal, for the foreign entries in it
+    // It was shared again, so all of it is compared and edits are undone.
+    bool must_match = false;
     std::string notice;      // the message that has told handlers
     std::uint64_t landed_ms = 0;  // when its content got the name; 0: under an older release
     std::uint64_t sound_ms = 0;   // files that were not modified later are as they were received
 
-    // It was shared again, so all of it is compared and edits are undone.
-    bool must_match = false;
     std::optional<Offer::Envelope> origin;  // of the offer that brought the content, if another
     // During a repair: files that were modified later are edits, and stay. 0: it only fills gaps.
     std::optional<std::uint64_t> keep_after_ms;
-    bool has_left_directory = false;  // a removal, for the foreign entries in it
 
     // Not saved.
     std::shared_ptr<Pieces> pieces;

@@ -50,7 +50,7 @@ void AutoLeaf::handle_too_slow(Instant now) {
     follow_readers(now);
     if (core_.is_auto_leaf) return;
     detours_.restart(now);
-    parts_.filters.weights.emplace();
+    parts_.filters.weights = LeafFilters::Weights{};
 }
 
 // On a narrow link this comes sooner than the above.

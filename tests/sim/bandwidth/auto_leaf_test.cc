@@ -69,7 +69,7 @@ TEST_CASE("a bystander tries ever more rarely, and returns when it can",
     await_mode(run.network, 2, false, 120s);
     run.check_no_loss();
     CHECK(run.network.counter_total(Counter::became_leaf) == 1);
-    CHECK(run.workload.figures(0, 2).delivered >= 100 * 100);  // with what still lived
+    CHECK(run.workload.figures(0, 2).delivered >= 10'000);  // with what still lived
 }
 
 TEST_CASE("a new reader on a bystander loses nothing", "[sim][slow_links][auto_leaf]") {
