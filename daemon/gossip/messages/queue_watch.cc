@@ -38,8 +38,10 @@ bool QueueWatch::is_to_blame(const Link& link) const {
     links_.for_each([&](const Link& other) {
         if (&other == &link) return;
         const bool is_free = peers_[other.slot()].queued_for <= queued_for / 4;
-        is_shared |= !is_free;
-        has_faster |= is_free && sent_to(other) >= sent_to(link) / 2;
+        const bool is_loaded = sent_to(other) >= sent_to(link) / 2;
+        is_shared |= is_loaded || !is_free;
+        // Links get unequal shares of a full uplink, but its queue delays them all alike.
+        has_faster |= is_loaded && is_free && other.queueing_delay() <= link.queueing_delay() / 4;
     });
     return has_faster || !is_shared;
 }

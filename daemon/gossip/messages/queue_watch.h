@@ -7,10 +7,10 @@ namespace hearsay::gossip {
 // Tells a neighbour in each second in which it holds publishers back that it is too slow
 // (AutoLeaf).
 //
-// Before a wide link the queue then stands nearly all the time (Backpressure). But if it does for
-// other neighbours too, and none takes as much without one, the bottleneck may be this host or its
-// uplink, and nobody is told. For a narrow link publishers are paced (Throttle), so that its queue
-// stands only now and then.
+// Before a wide link the queue then stands nearly all the time (Backpressure). But the bottleneck
+// may be this host or its uplink. So if other links are busy too, one of them must take about as
+// much without a queue or a delay. For a narrow link publishers are paced (Throttle), so that its
+// queue stands only now and then.
 class QueueWatch {
 public:
     static constexpr Duration kPeriod = std::chrono::seconds(1);

@@ -186,6 +186,8 @@ public:
     void forgive(Instant now);
 
     std::optional<Duration> round_trip() const;
+    // The part of it that packets spend in queues on the way.
+    Duration queueing_delay() const { return round_trip_.smoothed() - round_trip_.least(); }
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
     // Whether the neighbour has said that it holds this version of our presence, or a later one.
     bool knows_our_record(std::uint64_t epoch, std::uint64_t version) const {

@@ -24,13 +24,15 @@ TEST_CASE("a file of hosts is read however it was saved") {
 
 TEST_CASE("a list selects the hosts that it names, as people keep it") {
     const std::vector<std::string> hosts{"web1", "db[01-03]"};
-    for (
-        const char* const file :
-        {"* web1\n* db[01-03]\n", "- web1\n\xe2\x80\xa2 db[01-03]", "1. web1\n2) db[01-03]\n",
-         "web1\n; web2\n;web3\n// web4\ndb[01-03]", "root@web1\nssh://ann@db[01-03]:2222\n",
-         "web1 ansible_user=root\n[db]\ndb[01:03] port=5 a=b\n[db:vars]\nx=1\n[all:children]\ndb\n",
-         "---\nall:\n  hosts:\n    web1:\n      ansible_host: web2\n  vars:\n    hosts:\n"
-         "      web3:\n  children:\n    db:\n      hosts:\n        \"db[01:03]\":\n    none: {}\n"})
+    const char* const ini =
+        "web1 ansible_user=root\n[db]\ndb[01:03] port=5 a=b\n[db:vars]\nx=1\n[all:children]\ndb\n";
+    const char* const yaml =
+        "---\nall:\n  hosts:\n    web1:\n      ansible_host: web2\n  vars:\n    hosts:\n"
+        "      web3:\n  children:\n    db:\n      hosts:\n        \"db[01:03]\":\n    none: {}\n";
+    for (const char* const file :
+         {"* web1\n* db[01-03]\n", "- web1\n\xe2\x80\xa2 db[01-03]", "1. web1\n2) db[01-03]\n",
+          "web1\n; web2\n;web3\n// web4\ndb[01-03]", "root@web1\nssh://ann@db[01-03]:2222\n", ini,
+          yaml})
         CHECK(parse_host_list(file, "hosts") == hosts);
     for (const std::string word :
          {"*", "@ops", "[fd00::1]:4327", "fd00::1", "10.0.0.1:4327", "[1-3]"})
