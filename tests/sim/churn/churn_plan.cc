@@ -160,7 +160,8 @@ bool ChurnPlan::depart_in_bulk() {
 
 bool ChurnPlan::arrive_in_bulk() {
     const std::size_t count = 5 + random_.below(15);
-    if (network_.size() + count > kHostsMax) return false;
+    // So many that catch up on a flood at once hold publishers back for up to about a second.
+    if (network_.size() + count > kHostsMax || network_.time() < flooded_until_) return false;
     for (std::size_t i = 0; i < count; ++i)
         add_host(network_.running_count() < kLeavesMax ? draw_host() : HostSettings{});
     return true;
@@ -290,9 +291,12 @@ bool ChurnPlan::slow_down_bystander() {
                      .interval = 50ms,
                      .duration = kSlowTime});
     const Instant began = network_.time();
-    if (!network_.run_until([&] { return is_leaf(node); }, kSlowTime)) text_ << " it stays full;";
-    network_.run_for(5s);  // publishers double their rate each second
+    const bool is_freed = network_.run_until([&] { return is_leaf(node); }, kSlowTime);
+    if (!is_freed) text_ << " it stays full;";
+    // Publishers double their rate each second, or have a backlog to send.
+    network_.run_for(is_freed ? 5s : 20s);
     audit_->note_slowed(began);
+    flooded_until_ = began + kSlowTime;
     audit_->note_return(node);
     return true;
 }

@@ -68,6 +68,7 @@ private:
     crypto::Random random_;
     std::ostringstream text_;
     double leaf_share_ = 0;
+    Instant flooded_until_{};
     Network network_;
     Workload workload_{network_};
     std::optional<ChurnAudit> audit_;
