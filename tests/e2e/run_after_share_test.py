@@ -36,7 +36,7 @@ class AfterShare(OrdersCase):
         self.share("new")
         run = self.queue_install()
         self.share("newer")
-        eventually(lambda: {file["state"] for file in self.here.listed()["files"]} == {"whole"}, "the sender's copy")
+        eventually(lambda: self.here.file("app.pkg").items() >= {"state": "whole", "bytes": 6}.items(), "its copy")
         self.here.kill()
         self.switch_on(self.beta)
         eventually(lambda: state_of(self.ask("look", run)) == ("new", "files"), "the order to wait")
