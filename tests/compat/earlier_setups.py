@@ -1,6 +1,8 @@
 """Setups that one release ran and the next refused. Each has to work with this tree."""
+import copy
 import os
 import pathlib
+import shlex
 import subprocess
 import tempfile
 
@@ -24,8 +26,20 @@ def check_runs(asker: Build, target: Build) -> None:
         assert said == "web1, web2 (2 hosts): exit 0\n", said
 
 
+def with_state_directory(build: Build, place: str) -> Build:
+    """Its daemon sees a /var/lib as systemd leaves it for a hearsay-files.service with User=OWN_USER."""
+    wrapped = copy.copy(build)
+    wrapped.daemon = pathlib.Path(place, "hearsayd")
+    wrapped.daemon.write_text(
+        "#!/bin/sh\nexec unshare --mount sh -ec 'mount -t tmpfs tmpfs /var/lib; "
+        f"install -d -o {OWN_USER} /var/lib/hearsay-files; exec \"$@\"' sh {shlex.quote(str(build.daemon))} \"$@\"\n")
+    wrapped.daemon.chmod(0o755)
+    return wrapped
+
+
 def check_files_under_own_user(sender: Build, new: Build) -> None:
-    with tempfile.TemporaryDirectory() as place, network(place, a=sender, b=new) as (a, b):
+    with tempfile.TemporaryDirectory() as place, \
+            network(place, a=sender, b=with_state_directory(new, place)) as (a, b):
         a.start_files()
         folder = b.folder / "files"
         folder.mkdir()
@@ -36,7 +50,7 @@ def check_files_under_own_user(sender: Build, new: Build) -> None:
         os.chmod(b.socket, 0o666)
         b.processes.append(subprocess.Popen(
             ["setpriv", f"--reuid={OWN_USER}", f"--regid={OWN_USER}", "--clear-groups", new.files, "--socket",
-             b.socket], stderr=subprocess.DEVNULL))
+             b.socket]))
         b.wait_until_it_answers("hearsay/files")
         a.run("share", "/etc/os-release", "--to", "b", "--as", "release")
         assert (folder / "release").exists()
