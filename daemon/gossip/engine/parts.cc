@@ -434,7 +434,7 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
     if (extra != Extra::backlog || bytes.size() != 1) return false;
     congestion.handle_backlog(link, bytes[0] != 0, now);
     repair.handle_backlog(link, now);
-    auto_leaf.handle_backlog(now);
+    auto_leaf.handle_backlog(link, now);
     return true;
 }
 

@@ -53,8 +53,10 @@ void AutoLeaf::handle_too_slow(Instant now) {
     parts_.filters.weights = LeafFilters::Weights{};
 }
 
-// On a narrow link this comes sooner than the above.
-void AutoLeaf::handle_backlog(Instant now) { abort_try(now); }
+// On a narrow link this comes sooner than the above. It is all that a host of 0.2.0 says.
+void AutoLeaf::handle_backlog(const Link& from, Instant now) {
+    from.reads(wire::Extra::too_slow) ? abort_try(now) : handle_too_slow(now);
+}
 
 void AutoLeaf::abort_try(Instant now) {
     if (!std::exchange(is_trying_, false)) return;

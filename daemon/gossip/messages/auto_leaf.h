@@ -39,7 +39,7 @@ public:
 
     void set_readers(std::set<std::string> patterns);
     void handle_too_slow(Instant now);
-    void handle_backlog(Instant now);
+    void handle_backlog(const Link& from, Instant now);
     void handle_have(const Link& from, const wire::Have& have, Instant now);
     void handle_listing(const Link& from, const Listing& listing, Instant now);
     void handle_link_down(std::size_t slot) { detours_.handle_link_down(slot); }
