@@ -31,29 +31,23 @@ void Client::read(std::uint64_t now) {
 // ---- Subscriber
 
 Subscriber::Subscriber(const Options& all, std::size_t number)
-    : Client(all, number), of_publisher(all.plans.size()) {
-    link->subscribe(all.topic);
+    : Client(all, number), receipts(number, all.plans.size()) {
+    link->subscribe(all.pattern());
 }
 
 void Subscriber::on_message(std::string_view payload) {
     if (payload.size() < kStampSize || options.is_identical) {
         const bool is_warm_up = payload.size() >= kStampSize && stamp_of(payload).number == kWarmUp;
         if (!is_warm_up) {
-            ++counted;
-            last_ns = now_;
+            ++receipts.counted;
+            receipts.last_ns = now_;
             return;
         }
     }
     const Stamp stamp = stamp_of(payload);
-    if (stamp.publisher >= of_publisher.size()) return;
-    of_publisher[stamp.publisher].note(stamp, now_);
-    if (stamp.number != kWarmUp) last_ns = now_;
-}
-
-std::uint64_t Subscriber::received() const {
-    std::uint64_t total = counted;
-    for (const Tally& tally : of_publisher) total += tally.received;
-    return total;
+    if (stamp.publisher >= receipts.of_publisher.size()) return;
+    receipts.of_publisher[stamp.publisher].note(stamp, now_);
+    if (stamp.number != kWarmUp) receipts.last_ns = now_;
 }
 
 // ---- Publisher
@@ -76,16 +70,22 @@ void Publisher::on_taken(std::uint64_t taken, std::uint64_t not_taken) {
 void Publisher::send_warm_up() {
     payloads_.clear();
     append_stamped(payloads_, {now_ns(), number_, kWarmUp}, kStampSize);
-    link->publish(options.topic, payloads_, 1, kStampSize);
+    link->publish(options.topic_of(0), payloads_, 1, kStampSize);
     ++warm_ups;
 }
 
 void Publisher::start(std::uint64_t at) {
-    started_ns = at;
-    end_ns_ = at + static_cast<std::uint64_t>(options.seconds * 1e9);
+    const auto has_same_rate = [&](const Plan& other) { return other.rate == plan.rate; };
+    const auto first = options.plans.begin();
+    const auto earlier = static_cast<double>(std::count_if(first, first + number_, has_same_rate));
+    joint_rate_ =
+        plan.rate * static_cast<double>(std::count_if(first, options.plans.end(), has_same_rate));
+    started_ns = at + (plan.rate > 0 ? static_cast<std::uint64_t>(earlier / joint_rate_ * 1e9) : 0);
+    end_ns_ = started_ns + static_cast<std::uint64_t>(options.seconds * 1e9);
 }
 
 std::uint64_t Publisher::allowed(std::uint64_t now) const {
+    if (now < started_ns) return 0;
     std::uint64_t due = plan.count > 0 ? plan.count : ~std::uint64_t{0};
     if (plan.rate > 0) {
         const std::uint64_t until = plan.count > 0 ? now : std::min(now, end_ns_);
@@ -98,6 +98,7 @@ std::uint64_t Publisher::allowed(std::uint64_t now) const {
 }
 
 void Publisher::send(std::uint64_t count, std::uint64_t now) {
+    const std::string topic = options.topic_of(sent);
     payloads_.clear();
     for (std::uint64_t i = 0; i < count; ++i, ++sent) {
         if (options.is_identical) {
@@ -107,7 +108,7 @@ void Publisher::send(std::uint64_t count, std::uint64_t now) {
                            options.size);
         }
     }
-    link->publish(options.topic, payloads_, count, options.size);
+    link->publish(topic, payloads_, count, options.size);
 }
 
 std::uint64_t Publisher::publish_due(std::uint64_t now) {
@@ -122,7 +123,7 @@ std::uint64_t Publisher::publish_due(std::uint64_t now) {
     if (is_over_ || plan.rate == 0 || allowed(now) > 0) return is_over_ ? 0 : now + kWakeNs;
     const double next = static_cast<double>(sent) / plan.rate * 1e9;
     return std::max(now + kWakeNs / 10, std::max(started_ns + static_cast<std::uint64_t>(next),
-                                                 plan.rate > 2000 ? now + kWakeNs : 0));
+                                                 joint_rate_ > 2000 ? now + kWakeNs : 0));
 }
 
 }  // namespace hearsay::load

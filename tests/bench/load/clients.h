@@ -18,6 +18,7 @@ public:
     Client(const Options& options, std::size_t endpoint);
 
     void read(std::uint64_t now);
+    void on_arrival(std::uint64_t ns) final { now_ = ns; }
     void on_message(std::string_view) override {}
     void on_taken(std::uint64_t, std::uint64_t) override {}
     void on_lagged(std::uint64_t) override {}
@@ -35,13 +36,9 @@ class Subscriber final : public Client {
 public:
     Subscriber(const Options& options, std::size_t endpoint);
     void on_message(std::string_view payload) override;
-    void on_lagged(std::uint64_t messages) override { lagged += messages; }
-    std::uint64_t received() const;
+    void on_lagged(std::uint64_t messages) override { receipts.lagged += messages; }
 
-    std::vector<Tally> of_publisher;
-    std::uint64_t counted = 0;  // identical ones, which nothing tells apart
-    std::uint64_t lagged = 0;
-    std::uint64_t last_ns = 0;
+    Receipts receipts;
 };
 
 class Publisher final : public Client {
@@ -50,6 +47,7 @@ public:
     void on_taken(std::uint64_t accepted, std::uint64_t refused) override;
 
     void send_warm_up();
+    // Publishers of one rate take turns at even intervals, so all but the first begin after `at`.
     void start(std::uint64_t at);
     // Puts out what is due; when the next will be, 0: nothing more, or not before some is taken.
     std::uint64_t publish_due(std::uint64_t now);
@@ -70,6 +68,7 @@ private:
 
     const std::uint32_t number_;
     std::uint64_t end_ns_ = 0;
+    double joint_rate_ = 0;  // of all publishers that have this one's rate
     bool is_over_ = false;
     std::string payloads_;  // scratch
 };

@@ -6,6 +6,8 @@
 namespace hearsay::load {
 namespace {
 
+constexpr std::uint64_t kShortestLifetime = 60;  // seconds; the daemon's default
+
 std::uint64_t number_at(std::string_view text, std::size_t at) {
     std::uint64_t value = 0;
     if (at < text.size()) std::from_chars(text.data() + at, text.data() + text.size(), value);
@@ -20,14 +22,17 @@ std::uint64_t number_of(std::string_view line, std::string_view key) {
 
 class HearsayProtocol final : public Protocol {
 public:
-    explicit HearsayProtocol(bool is_ordered) : is_ordered_(is_ordered) {}
+    explicit HearsayProtocol(const Options& options) : options_(options) {}
 
     void append_greeting(std::string&) override {}
 
     void append_subscribe(std::string& out, std::string_view topic) override {
         out.append(R"({"op":"subscribe","runs":true,)");
-        if (is_ordered_) out.append(R"("ordered":true,)");
-        out.append(R"("topics":[")").append(topic).append("\"]}\n");
+        if (options_.is_ordered) out.append(R"("ordered":true,)");
+        out.append(R"("topics":[")");
+        for (std::uint64_t i = 1; i < options_.patterns; ++i)
+            out.append(options_.topic).append("/*/").append(std::to_string(i)).append(R"(",")");
+        out.append(topic).append("\"]}\n");
     }
 
     // The id says how many there are, so that the reply tells it too.
@@ -35,6 +40,7 @@ public:
                         std::size_t count, std::size_t size) override {
         const std::string size_text = std::to_string(size);
         out.append(R"({"op":"publish","id":)").append(std::to_string(count));
+        append_keys_in_turn(out);
         out.append(R"(,"topic":")").append(topic);
         if (count == 1) {
             out.append(R"(","size":)").append(size_text);
@@ -59,6 +65,19 @@ public:
     }
 
 private:
+    void append_keys_in_turn(std::string& out) {
+        const std::uint64_t turn = requests_++;
+        if (options_.lifetimes > 0) {
+            out.append(R"(,"lifetime":)");
+            out.append(std::to_string(kShortestLifetime + turn % options_.lifetimes));
+        }
+        if (options_.selections.empty()) return;
+        out.append(R"(,"to":[)");
+        for (const std::string& word : options_.selections[turn % options_.selections.size()])
+            out.append(out.back() == '[' ? "\"" : ",\"").append(word).append(1, '"');
+        out += ']';
+    }
+
     // Bytes of the line with its newline and its payloads; 0: not all of them are there.
     std::size_t take(std::string_view rest, std::string_view line, Sink& sink) {
         const std::size_t body = line.size() + 1;
@@ -107,14 +126,15 @@ private:
         sink.on_taken(accepted, asked - accepted);
     }
 
-    bool is_ordered_;
+    const Options& options_;
+    std::uint64_t requests_ = 0;
     std::vector<std::size_t> sizes_;  // scratch
 };
 
 }  // namespace
 
-std::unique_ptr<Protocol> make_hearsay_protocol(bool is_ordered) {
-    return std::make_unique<HearsayProtocol>(is_ordered);
+std::unique_ptr<Protocol> make_hearsay_protocol(const Options& options) {
+    return std::make_unique<HearsayProtocol>(options);
 }
 
 }  // namespace hearsay::load

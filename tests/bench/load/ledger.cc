@@ -2,8 +2,19 @@
 
 #include <algorithm>
 #include <bit>
+#include <stdexcept>
 
 namespace hearsay::load {
+namespace {
+
+std::uint64_t take_word(Words& words) {
+    if (words.empty()) throw std::runtime_error("a subscriber's receipts are cut short");
+    const std::uint64_t word = words.front();
+    words.pop_front();
+    return word;
+}
+
+}  // namespace
 
 // Below 64 each value is its own step; above, the highest bit and the six below it.
 std::size_t Latencies::step_of(std::uint64_t ns) {
@@ -45,6 +56,18 @@ double Latencies::percentile_ms(double share) const {
     return max_ms();
 }
 
+void Latencies::append_to(Words& words) const {
+    words.insert(words.end(), {count_, max_, steps_.size()});
+    words.insert(words.end(), steps_.begin(), steps_.end());
+}
+
+void Latencies::take(Words& words) {
+    count_ = take_word(words);
+    max_ = take_word(words);
+    steps_.resize(take_word(words));
+    for (std::uint64_t& step : steps_) step = take_word(words);
+}
+
 void Tally::note(const Stamp& stamp, std::uint64_t now_ns) {
     if (stamp.number == kWarmUp) {
         is_warm = true;
@@ -62,6 +85,34 @@ void Tally::note(const Stamp& stamp, std::uint64_t now_ns) {
     latencies.add(now_ns > stamp.sent_ns ? now_ns - stamp.sent_ns : 0);
     if (stamp.number < highest_) ++out_of_order;
     highest_ = std::max<std::int64_t>(highest_, stamp.number);
+}
+
+std::uint64_t Receipts::received() const {
+    std::uint64_t total = counted;
+    for (const Tally& tally : of_publisher) total += tally.received;
+    return total;
+}
+
+bool Receipts::is_warm() const {
+    return std::all_of(of_publisher.begin(), of_publisher.end(),
+                       [](const Tally& tally) { return tally.is_warm; });
+}
+
+void Receipts::append_to(Words& words) const {
+    words.insert(words.end(), {counted, lagged, last_ns});
+    for (const Tally& tally : of_publisher) {
+        words.insert(words.end(), {tally.received, tally.repeated, tally.out_of_order});
+        tally.latencies.append_to(words);
+    }
+}
+
+void Receipts::take(Words& words) {
+    for (std::uint64_t* const field : {&counted, &lagged, &last_ns}) *field = take_word(words);
+    for (Tally& tally : of_publisher) {
+        for (std::uint64_t* const field : {&tally.received, &tally.repeated, &tally.out_of_order})
+            *field = take_word(words);
+        tally.latencies.take(words);
+    }
 }
 
 }  // namespace hearsay::load

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,6 +9,9 @@
 #include "tests/bench/load/stamp.h"
 
 namespace hearsay::load {
+
+// How one process tells another what it has counted: each take() reads what append_to() wrote.
+using Words = std::deque<std::uint64_t>;
 
 // Counts of durations in steps of less than 1% of each: 64 steps to a power of two.
 class Latencies {
@@ -18,6 +22,9 @@ public:
     double max_ms() const { return static_cast<double>(max_) / 1e6; }
     // The upper end of the step that the share falls in.
     double percentile_ms(double share) const;
+
+    void append_to(Words& words) const;
+    void take(Words& words);
 
 private:
     static constexpr unsigned kStepBits = 6;
@@ -43,6 +50,23 @@ struct Tally {
 private:
     std::vector<bool> seen_;
     std::int64_t highest_ = -1;
+};
+
+// What one subscriber got.
+struct Receipts {
+    Receipts(std::size_t at, std::size_t publishers) : endpoint(at), of_publisher(publishers) {}
+
+    std::uint64_t received() const;
+    bool is_warm() const;  // a warm-up message of every publisher came
+
+    void append_to(Words& words) const;
+    void take(Words& words);
+
+    std::size_t endpoint;
+    std::vector<Tally> of_publisher;
+    std::uint64_t counted = 0;  // identical ones, which nothing tells apart
+    std::uint64_t lagged = 0;
+    std::uint64_t last_ns = 0;
 };
 
 }  // namespace hearsay::load

@@ -33,6 +33,8 @@ public:
 };
 
 std::vector<std::string> systems();  // those that this build can speak to
+// Whether a node is a library in its client's process, without a daemon.
+bool is_node_in_client(const std::string& system);
 // That of options.system, which is one of them.
 std::unique_ptr<Link> make_link(const Options& options, const std::string& endpoint);
 std::unique_ptr<Link> make_stream_link(const Options& options, const std::string& endpoint);

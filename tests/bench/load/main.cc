@@ -1,5 +1,6 @@
 // hearsay_load: one process that publishes to and reads from all nodes of a system, so that one
-// clock measures. See options.cc for what it takes and report.cc for what it prints.
+// clock measures; only nodes that are a library get a process each (subscriber_process.h).
+// See options.cc for what it takes and report.cc for what it prints.
 #include <sys/prctl.h>
 #include <unistd.h>
 

@@ -17,7 +17,15 @@ struct Options {
     std::string system;                  // one of systems()
     std::vector<std::string> endpoints;  // as make_link() wants them
     std::vector<Plan> plans;
+    std::vector<std::size_t> subscribers;  // the endpoint of each
     std::string topic = "bench";
+    // So many below `topic` take turns, with a request for each message; 0: `topic` itself.
+    std::uint64_t topics = 0;
+    // These three are hearsay's alone. Lifetimes and selections take turns from request to request.
+    std::uint64_t lifetimes = 0;                       // 0: the daemon's default
+    std::vector<std::vector<std::string>> selections;  // words of "to"; none: for everybody
+    std::uint64_t patterns = 1;                        // of a subscriber; only the last one matches
+
     std::size_t size = 100;        // bytes of a payload, at least kStampSize unless identical
     double seconds = 5;            // of publishing
     double drain = 5;              // seconds to wait for what is missing after the last publish
@@ -26,6 +34,10 @@ struct Options {
     std::uint64_t batch_max = 64;  // messages in one publish request
     bool is_identical = false;     // every payload is the same: only counted
     bool is_ordered = false;       // subscribers ask for each publisher's order
+    bool is_pausing = false;       // before and after measuring, so that the caller can read meters
+
+    std::string topic_of(std::uint64_t message) const;
+    std::string pattern() const;  // matches every topic_of()
 };
 
 // Throws std::invalid_argument with one sentence.

@@ -6,12 +6,16 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/bench/load/options.h"
+
 namespace hearsay::load {
 
 // What a protocol finds in what a system sends.
 class Sink {
 public:
     virtual ~Sink() = default;
+    // When the next messages came, if that was before they were read.
+    virtual void on_arrival(std::uint64_t ns) = 0;
     virtual void on_message(std::string_view payload) = 0;  // valid during the call
     // The system has taken messages of the oldest requests, or refused them.
     virtual void on_taken(std::uint64_t accepted, std::uint64_t refused) = 0;
@@ -33,8 +37,8 @@ public:
     virtual std::size_t parse(std::string_view input, Sink& sink, std::string& out) = 0;
 };
 
-// docs/API.md. `is_ordered`: subscribers ask for each publisher's order.
-std::unique_ptr<Protocol> make_hearsay_protocol(bool is_ordered);
+// docs/API.md.
+std::unique_ptr<Protocol> make_hearsay_protocol(const Options& options);
 // Always in order. https://docs.nats.io/reference/reference-protocols/nats-protocol
 std::unique_ptr<Protocol> make_nats_protocol();
 // Always in order. https://docs.oasis-open.org/mqtt/mqtt/v3.1.1/mqtt-v3.1.1.html

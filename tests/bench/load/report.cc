@@ -34,19 +34,18 @@ double seconds_between(std::uint64_t from, std::uint64_t to) {
 
 }  // namespace
 
-std::string report_of(const Options& options,
-                      const std::vector<std::unique_ptr<Subscriber>>& subscribers,
+std::string report_of(const Options& options, const std::vector<Receipts>& subscribers,
                       const std::vector<std::unique_ptr<Publisher>>& publishers,
                       double cpu_seconds) {
     Latencies all;
     std::string each = "[";
-    std::uint64_t sent = 0, accepted = 0, refused = 0, started = 0, taken = 0;
+    std::uint64_t sent = 0, accepted = 0, refused = 0, started = ~std::uint64_t{0}, taken = 0;
     for (std::size_t p = 0; p < publishers.size(); ++p) {
         const Publisher& publisher = *publishers[p];
         Latencies own;
         for (const auto& subscriber : subscribers)
-            if (subscriber->endpoint != publisher.endpoint)
-                own.add(subscriber->of_publisher[p].latencies);
+            if (subscriber.endpoint != publisher.endpoint)
+                own.add(subscriber.of_publisher[p].latencies);
         all.add(own);
         const double seconds = seconds_between(publisher.started_ns, publisher.taken_ns);
         each += each.back() == '[' ? "{" : ",{";
@@ -60,7 +59,7 @@ std::string report_of(const Options& options,
         sent += publisher.sent;
         accepted += publisher.accepted;
         refused += publisher.refused;
-        started = publisher.started_ns;
+        started = std::min(started, publisher.started_ns);
         taken = std::max(taken, publisher.taken_ns);
     }
     each += ']';
@@ -68,11 +67,11 @@ std::string report_of(const Options& options,
     std::uint64_t received = 0, least = ~std::uint64_t{0}, repeated = 0, out_of_order = 0;
     std::uint64_t lagged = 0, last = 0;
     for (const auto& subscriber : subscribers) {
-        received += subscriber->received();
-        least = std::min(least, subscriber->received());
-        lagged += subscriber->lagged;
-        last = std::max(last, subscriber->last_ns);
-        for (const Tally& tally : subscriber->of_publisher) {
+        received += subscriber.received();
+        least = std::min(least, subscriber.received());
+        lagged += subscriber.lagged;
+        last = std::max(last, subscriber.last_ns);
+        for (const Tally& tally : subscriber.of_publisher) {
             repeated += tally.repeated;
             out_of_order += tally.out_of_order;
         }

@@ -6,18 +6,22 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdio>
 #include <ctime>
 #include <functional>
 #include <stdexcept>
 
 #include "tests/bench/load/clients.h"
 #include "tests/bench/load/report.h"
+#include "tests/bench/load/subscriber_process.h"
 
 namespace hearsay::load {
 namespace {
 
 constexpr std::uint64_t kSecond = 1'000'000'000;
 constexpr std::uint64_t kWarmUpPause = kSecond / 5;
+// With many hosts the pause is so long for each delivery, or the warm-up would overload them.
+constexpr std::uint64_t kWarmUpPauseEach = 300'000;
 // A publisher that gets no further is given up on this long after its time.
 constexpr std::uint64_t kOverdue = 30 * kSecond;
 
@@ -30,8 +34,9 @@ public:
 
     void warm_up();
     void measure();
+    double cpu_seconds() const;  // so far, with that of the subscribers' processes
     std::string report(double cpu_seconds) const {
-        return report_of(options_, subscribers_, publishers_, cpu_seconds);
+        return report_of(options_, receipts_, publishers_, cpu_seconds);
     }
 
 private:
@@ -40,6 +45,7 @@ private:
     // Waits until something can be read or written, at most until `until`, and does that.
     void turn(std::uint64_t until);
     bool is_warm() const;
+    std::uint64_t accepted() const;
     bool is_complete() const;
     std::uint64_t publish_all(std::uint64_t now);
 
@@ -48,16 +54,27 @@ private:
     std::vector<std::unique_ptr<Subscriber>> subscribers_;
     std::vector<std::unique_ptr<Publisher>> publishers_;
     std::vector<Client*> clients_;
+    std::vector<std::unique_ptr<SubscriberProcess>> processes_;
+    std::vector<Receipts> receipts_;  // of all subscribers, once measure() has ended
 };
 
 Run::Run(const Options& options) : options_(options), epoll_(epoll_create1(EPOLL_CLOEXEC)) {
     if (epoll_ < 0) throw std::runtime_error("epoll_create1 failed");
-    for (std::size_t i = 0; i < options.endpoints.size(); ++i)
-        subscribers_.push_back(std::make_unique<Subscriber>(options, i));
+    const auto is_apart = [&](std::size_t endpoint) {
+        return is_node_in_client(options.system) && endpoint != options.plans[0].endpoint;
+    };
+    // All are forked before the first link, whose library may start threads.
+    for (const std::size_t endpoint : options.subscribers)
+        if (is_apart(endpoint))
+            processes_.push_back(std::make_unique<SubscriberProcess>(options, endpoint));
+    for (const std::size_t endpoint : options.subscribers)
+        if (!is_apart(endpoint))
+            subscribers_.push_back(std::make_unique<Subscriber>(options, endpoint));
     for (std::size_t i = 0; i < options.plans.size(); ++i)
         publishers_.push_back(std::make_unique<Publisher>(options, i));
     for (const auto& subscriber : subscribers_) add(*subscriber);
     for (const auto& publisher : publishers_) add(*publisher);
+    for (const auto& process : processes_) process->subscribe();
 }
 
 void Run::add(Client& client) {
@@ -93,15 +110,17 @@ void Run::turn(std::uint64_t until) {
 }
 
 bool Run::is_warm() const {
-    return std::all_of(subscribers_.begin(), subscribers_.end(), [](const auto& subscriber) {
-        return std::all_of(subscriber->of_publisher.begin(), subscriber->of_publisher.end(),
-                           [](const Tally& tally) { return tally.is_warm; });
-    });
+    return std::all_of(subscribers_.begin(), subscribers_.end(),
+                       [](const auto& subscriber) { return subscriber->receipts.is_warm(); }) &&
+           std::all_of(processes_.begin(), processes_.end(),
+                       [](const auto& process) { return process->is_warm(); });
 }
 
 // Until a message of each publisher has come to each subscriber, and all of them are taken.
 void Run::warm_up() {
     const std::uint64_t end = now_ns() + static_cast<std::uint64_t>(options_.warm_up * 1e9);
+    const std::uint64_t pause =
+        std::max(kWarmUpPause, kWarmUpPauseEach * publishers_.size() * options_.subscribers.size());
     std::uint64_t next = 0;
     const auto is_taken = [](const auto& publisher) { return publisher->warm_ups == 0; };
     while (!is_warm() || !std::all_of(publishers_.begin(), publishers_.end(), is_taken)) {
@@ -109,20 +128,26 @@ void Run::warm_up() {
         if (now >= end) throw std::runtime_error("warm-up: not everybody is reached");
         if (now >= next && !is_warm()) {
             for (const auto& publisher : publishers_) publisher->send_warm_up();
-            next = now + kWarmUpPause;
+            next = now + pause;
         }
-        turn(std::max(next, now + kWarmUpPause));
+        turn(now + kSecond / 100);
     }
 }
 
+std::uint64_t Run::accepted() const {
+    std::uint64_t total = 0;
+    for (const auto& publisher : publishers_) total += publisher->accepted;
+    return total;
+}
+
+// Of the subscribers in this process.
 bool Run::is_complete() const {
-    std::uint64_t expected = 0;
-    for (const auto& publisher : publishers_) {
+    for (const auto& publisher : publishers_)
         if (!publisher->is_finished()) return false;
-        expected += publisher->accepted;
-    }
-    return std::all_of(subscribers_.begin(), subscribers_.end(),
-                       [&](const auto& subscriber) { return subscriber->received() >= expected; });
+    const std::uint64_t expected = accepted();
+    return std::all_of(subscribers_.begin(), subscribers_.end(), [&](const auto& subscriber) {
+        return subscriber->receipts.received() >= expected;
+    });
 }
 
 // When one of them has something to do again.
@@ -147,6 +172,20 @@ void Run::measure() {
         is_published = true;
         end = now_ns() + static_cast<std::uint64_t>(options_.drain * 1e9);
     }
+    for (const auto& subscriber : subscribers_) receipts_.push_back(subscriber->receipts);
+    for (const auto& process : processes_) receipts_.push_back(process->finish(accepted(), end));
+}
+
+double Run::cpu_seconds() const {
+    double total = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+    for (const auto& process : processes_) total += process->cpu_seconds();
+    return total;
+}
+
+void pause_for_caller() {
+    std::puts("paused");
+    std::fflush(stdout);
+    if (std::getchar() != '\n') throw std::runtime_error("--pause wants an empty line to go on");
 }
 
 }  // namespace
@@ -154,9 +193,12 @@ void Run::measure() {
 std::string run(const Options& options) {
     Run run(options);
     run.warm_up();
-    const std::clock_t before = std::clock();
+    if (options.is_pausing) pause_for_caller();
+    const double before = run.cpu_seconds();
     run.measure();
-    return run.report(static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC);
+    const double used = run.cpu_seconds() - before;
+    if (options.is_pausing) pause_for_caller();
+    return run.report(used);
 }
 
 }  // namespace hearsay::load

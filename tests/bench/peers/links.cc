@@ -17,6 +17,8 @@ std::vector<std::string> systems() {
     };
 }
 
+bool is_node_in_client(const std::string& system) { return system == "zenoh"; }
+
 std::unique_ptr<Link> make_link(const Options& options, const std::string& endpoint) {
 #ifdef HEARSAY_LOAD_DDS
     if (options.system == "cyclonedds") return make_dds_link(endpoint);

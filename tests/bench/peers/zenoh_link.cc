@@ -7,6 +7,7 @@
 #include <optional>
 #include <stdexcept>
 
+#include "tests/bench/load/clients.h"
 #include "tests/bench/peers/library_link.h"
 #include "tests/bench/peers/links.h"
 
@@ -80,6 +81,7 @@ private:
     struct Inbox {
         std::string bytes;
         std::vector<std::size_t> sizes;
+        std::vector<std::uint64_t> arrivals_ns;
     };
 
     static z_view_keyexpr_t key_of(std::string_view topic) {
@@ -97,6 +99,7 @@ private:
             const std::lock_guard lock(link.mutex_);
             std::string& bytes = link.inbox_.bytes;
             const std::size_t size = link.inbox_.sizes.emplace_back(z_bytes_len(payload));
+            link.inbox_.arrivals_ns.push_back(now_ns());
             bytes.resize(bytes.size() + size);
             z_bytes_reader_read(
                 &reader, reinterpret_cast<std::uint8_t*>(bytes.data() + bytes.size() - size), size);
@@ -131,12 +134,15 @@ private:
             std::swap(inbox_, taken_inbox_);
         }
         std::string_view rest = taken_inbox_.bytes;
-        for (const std::size_t size : taken_inbox_.sizes) {
+        for (std::size_t i = 0; i < taken_inbox_.sizes.size(); ++i) {
+            const std::size_t size = taken_inbox_.sizes[i];
+            sink.on_arrival(taken_inbox_.arrivals_ns[i]);
             sink.on_message(rest.substr(0, size));
             rest.remove_prefix(size);
         }
         taken_inbox_.bytes.clear();
         taken_inbox_.sizes.clear();
+        taken_inbox_.arrivals_ns.clear();
     }
 
     const std::shared_ptr<ZenohPeer> peer_;
