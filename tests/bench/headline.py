@@ -1,109 +1,117 @@
-"""headline: the shipped configuration at an MTU of 1,500, beside NATS, NATS with TLS and Zenoh.
+"""headline: the loads that users have, with the shipped configuration, beside NATS and Zenoh.
 
-One publisher and a subscriber on every node, in each of settings.py. Each system gets a new network in each of
-HEARSAY_BENCH_ROUNDS (5), and the order alternates. It measures:
-- the highest lossless rate of 100-byte messages, as flood_max does, and the latency at 50 a second
-- at a quarter of that rate, with 200-byte messages: the processor time of daemons and clients for each delivery, and
-  the bytes received from other nodes for each payload byte
-- the time for 1 MiB to reach all nodes"""
-import pathlib
+  1 many topics   2 many publishers   3 latency   4 and 5 slow links   6 highest rate   7 memory
+  growth: what a host pays with 4 to 100 publishing hosts
 
-from flood_max import highest_quickly, offer
-from large_message import row_of as large_message_row
-from load import is_whole, load, medians, memory_mb, times
-from nats_mesh import NatsMesh, NatsTlsMesh
+headline_rows.py measures them. HEARSAY_BENCH_ROWS chooses some, as 1,2,growth. Each system gets new networks in each of
+HEARSAY_BENCH_ROUNDS (5), and the order alternates; with HEARSAY_BENCH_BEFORE that hearsayd takes its turn too. Growth
+takes minutes, so it is measured in the first round only, unless it is chosen by name."""
+import time
+
+import headline_rows as measures
+from cases import shown
+from load import median, times
+from nats_mesh import NatsMesh
 from rivals import present
-from settings import daemons_in_turn, settings
-from support.lab import run as run_command
+from settings import Setting, daemons_in_turn
 from systems import Hearsay
 from zenoh import Zenoh
 
-QUIET_RATE = 50
-QUIET_SECONDS = 1.5
-LINE_BYTES = 200
-LARGE_COUNT = 3
-RATE_GOALS = {"4": 1.25, "16": 1.5}  # times that of NATS
-WIRE_GOAL = 1.4
+# The rows that share a network, by the name of its setting. A flood comes last, because it fills the stores.
+NETWORKS = [
+    ("3", {"1": measures.topics}),
+    ("16", {"2": measures.chatter, "3": measures.quiet, "6": measures.loopback_rate}),
+    ("16@100", {"4": measures.large, "5": measures.slow_rate}),
+    ("4", {"7": measures.lone_memory, "6": measures.loopback_rate}),
+    *((str(hosts), {"growth": measures.growth}) for hosts in (4, 16, 64, 100)),
+]
+ROWS = sorted({row for _, rows in NETWORKS for row in rows})
+RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7"}, Zenoh: {"6"}}  # neither stores messages
+
+AT_MOST, AT_LEAST = "at most", "at least"
+# (figure, bound, goal, the figure and system that the goal is a multiple of, if any)
+GOALS = [
+    *((measures.topics_label(count), AT_MOST, 2, (measures.topics_label(1), "hearsay"))
+      for count in measures.TOPIC_COUNTS[1:]),
+    (measures.CHATTER_CPU, AT_MOST, 1.25, (measures.CHATTER_CPU, "nats")),
+    (measures.CHATTER_BYTES, AT_MOST, 700, None),
+    (measures.QUIET_P50, AT_MOST, 1.3, (measures.QUIET_P50, "nats")),
+    (measures.LARGE, AT_MOST, 230, None),
+    (measures.SLOW_RATE, AT_LEAST, 4, (measures.SLOW_RATE, "nats")),
+    *((measures.rate_label(hosts), AT_LEAST, goal, (measures.rate_label(hosts), rival))
+      for hosts in (4, 16) for rival, goal in (("zenoh", 1), ("nats", 1.5))),
+    (measures.LONE_BYTES, AT_MOST, 300, None),
+]
 
 
-def processor_seconds(pids):
-    tasks = [task for pid in pids for task in pathlib.Path(f"/proc/{pid}/task").iterdir()]
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e9
+def chosen_rows(turn):
+    named = set(times("ROWS", "").replace(",", " ").split())
+    if unknown := named.difference(ROWS):
+        raise RuntimeError(f"no row {', '.join(sorted(unknown))}; there are: {', '.join(ROWS)}")
+    return named or {row for row in ROWS if row != "growth" or turn == 0}
 
 
-def received_bytes(namespaces, interface):
-    """With the headers of one packet for each that the kernel has left unsegmented."""
-    path = f"/sys/class/net/{interface}/statistics/rx_bytes"
-    return sum(int(run_command("ip", "netns", "exec", each, "cat", path)) for each in namespaces)
-
-
-def costs_of(system, namespace, setting, rate, seconds):
-    def wire():
-        return received_bytes(setting.namespaces, "eth0") if setting.mbit else received_bytes([namespace], "lo")
-
-    processor, received = processor_seconds(system.pids()), wire()
-    found = load(system, namespace, [f"0:{rate:g}:{int(rate * seconds)}"], seconds=seconds, size=LINE_BYTES)
-    processor, received = processor_seconds(system.pids()) - processor, wire() - received
-    if not is_whole(found):
-        return {"cpu_us": None, "wire_per_byte": None}
-    # On loopback, a broker's clients cannot be told from its routes.
-    has_wire = setting.mbit or system.name != "nats"
-    return {"cpu_us": 1e6 * (processor + found["cpu_seconds"]) / found["received"],
-            "wire_per_byte": received / (found["accepted"] * LINE_BYTES * (system.nodes - 1)) if has_wire else None}
-
-
-def figures_of(system, namespace, setting):
-    seconds = times("TRIAL", 1.0)
-    quiet = offer(system, namespace, [0], QUIET_RATE, QUIET_SECONDS)
-    large = large_message_row(system, namespace, LARGE_COUNT)
-    rate = highest_quickly(system, namespace, seconds)
-    memory = memory_mb(system.pids())
-    return {"rate": rate, "p50_ms": quiet["p50_ms"], **costs_of(system, namespace, setting, max(rate / 4, 1), seconds),
-            "large_ms": large["median_ms"], "rss_mb": memory or None}
-
-
-def contenders(rivals, setting, turn):
-    """(name, class, configuration) of each."""
-    def others():
-        for rival in rivals:
-            if not (setting.mbit and rival is Zenoh):  # one process cannot be in several namespaces
-                yield rival.label, rival, {}
-
-    def own():
-        for daemon in daemons_in_turn(turn):
-            yield daemon, Hearsay, {}
-        if not setting.mbit:
-            yield "hearsay, redundancy 2", Hearsay, {"flood": {"redundancy": 2}}
-
+def contenders(rivals, turn):
+    """(name, class) of each."""
+    others = ((rival.name, rival) for rival in rivals)
+    own = ((daemon, Hearsay) for daemon in daemons_in_turn(turn))
     for group in (others, own) if turn % 2 else (own, others):
-        yield from group()
+        yield from group
+
+
+def summary(row, system, figures):
+    values = [figure.value for figure in figures]
+    known = [value for value in values if value is not None]
+    return {"name": "headline", "row": row, "what": figures[0].what, "system": system, "median": median(values),
+            "least": min(known, default=None), "most": max(known, default=None), "rounds": values,
+            "least_ratio": min(figure.least_ratio for figure in figures)}
 
 
 def run(lab, namespace):
-    rivals = present(namespace, [NatsMesh, NatsTlsMesh, Zenoh])
+    rivals = present(namespace, list(RIVAL_ROWS))
     found = {}
     for turn in range(times("ROUNDS", 5)):
-        for setting in settings("4,16,4@100,4@1000", namespace):
-            for name, make, sections in contenders(rivals, setting, turn):
-                rows = found.setdefault((setting.name, name), [])
-                with setting.network(make, lab, namespace, **sections) as system:
-                    rows.append({"name": "headline", "system": name, "setting": setting.name,
-                                 **figures_of(system, namespace, setting)})
-    return [medians(rows, "rate", "p50_ms", "large_ms") for rows in found.values()]
+        for setting, all_rows in NETWORKS:
+            for name, make in contenders(rivals, turn):
+                wanted = chosen_rows(turn).intersection(all_rows, RIVAL_ROWS.get(make, ROWS))
+                if not wanted:
+                    continue
+                started = time.monotonic()
+                with Setting(setting).network(make, lab, namespace) as system:
+                    figures = [(row, figure) for row, measure in all_rows.items() if row in wanted
+                               for figure in measure(system, namespace)]
+                for row, figure in figures:
+                    found.setdefault((row, figure.what, name), []).append(figure)
+                print(f"  round {turn + 1}, {setting} hosts, {name} ({time.monotonic() - started:.0f} s): "
+                      + ", ".join(f"[{row}] {shown(figure.value)}" for row, figure in figures), flush=True)
+    return sorted((summary(row, name, figures) for (row, _, name), figures in found.items()),
+                  key=lambda each: each["row"])
+
+
+def print_table(rows):
+    """A line for each figure and a column for each system: the median, and the range of the rounds."""
+    systems = list(dict.fromkeys(row["system"] for row in rows))
+    cells = {}
+    for row in rows:
+        spread = f" ({shown(row['least'])} to {shown(row['most'])})" if row["least"] != row["most"] else ""
+        cells.setdefault((row["row"], row["what"]), {})[row["system"]] = shown(row["median"]) + spread
+    lines = [["row", "", *systems]] + [[*key, *(own.get(name, "") for name in systems)] for key, own in cells.items()]
+    widths = [max(map(len, column)) for column in zip(*lines)]
+    print()
+    for line in lines:
+        print("  " + "  ".join(cell.ljust(width) for cell, width in zip(line, widths)).rstrip())
 
 
 def targets(rows):
-    by_what = {(row["setting"], row["system"]): row for row in rows}
-    for (where, system), own in by_what.items():
-        if system != "hearsay":
+    by_what = {(row["what"], row["system"]): row for row in rows}
+    for what, bound, goal, base in GOALS:
+        if (what, "hearsay") not in by_what or base and base not in by_what:
             continue
-        if own["wire_per_byte"]:
-            yield (f"{where}: at most {WIRE_GOAL} wire bytes a payload byte: {own['wire_per_byte']:.2f}",
-                   own["wire_per_byte"] <= WIRE_GOAL)
-        for rival, goal in (("nats", RATE_GOALS.get(where, 1)), ("zenoh", 1)):
-            if other := by_what.get((where, rival), {}).get("rate"):
-                yield (f"{where}: rate at least {goal} times that of {rival}: {own['rate'] / other:.2f}",
-                       own["rate"] >= goal * other)
-        for key, what in (("p50_ms", "latency"), ("large_ms", "time for 1 MiB")):
-            if own[key] and (other := by_what.get((where, "nats"), {}).get(key)):
-                yield f"{where}: {what} at most that of nats: {own[key] / other:.2f} times", own[key] <= other
+        own = by_what[what, "hearsay"]
+        divisor = by_what[base]["median"] if base else 1
+        value = own["median"] / divisor if own["median"] is not None and divisor else None
+        unit = f" times that of {base[1] if base[0] == what else 'one topic'}" if base else ""
+        yield (f"{own['row']}: {what}: {bound} {goal}{unit}: {shown(value)}",
+               value is not None and (value <= goal if bound == AT_MOST else value >= goal))
+    losses = [f"{row['system']} in row {row['row']}: {row['least_ratio']:.2%}" for row in rows if row["least_ratio"] < 1]
+    yield "; ".join(["every accepted message is delivered", *losses]), not losses

@@ -4,30 +4,44 @@ import os
 import pathlib
 import statistics
 import subprocess
+import threading
 
 from support.host import BUILD
 
 PROGRAM = BUILD / "tests/bench/hearsay_load"
 
 
-def load(system, namespace, plans, timeout=120, **options):
+def load(system, namespace, plans, timeout=120, at_pauses=(), **options):
     """What the program prints, as a dictionary. `plans`: strings ENDPOINT:RATE:COUNT; options are
-    its own, with _ for -."""
+    its own, with _ for -, and a list for one that is repeated. `at_pauses`: two functions, called
+    when the warm-up is over and when all is delivered."""
     if not PROGRAM.exists():
         raise RuntimeError(f"{PROGRAM} is not built: build it with -DHEARSAY_BENCH=ON")
     prefix = ["ip", "netns", "exec", namespace] if namespace else []
     arguments = prefix + [str(PROGRAM), "--system", system.name]
-    for plan in plans:
-        arguments += ["--publish", plan]
-    for name, value in options.items():
+    arguments += ["--pause"] if at_pauses else []
+    for name, values in {"publish": list(plans), **options}.items():
         flag = "--" + name.replace("_", "-")
-        arguments += [flag] if value is True else [flag, str(value)]
+        for value in values if isinstance(values, list) else [values]:
+            arguments += [flag] if value is True else [flag, str(value)]
     arguments += [str(endpoint) for endpoint in system.endpoints()]
-    done = subprocess.run(arguments, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=timeout)
-    if done.returncode != 0:
-        raise RuntimeError(done.stderr.strip().splitlines()[0] if done.stderr else "no reason told")
-    return json.loads(done.stdout)
+    with subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True) as process:
+        watchdog = threading.Timer(timeout, process.kill)
+        watchdog.start()
+        try:
+            for call in at_pauses:
+                if process.stdout.readline():
+                    call()
+                    print(file=process.stdin, flush=True)
+            output, errors = process.communicate()
+        finally:
+            watchdog.cancel()
+            process.kill()
+    if process.returncode != 0:
+        raise RuntimeError(errors.strip().splitlines()[0] if errors.strip() else
+                           f"{PROGRAM.name} ended with {process.returncode}; it may take {timeout} s")
+    return json.loads(output)
 
 
 def speaks(system):

@@ -9,6 +9,7 @@
   pids(), close()
 """
 import json
+import pathlib
 import re
 import shutil
 import socket
@@ -180,6 +181,14 @@ class Hearsay:
 
     def pids(self):
         return [host.process.pid for host in self.hosts]
+
+    def loopback_bytes(self):
+        """Of all IP packets between the nodes so far, if these have a namespace to themselves."""
+        lines = pathlib.Path(f"/proc/{self.pids()[0]}/net/dev").read_text().splitlines()
+        return next(int(line.split()[1]) for line in lines if line.split()[0] == "lo:")
+
+    def batches_published(self):
+        return sum(host.ask(op="status")["counters"]["batches_published"] for host in self.hosts)
 
     def close(self):
         """Their folders go too: the next system of the lab has the same names."""

@@ -1,14 +1,17 @@
 """nats-server with its defaults on 127.0.0.1 to 127.0.0.N, a full mesh of routes, for comparison."""
+import re
 import shutil
 import socket
 import subprocess
 import time
 
 from support.host import end_with_parent
+from support.lab import run
 from systems import on_loopback
 
 FORM_SECONDS = 60
 PAYLOAD_MAX = 8 << 20  # the default is 1 MiB with its headers
+SEGMENT_HEADERS = 52  # IPv4, and TCP with timestamps
 
 
 class NatsMesh:
@@ -68,6 +71,12 @@ class NatsMesh:
 
     def pids(self):
         return [process.pid for process in self.processes]
+
+    def loopback_bytes(self):
+        """Of all IP packets between the servers so far. The interface would count those of the clients too."""
+        routes = run("ss", "--net", self.namespace, "--tcp", "--info", "--numeric", "sport = :6222 or dport = :6222")
+        payload, segments = (sum(map(int, re.findall(rf"\b{key}:(\d+)", routes))) for key in ("bytes_sent", "segs_out"))
+        return payload + SEGMENT_HEADERS * segments
 
     def close(self):
         for process in self.processes:

@@ -1,4 +1,4 @@
-"""Zenoh in peer mode, for comparison: its peers live in hearsay_load itself, as a TCP mesh on loopback."""
+"""Zenoh in peer mode, for comparison: each peer is a process of hearsay_load, in a TCP mesh on loopback."""
 from load import speaks
 
 

@@ -1,0 +1,130 @@
+"""How each row of headline.py is measured. A function takes a running system and yields its figures.
+
+All spans are multiples of HEARSAY_BENCH_TRIAL seconds (1). Payloads have 100 bytes, every host has one subscriber, and
+a delivery is a message at a subscriber, also at that of the publisher's host."""
+import dataclasses
+
+from flood_max import PAYLOAD, highest, highest_quickly
+from large_message import row_of as large_message_row
+from load import load, median, memory_mb, times
+from meters import cost_of
+
+TOPIC_COUNTS = (1, 16, 17, 1000)
+TOPICS_RATE = 20_000
+TOPICS_WINDOW = 2048  # messages in flight: bounds the time that a system takes which cannot keep up
+CHATTER_RATE = 10
+QUIET_RATE = 50
+LARGE_COUNT = 5
+# An unpaced run cannot find the first rate on slow links: a broker would queue many seconds' worth.
+SLOW_FIRST_RATE, SLOW_STEP = 30_000, 1.5
+LONE_RATE = 200  # of each host: 5 ms apart, which is more than a batch waits for company
+GROWTH_RATE = 0.5  # of each host; with 100 hosts, that is 5,000 deliveries a second
+SETTLING_DELIVERIES = 5000  # a second
+SETTLING_MESSAGES = 12  # a link is pruned after eight late copies of a publisher's messages
+DRAIN_SECONDS = 20
+
+CHATTER_CPU, CHATTER_BYTES = "16 hosts at 10/s each: CPU for a delivery, us", "the same: bytes for a delivery"
+QUIET_P50 = "16 hosts, one at 50/s: p50, ms"
+LARGE = "16 hosts at 100 Mbit/s: 1 MiB to all, ms"
+SLOW_RATE = "16 hosts at 100 Mbit/s: highest rate, 1/s"
+LONE_BYTES = "memory for a stored lone message, bytes"
+
+
+def topics_label(count):
+    return f"topics {count:,}: CPU of 3 daemons for a message, us"
+
+
+def rate_label(hosts):
+    return f"{hosts} hosts on loopback: highest rate, 1/s"
+
+
+@dataclasses.dataclass
+class Figure:
+    what: str
+    value: float | None
+    least_ratio: float = 1  # the share of the accepted messages at the subscriber that got least
+
+
+def trial_seconds():
+    return times("TRIAL", 1.0)
+
+
+def plans_of(hosts, rate, seconds):
+    return [f"{number}:{rate:g}:{max(1, round(rate * seconds))}" for number in range(hosts)]
+
+
+def publish(system, namespace, hosts, rate, seconds):
+    return load(system, namespace, plans_of(hosts, rate, seconds), size=PAYLOAD, seconds=seconds, drain=DRAIN_SECONDS)
+
+
+def chatter_cost(system, namespace, rate, seconds):
+    return cost_of(system, namespace, plans_of(system.nodes, rate, seconds), system.loopback_bytes, size=PAYLOAD,
+                   seconds=seconds, drain=DRAIN_SECONDS, timeout=seconds + 120)
+
+
+def topics(system, namespace):
+    def offer(count, seconds):
+        return cost_of(system, namespace, [f"0:{TOPICS_RATE}"], topics=count, size=PAYLOAD, seconds=seconds,
+                       window=TOPICS_WINDOW, drain=DRAIN_SECONDS)
+
+    offer(1, trial_seconds() / 2)
+    for count in TOPIC_COUNTS:
+        cost = offer(count, 1.5 * trial_seconds())
+        yield Figure(topics_label(count), cost.cpu_us / cost.found["accepted"], cost.found["ratio_min"])
+
+
+def chatter(system, namespace):
+    publish(system, namespace, system.nodes, CHATTER_RATE, 3)  # 30 messages of each make the trees
+    cost = chatter_cost(system, namespace, CHATTER_RATE, 4 * trial_seconds())
+    yield Figure(CHATTER_CPU, cost.cpu_us / cost.found["received"], cost.found["ratio_min"])
+    yield Figure(CHATTER_BYTES, cost.counted / cost.found["received"])
+
+
+def quiet(system, namespace):
+    publish(system, namespace, 1, QUIET_RATE, 0.5)  # makes the tree
+    found = publish(system, namespace, 1, QUIET_RATE, 2 * trial_seconds())
+    yield Figure(QUIET_P50, found["p50_ms"], found["ratio_min"])
+
+
+def large(system, namespace):
+    found = large_message_row(system, namespace, LARGE_COUNT)
+    yield Figure(LARGE, found["median_ms"], found["least_ratio"])
+
+
+def slow_rate(system, namespace):
+    publish(system, namespace, 1, SLOW_FIRST_RATE / 3, 0.5)  # makes the tree of a busy publisher
+    yield Figure(SLOW_RATE, highest(system, namespace, [0], trial_seconds(), SLOW_FIRST_RATE, SLOW_STEP)[0])
+
+
+def loopback_rate(system, namespace):
+    yield Figure(rate_label(system.nodes), highest_quickly(system, namespace, trial_seconds()))
+
+
+def lone_memory(system, namespace):
+    """Needs new daemons: those that have forgotten messages use that memory again."""
+    sizes, batches = [], []
+
+    def note():
+        sizes.append([memory_mb([pid]) * (1 << 20) for pid in system.pids()])
+        batches.append(system.batches_published())
+
+    seconds = min(6 * trial_seconds(), 50)  # no message may expire
+    publish(system, namespace, system.nodes, LONE_RATE, 1.5)  # uses up what the start has left free
+    found = load(system, namespace, plans_of(system.nodes, LONE_RATE, seconds), at_pauses=(note, note), size=PAYLOAD,
+                 seconds=seconds, drain=DRAIN_SECONDS)
+    growth = median([after - before for before, after in zip(*sizes)])
+    yield Figure(LONE_BYTES, growth / found["accepted"], found["ratio_min"])
+    yield Figure("the same: messages in a batch (lone: 1)", found["accepted"] / (batches[1] - batches[0]))
+
+
+def growth(system, namespace):
+    """Includes what an idle host costs, as a real host's bill does."""
+    hosts = system.nodes
+    if system.name == "hearsay":
+        rate = min(CHATTER_RATE, SETTLING_DELIVERIES / hosts**2)
+        publish(system, namespace, hosts, rate, SETTLING_MESSAGES / rate)
+    seconds = max(1, round(8 * trial_seconds() * GROWTH_RATE)) / GROWTH_RATE
+    cost = chatter_cost(system, namespace, GROWTH_RATE, seconds)
+    where = f"{hosts} hosts at {GROWTH_RATE}/s each"
+    yield Figure(f"{where}: CPU of a host, % of a core", cost.cpu_us / 1e4 / hosts / seconds, cost.found["ratio_min"])
+    yield Figure(f"{where}: bytes/s to a host", cost.counted / hosts / seconds)
