@@ -45,7 +45,7 @@ void Subscriber::on_message(std::string_view payload) {
         }
     }
     const Stamp stamp = stamp_of(payload);
-    if (stamp.publisher >= receipts.of_publisher.size()) return;
+    if (stamp.publisher >= receipts.of_publisher.size() || stamp.sent_ns < created_ns_) return;
     receipts.of_publisher[stamp.publisher].note(stamp, now_);
     if (stamp.number != kWarmUp) receipts.last_ns = now_;
 }

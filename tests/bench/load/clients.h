@@ -39,6 +39,10 @@ public:
     void on_lagged(std::uint64_t messages) override { receipts.lagged += messages; }
 
     Receipts receipts;
+
+private:
+    // What was stamped earlier is the backlog of another run, whose numbers are this one's too.
+    const std::uint64_t created_ns_ = now_ns();
 };
 
 class Publisher final : public Client {
