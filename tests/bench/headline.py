@@ -17,16 +17,17 @@ from settings import Setting, daemons_in_turn
 from systems import Hearsay
 from zenoh import Zenoh
 
-# The rows that share a network, by the name of its setting. A flood comes last, because it fills the stores.
+# The rows that share a network. A flood comes last, because it fills the stores.
 NETWORKS = [
-    ("3", {"1": measures.topics}),
-    ("16", {"2": measures.chatter, "3": measures.quiet, "6": measures.loopback_rate}),
-    ("16@100", {"4": measures.large, "5": measures.slow_rate}),
-    ("4", {"7": measures.lone_memory, "6": measures.loopback_rate}),
-    *((str(hosts), {"growth": measures.growth}) for hosts in (4, 16, 64, 100)),
+    (Setting("3"), {"1": measures.topics}),
+    (Setting("16"), {"2": measures.chatter, "3": measures.quiet, "6": measures.loopback_rate}),
+    (Setting("16@100"), {"4": measures.large, "5": measures.slow_rate}),
+    (Setting("4"), {"7": measures.lone_memory, "6": measures.loopback_rate}),
+    *((Setting(str(hosts)), {"growth": measures.growth}) for hosts in (4, 16, 64, 100)),
 ]
 ROWS = sorted({row for _, rows in NETWORKS for row in rows})
 RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7"}, Zenoh: {"6"}}  # neither stores messages
+RIVAL_HOSTS_MAX = 16  # a full mesh of 64 NATS servers had not formed after 30 s on two cores
 
 AT_MOST, AT_LEAST = "at most", "at least"
 # (figure, bound, goal, the figure and system that the goal is a multiple of, if any)
@@ -74,15 +75,15 @@ def run(lab, namespace):
         for setting, all_rows in NETWORKS:
             for name, make in contenders(rivals, turn):
                 wanted = chosen_rows(turn).intersection(all_rows, RIVAL_ROWS.get(make, ROWS))
-                if not wanted:
+                if not wanted or make is not Hearsay and setting.nodes > RIVAL_HOSTS_MAX:
                     continue
                 started = time.monotonic()
-                with Setting(setting).network(make, lab, namespace) as system:
+                with setting.network(make, lab, namespace) as system:
                     figures = [(row, figure) for row, measure in all_rows.items() if row in wanted
                                for figure in measure(system, namespace)]
                 for row, figure in figures:
                     found.setdefault((row, figure.what, name), []).append(figure)
-                print(f"  round {turn + 1}, {setting} hosts, {name} ({time.monotonic() - started:.0f} s): "
+                print(f"  round {turn + 1}, {setting.name} hosts, {name} ({time.monotonic() - started:.0f} s): "
                       + ", ".join(f"[{row}] {shown(figure.value)}" for row, figure in figures), flush=True)
     return sorted((summary(row, name, figures) for (row, _, name), figures in found.items()),
                   key=lambda each: each["row"])
@@ -113,5 +114,6 @@ def targets(rows):
         unit = f" times that of {base[1] if base[0] == what else 'one topic'}" if base else ""
         yield (f"{own['row']}: {what}: {bound} {goal}{unit}: {shown(value)}",
                value is not None and (value <= goal if bound == AT_MOST else value >= goal))
-    losses = [f"{row['system']} in row {row['row']}: {row['least_ratio']:.2%}" for row in rows if row["least_ratio"] < 1]
+    losses = [f"{row['system']} in row {row['row']}: {row['least_ratio']:.2%}"
+              for row in rows if row["least_ratio"] < 1]
     yield "; ".join(["every accepted message is delivered", *losses]), not losses

@@ -14,11 +14,12 @@ TOPICS_RATE = 20_000
 TOPICS_WINDOW = 2048  # messages in flight: bounds the time that a system takes which cannot keep up
 CHATTER_RATE = 10
 QUIET_RATE = 50
-LARGE_COUNT = 5
-# An unpaced run cannot find the first rate on slow links: a broker would queue many seconds' worth.
-SLOW_FIRST_RATE, SLOW_STEP = 30_000, 1.5
+LARGE_COUNT = 3
+# Where the search on slow links begins, and its step. An unpaced run cannot tell: a broker would queue many seconds'
+# worth. A link carries 108,000 messages a second, and NATS sends 15 copies over one.
+SLOW_SEARCH = {"hearsay": (40_000, 1.44), "nats": (7200, 1.2)}
 LONE_RATE = 200  # of each host: 5 ms apart, which is more than a batch waits for company
-GROWTH_RATE = 0.5  # of each host; with 100 hosts, that is 5,000 deliveries a second
+GROWTH_RATE = 0.2  # of each host; with 100 hosts, the 2,000 deliveries a second take about a core
 SETTLING_DELIVERIES = 5000  # a second
 SETTLING_MESSAGES = 12  # a link is pruned after eight late copies of a publisher's messages
 DRAIN_SECONDS = 20
@@ -92,8 +93,9 @@ def large(system, namespace):
 
 
 def slow_rate(system, namespace):
-    publish(system, namespace, 1, SLOW_FIRST_RATE / 3, 0.5)  # makes the tree of a busy publisher
-    yield Figure(SLOW_RATE, highest(system, namespace, [0], trial_seconds(), SLOW_FIRST_RATE, SLOW_STEP)[0])
+    first, step = SLOW_SEARCH[system.name]
+    publish(system, namespace, 1, first / 3, 0.5)  # makes the tree of a busy publisher
+    yield Figure(SLOW_RATE, highest(system, namespace, [0], trial_seconds(), first, step)[0])
 
 
 def loopback_rate(system, namespace):
@@ -118,13 +120,14 @@ def lone_memory(system, namespace):
 
 
 def growth(system, namespace):
-    """Includes what an idle host costs, as a real host's bill does."""
+    """With settled trees, and with what an idle host costs. A long latency tells that the cores were too few."""
     hosts = system.nodes
     if system.name == "hearsay":
         rate = min(CHATTER_RATE, SETTLING_DELIVERIES / hosts**2)
         publish(system, namespace, hosts, rate, SETTLING_MESSAGES / rate)
-    seconds = max(1, round(8 * trial_seconds() * GROWTH_RATE)) / GROWTH_RATE
+    seconds = max(1, round(10 * trial_seconds() * GROWTH_RATE)) / GROWTH_RATE
     cost = chatter_cost(system, namespace, GROWTH_RATE, seconds)
     where = f"{hosts} hosts at {GROWTH_RATE}/s each"
     yield Figure(f"{where}: CPU of a host, % of a core", cost.cpu_us / 1e4 / hosts / seconds, cost.found["ratio_min"])
     yield Figure(f"{where}: bytes/s to a host", cost.counted / hosts / seconds)
+    yield Figure(f"{where}: p50, ms", cost.found["p50_ms"])

@@ -8,6 +8,7 @@
   revive(number)     starts a killed node again and waits until it is back; False where it is not done
   pids(), close()
 """
+import contextlib
 import json
 import pathlib
 import re
@@ -22,6 +23,7 @@ from support.host import end_with_parent
 from support.waiting import eventually
 
 FORM_SECONDS = 60
+STOP_SECONDS = 5
 
 
 class Subscriber:
@@ -192,8 +194,14 @@ class Hearsay:
 
     def close(self):
         """Their folders go too: the next system of the lab has the same names."""
+        running = [host.process for host in self.hosts if host.process]
+        for process in running:  # all at once, since each takes a moment to leave
+            process.terminate()
+        deadline = time.monotonic() + STOP_SECONDS
+        for process in running:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(max(0, deadline - time.monotonic()))
         for host in self.hosts:
-            host.stop(2)
             self.lab.remove_host(host)
 
 

@@ -75,7 +75,8 @@ class NatsMesh:
     def loopback_bytes(self):
         """Of all IP packets between the servers so far. The interface would count those of the clients too."""
         routes = run("ss", "--net", self.namespace, "--tcp", "--info", "--numeric", "sport = :6222 or dport = :6222")
-        payload, segments = (sum(map(int, re.findall(rf"\b{key}:(\d+)", routes))) for key in ("bytes_sent", "segs_out"))
+        payload, segments = (sum(map(int, re.findall(rf"\b{key}:(\d+)", routes)))
+                             for key in ("bytes_sent", "segs_out"))
         return payload + SEGMENT_HEADERS * segments
 
     def close(self):
