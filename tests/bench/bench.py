@@ -21,6 +21,7 @@ import at_once  # noqa: E402
 import before_after  # noqa: E402
 import catch_up  # noqa: E402
 import churn  # noqa: E402
+import cliffs  # noqa: E402
 import codecs_bench  # noqa: E402
 import day  # noqa: E402
 import decisions  # noqa: E402
@@ -66,7 +67,7 @@ from systems import Serf, version_of  # noqa: E402
 BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle": idle, "micro": micro, "codecs": codecs_bench,
               "ask": ask, "values": values, "detection": detection, "decisions": decisions,
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
-              "run_all": run_all, "headline": headline, "variants": variants, "sealing": sealing,
+              "run_all": run_all, "headline": headline, "variants": variants, "cliffs": cliffs, "sealing": sealing,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
               "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
@@ -74,7 +75,7 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
               "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"churn", "headline", "variants", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

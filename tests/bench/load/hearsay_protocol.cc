@@ -30,8 +30,9 @@ public:
         out.append(R"({"op":"subscribe","runs":true,)");
         if (options_.is_ordered) out.append(R"("ordered":true,)");
         out.append(R"("topics":[")");
+        // The others come first, also when sorted, and fail only at the end of a topic.
         for (std::uint64_t i = 1; i < options_.patterns; ++i)
-            out.append(options_.topic).append("/*/").append(std::to_string(i)).append(R"(",")");
+            out.append("*/other").append(std::to_string(i)).append(R"(",")");
         out.append(topic).append("\"]}\n");
     }
 
