@@ -31,6 +31,12 @@ enum class Kind : std::uint16_t {
 // flooded.
 inline constexpr std::uint16_t kFlagQuiet = 1;
 
+// Of a message or letter: its body names a topic for each message (docs/decisions/0071). The topic
+// in its header is that of the first.
+inline constexpr std::uint16_t kFlagMixed = 2;
+// Likewise: it repeats messages of a mixed batch for hosts that cannot read those.
+inline constexpr std::uint16_t kFlagCopy = 4;
+
 constexpr bool is_record(Kind kind) {
     return kind == Kind::presence || kind == Kind::suspect || kind == Kind::leave;
 }
@@ -54,7 +60,7 @@ struct BatchHeader {
     std::uint64_t created_ms = 0;   // publisher's wall clock, Unix time
     std::uint32_t lifetime_ms = 0;
     Kind kind = Kind::message;
-    std::uint16_t flags = 0;        // kFlagQuiet; unknown bits are signed, relayed, ignored
+    std::uint16_t flags = 0;  // see above; unknown bits are signed, relayed, ignored
     std::uint16_t chunk_count = 1;
     std::uint32_t body_size = 0;
     std::string_view topic;         // 1 to 255 bytes of UTF-8 for messages, empty for records

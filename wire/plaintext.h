@@ -55,6 +55,7 @@ enum class Extra : std::uint8_t {
     // The receiver holds publishers back (gossip::QueueWatch): zero u8. The bit also says that a
     // filter may change a neighbour between leaf and full host.
     too_slow = 46,
+    mixing_notice = 47,  // see gossip::Mixing
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -66,7 +67,7 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) | bit_of(Extra::short_paths) |
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
-    bit_of(Extra::too_slow);
+    bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice);
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;

@@ -111,7 +111,7 @@ std::string_view ApiMessage::entry() const {
 }
 
 bool ApiBatch::continues(const gossip::Delivery& delivery) const {
-    return run_size_ > 0 && delivery.id.uid == last_.id.uid &&
+    return run_size_ > 0 && !delivery.changes_topic && delivery.id.uid == last_.id.uid &&
            delivery.id.index == last_.id.index + 1 && delivery.hops == last_.hops &&
            delivery.may_repeat == last_.may_repeat;
 }

@@ -37,8 +37,8 @@ struct ApiMessage {
 void write_message(const gossip::Delivery& delivery, std::string_view name, std::string_view label,
                    ApiMessage& out);
 
-// Collects messages for a reader that wants them many to a line. Messages of one signed batch, one
-// after the other, may share an entry: a run.
+// Collects messages for a reader that wants them many to a line. Messages of one signed batch and
+// topic, one after the other, may share an entry: a run.
 class ApiBatch {
 public:
     static constexpr std::size_t kCountMax = 256;

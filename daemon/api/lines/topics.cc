@@ -5,28 +5,27 @@
 namespace hearsay::host {
 
 void RecentTopics::note(std::string_view topic, std::size_t bytes, Instant now) {
-    if (last_ == nullptr || last_->first != topic) {
-        const auto found = topics_.find(topic);
-        last_ = found == topics_.end() ? nullptr : &*found;
+    // Most have the topic of the one before.
+    if (topics_.empty() || topics_.front().name != topic) {
+        if (const auto found = by_name_.find(topic); found != by_name_.end()) {
+            topics_.splice(topics_.begin(), topics_, found->second);
+        } else {
+            if (topics_.size() >= kCountMax) {
+                by_name_.erase(topics_.back().name);
+                topics_.pop_back();
+            }
+            topics_.push_front({std::string(topic), 0, 0, now});
+            by_name_.emplace(topics_.front().name, topics_.begin());
+        }
     }
-    if (last_ != nullptr) {
-        ++last_->second.messages;
-        last_->second.bytes += bytes;
-        last_->second.last_seen = now;
-        return;
-    }
-    if (topics_.size() >= kCountMax) {
-        topics_.erase(std::min_element(
-            topics_.begin(), topics_.end(),
-            [](const auto& a, const auto& b) { return a.second.last_seen < b.second.last_seen; }));
-    }
-    topics_.emplace(topic, Seen{1, bytes, now});
+    Topic& seen = topics_.front();
+    ++seen.messages;
+    seen.bytes += bytes;
+    seen.last_seen = now;
 }
 
 std::vector<RecentTopics::Topic> RecentTopics::sorted() const {
-    std::vector<Topic> sorted;
-    for (const auto& [name, seen] : topics_)
-        sorted.push_back({name, seen.messages, seen.bytes, seen.last_seen});
+    std::vector<Topic> sorted(topics_.begin(), topics_.end());
     std::sort(sorted.begin(), sorted.end(),
               [](const Topic& a, const Topic& b) { return a.name < b.name; });
     return sorted;

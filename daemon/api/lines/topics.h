@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <list>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -30,19 +30,8 @@ public:
     std::size_t size() const { return topics_.size(); }
 
 private:
-    struct TextHash {
-        using is_transparent = void;
-        std::size_t operator()(std::string_view text) const {
-            return std::hash<std::string_view>{}(text);
-        }
-    };
-    struct Seen {
-        std::uint64_t messages = 0;
-        std::uint64_t bytes = 0;
-        Instant last_seen;
-    };
-    std::unordered_map<std::string, Seen, TextHash, std::equal_to<>> topics_;
-    std::pair<const std::string, Seen>* last_ = nullptr;  // most have the topic of the one before
+    std::list<Topic> topics_;  // the one seen last is first
+    std::unordered_map<std::string_view, std::list<Topic>::iterator> by_name_;
 };
 
 }  // namespace hearsay::host

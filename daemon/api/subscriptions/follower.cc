@@ -143,10 +143,13 @@ void Follower::follow() {
     if (!place_) return;
     const std::size_t enough = output_.queued() + kBytesPerTurn / feed_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
-    const auto wants = [this](const gossip::ReplayBatch& batch) {
-        const std::string_view topic = batch.header.topic;
-        const bool is_topic_wanted =
-            topics_.match(topic) && output_.caller().may(ApiRight::read, topic);
+    const auto reads = [this](std::string_view topic) {
+        return topics_.match(topic) && output_.caller().may(ApiRight::read, topic);
+    };
+    const auto wants = [&](const gossip::ReplayBatch& batch) {
+        const bool is_topic_wanted = batch.topics.empty()
+                                         ? reads(batch.header.topic)
+                                         : std::ranges::any_of(batch.topics, reads);
         return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
     };
     while (has_room_to_follow() && output_.queued() < enough) {
@@ -156,18 +159,28 @@ void Follower::follow() {
             continue;
         }
         if (step.messages.empty()) return;
-        for (const gossip::Delivery& delivery : step.messages) {
-            if ((named_ == nullptr || !named_->has_finished(delivery)) &&
+        // A mixed batch may have other topics too.
+        auto messages = step.messages;
+        while (!messages.empty() && !reads(messages.back().topic))
+            messages = messages.first(messages.size() - 1);
+        bool is_read = false;
+        for (const gossip::Delivery& delivery : messages) {
+            if (delivery.changes_topic || &delivery == &messages.front())
+                is_read = reads(delivery.topic);
+            if (is_read && (named_ == nullptr || !named_->has_finished(delivery)) &&
                 feed_.admits(delivery, output_)) {
-                if (named_ != nullptr)
-                    named_->note_sent(delivery, *place_, &delivery == &step.messages.back());
+                if (named_ != nullptr) {
+                    place_->index = delivery.id.index;
+                    named_->note_sent(delivery, *place_, &delivery == &messages.back());
+                }
                 feed_.begin_delivery();
                 output_.add_message(
                     delivery, output_.continues_run(delivery) ? nullptr : &feed_.written(delivery));
             }
-            ++place_->index;
+            place_->index = delivery.id.index + 1;
             if (!has_room_to_follow()) return;
         }
+        place_->index = step.messages.back().id.index + 1;
     }
 }
 

@@ -1,5 +1,6 @@
 #include "daemon/gossip/engine/departure.h"
 
+#include "daemon/gossip/messages/batch_content.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
@@ -39,11 +40,24 @@ void Departure::for_each_unsent(const Visit& visit) const {
     }
 }
 
+Departure::Counts Departure::counts_of(const StoredBatch& batch) {
+    Bytes body;
+    BatchContent content;
+    if (!batch.is_mixed() || !content.read(batch, body)) return {{batch.topic, batch.own_messages}};
+    Counts counts;
+    for (const Section& section : content.sections)
+        counts[std::string(section.topic)] += section.end - section.begin;
+    return counts;
+}
+
 std::map<std::string, std::size_t> Departure::unsent() const {
-    std::map<std::string, std::size_t> counts;
-    for_each_unsent([&](const StoredBatch& batch) { counts[batch.topic] += batch.own_messages; });
-    for (const auto& [uid, batch] : awaited_)
-        if (parts_.store.find(uid) == nullptr) counts[batch.topic] += batch.messages;
+    Counts counts;
+    const auto add = [&](const Counts& more) {
+        for (const auto& [topic, count] : more) counts[topic] += count;
+    };
+    for_each_unsent([&](const StoredBatch& batch) { add(counts_of(batch)); });
+    for (const auto& [uid, of_batch] : awaited_)
+        if (parts_.store.find(uid) == nullptr) add(of_batch);
     // The stop of an earlier run has reported its own.
     for (const KeptMessage* const message : kept_.unsent())
         if (message->epoch == core_.epoch) ++counts[std::string(message->topic)];
@@ -53,13 +67,18 @@ std::map<std::string, std::size_t> Departure::unsent() const {
 
 // Returns whether a living batch is unsent.
 bool Departure::note_unsent() {
+    std::map<crypto::Uid, Counts> unsent;
+    for_each_unsent([&](const StoredBatch& batch) {
+        if (auto known = awaited_.extract(batch.uid))
+            unsent.insert(std::move(known));
+        else
+            unsent.emplace(batch.uid, counts_of(batch));
+    });
     std::erase_if(awaited_,
                   [&](const auto& each) { return parts_.store.find(each.first) != nullptr; });
-    const std::size_t expired = awaited_.size();
-    for_each_unsent([&](const StoredBatch& batch) {
-        awaited_.try_emplace(batch.uid, Awaited{batch.topic, batch.own_messages});
-    });
-    return awaited_.size() > expired;
+    const bool has_unsent = !unsent.empty();
+    awaited_.merge(unsent);
+    return has_unsent;
 }
 
 bool Departure::has_to_wait(bool has_unsent_batch, Instant now) const {

@@ -52,11 +52,9 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Awaited {
-        std::string topic;
-        std::size_t messages;
-    };
+    using Counts = std::map<std::string, std::size_t>;
 
+    static Counts counts_of(const StoredBatch& batch);
     template <typename Visit>
     void for_each_unsent(const Visit& visit) const;
     bool are_all_others_leaves() const;
@@ -79,7 +77,7 @@ private:
     Instant turn_at_;
     std::optional<Instant> drain_until_;
     Instant look_at_;
-    std::map<crypto::Uid, Awaited> awaited_;  // unsent at the last look, or until they expired
+    std::map<crypto::Uid, Counts> awaited_;  // unsent at the last look, or until they expired
     std::optional<Instant> close_at_;
 };
 

@@ -427,6 +427,8 @@ bool Engine::Parts::handle_delivery_extra(Link& link, wire::Extra extra, ByteVie
         congestion.handle_receive_rate(link, ByteReader(bytes).u32());
         return true;
     }
+    if (extra == Extra::mixing_notice)
+        return pass(decode_mixing_notice(bytes), [&](auto& it) { mixing.handle_notice(it, now); });
     if (extra == Extra::too_slow) {
         auto_leaf.handle_too_slow(now);
         return true;
@@ -478,13 +480,13 @@ void Engine::Parts::handle_heartbeat(Link& link, const wire::Heartbeat& heartbea
 // One batch in a call: to sign, seal and send it takes up to a millisecond where neighbours are
 // many, and what others have sent waits for that.
 void Engine::Parts::run_publishes(Now now) {
+    mixing.handle_timeout(now.monotonic);
     const auto batch = gate.take(now.monotonic);
     if (!batch) return;
     Event event;
     event.kind = EventKind::accepted;
     event.member = core.self_id;
-    event.id = intake.publish(batch->topic, batch->payloads(), batch->lifetime_ms, batch->created,
-                              now, batch->letter, batch->is_urgent);
+    event.id = intake.publish(*batch, now);
     for (const PublishTicket ticket : batch->tickets) {
         event.ticket = ticket;
         core.outbox.tell(event);
@@ -619,7 +621,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         return secrets.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::forget) return handle_forget(link, bytes, now.monotonic);
     if ((extra >= wire::Extra::heads && extra <= wire::Extra::congestion) ||
-        extra == wire::Extra::too_slow) {
+        extra == wire::Extra::too_slow || extra == wire::Extra::mixing_notice) {
         if (!handle_delivery_extra(link, extra, bytes, now.monotonic))
             core.count(Counter::refused_malformed_frames);
         return;

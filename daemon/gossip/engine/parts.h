@@ -107,6 +107,7 @@ struct Engine::Parts {
     LeafFilters filters{core, links, store, streams, membership, keeping};
     Congestion congestion{core, links, store, tree, filters, throttle};
     QueueWatch queue_watch{links, congestion};
+    Mixing mixing{core, links, store, streams, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;
@@ -124,7 +125,7 @@ struct Engine::Parts {
     wire::Bundle bundle;  // scratch
 
     // Commands: they act at the next timeout.
-    PublishGate gate{core, pace, backpressure, fetch, throttle};
+    PublishGate gate{core, pace, backpressure, fetch, throttle, mixing};
     PublishTicket last_ticket = 0;
     std::optional<std::vector<config::Tag>> tags;
     std::optional<std::string> name;

@@ -5,9 +5,12 @@
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "crypto/leaves/leaf_hashes.h"
+#include "wire/signed_bytes.h"
 
 namespace hearsay::gossip {
 namespace {
+
+constexpr unsigned kTypeShift = 24;
 
 std::vector<CutChunk> cut(std::span<const ByteView> payloads, std::size_t chunk_max) {
     std::vector<CutChunk> chunks(1);
@@ -44,15 +47,17 @@ void hash_chunks(BuiltBatch& batch) {
 
 }  // namespace
 
-BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size) {
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size,
+                       std::span<const PartType> types) {
     BuiltBatch batch;
     std::size_t size = 0;
     for (const ByteView payload : payloads) size += wire::kMessageOverhead + payload.size();
     batch.body.reserve(size);
     ByteWriter writer(batch.body);
-    for (const ByteView payload : payloads) {
-        writer.u32(static_cast<std::uint32_t>(payload.size()));
-        writer.bytes(payload);
+    for (std::size_t i = 0; i < payloads.size(); ++i) {
+        const auto type = static_cast<std::uint32_t>(types.empty() ? PartType::payload : types[i]);
+        writer.u32(type << kTypeShift | static_cast<std::uint32_t>(payloads[i].size()));
+        writer.bytes(payloads[i]);
     }
     // A deeper tree leaves less room per chunk, so try the shallow ones first.
     std::size_t count_max = 1;
@@ -83,6 +88,30 @@ bool split_body(ByteView body, std::vector<ByteView>& payloads) {
         if (!reader.ok()) return false;
     }
     return !payloads.empty();
+}
+
+bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
+                      std::vector<Section>& sections) {
+    payloads.clear();
+    sections.clear();
+    for (ByteReader reader(body); !reader.rest().empty();) {
+        const std::uint32_t head = reader.u32();
+        const auto type = static_cast<PartType>(head >> kTypeShift);
+        const ByteView part = reader.bytes(head & ((1U << kTypeShift) - 1));
+        if (!reader.ok() || part.size() > wire::kPayloadSizeMax) return false;
+        if (type == PartType::topic) {
+            if (!wire::is_valid_topic(text_of(part))) return false;
+            if (!sections.empty() && sections.back().begin == payloads.size()) return false;
+            sections.push_back({text_of(part), payloads.size(), payloads.size()});
+        } else if (sections.empty()) {
+            return false;
+        } else if (type == PartType::payload) {
+            if (payloads.size() >= kMessagesPerBatchMax) return false;
+            payloads.push_back(part);
+            ++sections.back().end;
+        }
+    }
+    return !sections.empty() && sections.back().begin < payloads.size();
 }
 
 }  // namespace hearsay::gossip

@@ -10,6 +10,14 @@ namespace hearsay::gossip {
 
 // Between messages and the body of a batch: repeat(length u32 | payload), cut into chunks.
 
+// In a mixed batch the highest byte of each length says what follows. Older hosts take that for a
+// payload above the limit, so they relay and repair the batch and deliver nothing of it.
+enum class PartType : std::uint8_t {
+    payload = 0,
+    topic = 1,  // of the payloads behind it; the body begins with one
+    // Others are of later versions, and skipped.
+};
+
 struct CutChunk {
     std::uint32_t first_message = 0;  // index of the message its bytes begin in or with
     std::uint16_t lead = 0;           // leading bytes that continue a message begun earlier
@@ -32,7 +40,9 @@ struct BuiltBatch {
 // whole, so a cut between messages would bring nobody anything sooner, and small messages would
 // leave a tenth of each chunk empty.
 // Precondition: each payload at most wire::kPayloadSizeMax, their body at most kBodySizeMax.
-BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size);
+// `types`: one for each of `payloads`, or none.
+BuiltBatch build_batch(std::span<const ByteView> payloads, std::size_t topic_size,
+                       std::span<const PartType> types = {});
 
 // A record's body is one chunk as it is, without lengths.
 BuiltBatch build_record(ByteView body);
@@ -40,6 +50,16 @@ BuiltBatch build_record(ByteView body);
 // The payloads in a body; false when it is not exactly a list of one or more messages within the
 // limits. Views into `body`.
 bool split_body(ByteView body, std::vector<ByteView>& payloads);
+
+// Consecutive messages of one topic.
+struct Section {
+    std::string_view topic;
+    std::size_t begin = 0;  // index of the first
+    std::size_t end = 0;
+};
+// The same for a mixed batch, none of whose sections may be empty.
+bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
+                      std::vector<Section>& sections);
 
 inline constexpr std::size_t kMessagesPerBatchMax = 16'384;
 

@@ -86,10 +86,7 @@ bool Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotic
 
 // If it finds no way or no room, the publisher is not slowed down, and Gaps reports what is lost.
 void Congestion::send(const CongestionNotice& notice) {
-    Link* next = links_.find(notice.publisher);
-    const StoredBatch* const batch = store_.find(notice.batch);
-    if (next == nullptr && batch != nullptr && batch->first_from != 0)
-        next = links_.at(static_cast<std::size_t>(std::countr_zero(batch->first_from)));
+    Link* const next = links_.towards(notice.publisher, notice.batch);
     if (next != nullptr && next->tracks_streams())
         next->queue_extra(wire::Extra::congestion, encode_notice(notice));
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/insist.h"
-#include "daemon/gossip/messages/batch_body.h"
 #include "daemon/gossip/told/sealed.h"
 
 namespace hearsay::gossip {
@@ -17,35 +16,61 @@ bool is_beyond_words(const Letter* letter) {
 
 }  // namespace
 
-void Deliverer::deliver(const StoredBatch& batch, Stream& stream, Instant now) {
-    if (deliveries_.find_again(batch, now)) return;
-    if (!open_body(batch, core_.outbox.lend())) {
+template <typename Visit>
+void Deliverer::for_each_message(Delivery delivery, const Section& section,
+                                 const Visit& visit) const {
+    delivery.topic = section.topic;
+    for (std::size_t i = section.begin; i < section.end; ++i) {
+        delivery.id.index = static_cast<std::uint32_t>(i);
+        delivery.payload = content_.payloads[i];
+        delivery.changes_topic = i > 0 && i == section.begin;
+        visit(delivery);
+    }
+}
+
+void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
+    if (deliveries_.find_again(batch, now)) {
+        batch.has_refused_topics = batch.is_mixed();  // it is not known any more
+        return;
+    }
+    if (batch.is_copy()) return deliveries_.note_skipped();
+    if (!content_.read(batch, core_.outbox.lend())) {
         core_.count(Counter::refused_bad_body);
         deliveries_.note_skipped();
         return;
     }
-    if (letter_ && !is_for_us()) return deliveries_.note_skipped();
-    Delivery delivery = delivery_of(batch);
-    if (letter_) delivery.letter = &core_.outbox.hold(*letter_);
-    for (const ByteView payload : payloads_) {
-        delivery.payload = payload;
-        if (!put_out(delivery)) return deliveries_.note_skipped();
-        ++delivery.id.index;
+    const std::optional<Letter>& letter = content_.letter;
+    if (letter && !is_for_us()) return deliveries_.note_skipped();
+    Delivery first = delivery_of(batch);
+    if (letter) first.letter = &core_.outbox.hold(*letter);
+    bool has_delivered = false;
+    for (const Section& section : content_.sections) {
+        // Intake has checked only the topic in the header.
+        const auto refused =
+            batch.is_mixed() ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
+        if (refused) {
+            core_.count(*refused);
+            batch.has_refused_topics = true;
+            continue;
+        }
+        for_each_message(first, section,
+                         [&](const Delivery& one) { has_delivered |= put_out(one); });
     }
     // Nobody reads later what was asked, or answers it.
-    if (letter_ && letter_->kind != Letter::Kind::message) return deliveries_.note_skipped();
-    deliveries_.add(batch, payloads_.size(), stream, is_displaced(batch, now), now);
+    if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
+        return deliveries_.note_skipped();
+    deliveries_.add(batch, content_.payloads.size(), stream, is_displaced(batch, now), now);
 }
 
 std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
-    if (!open_body(batch, core_.outbox.lend()) || !letter_) {
+    if (!content_.read(batch, core_.outbox.lend()) || !content_.letter) {
         core_.count(Counter::refused_bad_body);
         return std::nullopt;
     }
-    if (letter_->asker != core_.self_id) return letter_->question;
+    if (content_.letter->asker != core_.self_id) return content_.letter->question;
     Delivery delivery = delivery_of(batch);
-    delivery.letter = &core_.outbox.hold(*letter_);
-    delivery.payload = payloads_.front();
+    delivery.letter = &core_.outbox.hold(*content_.letter);
+    delivery.payload = content_.payloads.front();
     put_out(delivery);
     return std::nullopt;
 }
@@ -102,23 +127,44 @@ bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
     return true;
 }
 
+// Reading the batch counts against `looks`, of which one stays for the caller to count.
+bool Deliverer::is_mixed_wanted(const ReplayBatch& asked, const ReplayFilter& wants,
+                                std::size_t& looks) {
+    INSIST(content_.read(*store_.find(asked.uid), replayed_body_));  // it has been delivered
+    topics_.clear();
+    for (const Section& section : content_.sections) topics_.push_back(section.topic);
+    looks -= std::min(looks - 1, topics_.size());
+    return wants({asked.header, asked.uid, topics_});
+}
+
+void Deliverer::replay_batch(const StoredBatch& batch, ReplayPlace& place) {
+    INSIST(content_.read(batch, replayed_body_));  // or it would not have been delivered
+    const Delivery first = delivery_of(batch);
+    for (const Section& section : content_.sections) {
+        if (section.end <= place.index ||
+            (batch.has_refused_topics && keeping_.refusal(first.publisher, section.topic)))
+            continue;
+        for_each_message(first, section, [&](const Delivery& delivery) {
+            if (delivery.id.index >= place.index) replayed_.push_back(delivery);
+        });
+    }
+    if (replayed_.empty()) place.index = static_cast<std::uint32_t>(content_.payloads.size());
+}
+
 ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) {
     ReplayStep step;
     replayed_.clear();
-    const DeliveryLog::Entry* const entry = deliveries_.next(place, wants, looks, step);
+    const auto wants_any = [&](const ReplayBatch& asked) {
+        const bool is_mixed = (asked.header.flags & wire::kFlagMixed) != 0;
+        return is_mixed ? is_mixed_wanted(asked, wants, looks) : wants(asked);
+    };
+    const DeliveryLog::Entry* const entry = deliveries_.next(place, wants_any, looks, step);
     if (entry == nullptr) return step;
     if (entry->is_kept) {
         replayed_.push_back(delivery_of(*kept_.find_delivered(entry->uid)));
         replayed_.back().may_repeat |= entry->is_displaced;
     } else {
-        const StoredBatch* const batch = deliveries_.batch_of(*entry);
-        INSIST(open_body(*batch, replayed_body_));  // or it would not have been delivered
-        Delivery delivery = delivery_of(*batch);
-        for (std::size_t i = place.index; i < payloads_.size(); ++i) {
-            delivery.id.index = static_cast<std::uint32_t>(i);
-            delivery.payload = payloads_[i];
-            replayed_.push_back(delivery);
-        }
+        replay_batch(*deliveries_.batch_of(*entry), place);
     }
     const Letter* const letter = replayed_.empty() ? nullptr : replayed_.front().letter;
     if (letter != nullptr && letter->is_sealed &&
@@ -148,29 +194,10 @@ void Deliverer::follow_clock(Now now) {
     started_after_crash_ = now;
 }
 
-// Into `memory`, since the batch may leave the store before it is read; views of it into `topic_`
-// and `payloads_`, and into `letter_` what came beside them.
-bool Deliverer::open_body(const StoredBatch& batch, Bytes& memory) {
-    memory.clear();
-    memory.reserve(batch.byte_count);  // growing by doubling would touch twice the memory
-    memory.assign(batch.topic.begin(), batch.topic.end());
-    for (const StoredChunk& chunk : batch.chunks)
-        memory.insert(memory.end(), chunk.bytes.begin(), chunk.bytes.end());
-    topic_ = text_of(ByteView(memory).first(batch.topic.size()));
-    const ByteView body = ByteView(memory).subspan(topic_.size());
-    letter_.reset();
-    if (body.size() != batch.header.body_size || !split_body(body, payloads_)) return false;
-    if (!wire::is_addressed(batch.header.kind)) return true;
-    letter_ = decode_letter(payloads_.back());
-    payloads_.pop_back();
-    // Each sealed payload costs a key exchange, so a batch has only one.
-    return letter_ && !payloads_.empty() && (!letter_->is_sealed || payloads_.size() == 1);
-}
-
 // Precondition: a letter is open.
 bool Deliverer::is_for_us() const {
     const auto& roles = keeping_.decisions().roles_of(core_.self_id);
-    return is_for({core_.self_id, membership_.own().says().tags, roles}, *letter_);
+    return is_for({core_.self_id, membership_.own().says().tags, roles}, *content_.letter);
 }
 
 // Its first message, without the payload.
@@ -180,10 +207,10 @@ Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
     delivery.publisher = batch.header.publisher;
     delivery.epoch = batch.header.epoch;
     delivery.seq = batch.header.seq;
-    delivery.topic = topic_;
+    delivery.topic = content_.sections.front().topic;
     delivery.created = {batch.header.created_ms};
     delivery.lifetime_ms = batch.header.lifetime_ms;
-    delivery.letter = letter_ ? &*letter_ : nullptr;
+    delivery.letter = content_.letter ? &*content_.letter : nullptr;
     delivery.hops = batch.hops;
     delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;
     return delivery;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/statements/keeping.h"
 #include "daemon/gossip/statements/membership.h"
@@ -14,13 +15,14 @@ public:
     Deliverer(Core& core, ChunkStore& store, Streams& streams, Membership& membership,
               Keeping& keeping, Kept& kept)
         : core_(core),
+          store_(store),
           membership_(membership),
           keeping_(keeping),
           kept_(kept),
           deliveries_(core, store, streams, kept) {}
 
     // Precondition: its number is settled in `stream`.
-    void deliver(const StoredBatch& batch, Stream& stream, Instant now);
+    void deliver(StoredBatch& batch, Stream& stream, Instant now);
     // Returns the question if another host has asked it: the answer has to go on.
     std::optional<MessageId> deliver_answer(const StoredBatch& batch);
     // Those that are due. Nothing may change Kept until the outputs have been used.
@@ -45,7 +47,10 @@ public:
 
 private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
-    bool open_body(const StoredBatch& batch, Bytes& memory);
+    template <typename Visit>
+    void for_each_message(Delivery delivery, const Section& section, const Visit& visit) const;
+    bool is_mixed_wanted(const ReplayBatch& asked, const ReplayFilter& wants, std::size_t& looks);
+    void replay_batch(const StoredBatch& batch, ReplayPlace& place);
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
@@ -54,6 +59,7 @@ private:
     bool put_out(Delivery delivery);
 
     Core& core_;
+    ChunkStore& store_;
     Membership& membership_;
     Keeping& keeping_;
     Kept& kept_;
@@ -63,9 +69,8 @@ private:
     std::optional<Now> started_after_crash_;  // by the clock that repeats_until_ms_ goes by
 
     // Scratch.
-    std::string_view topic_;
-    std::vector<ByteView> payloads_;
-    std::optional<Letter> letter_;  // of the body that was opened last
+    BatchContent content_;  // of the batch that was read last
+    std::vector<std::string_view> topics_;
     std::vector<Delivery> replayed_;
     Bytes replayed_body_;
     Bytes replayed_text_;  // of a sealed message

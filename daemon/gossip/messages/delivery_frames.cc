@@ -18,6 +18,23 @@ bool is_tracked(const wire::NumberRange& range) {
     return range.first > 0 && range.first <= range.last && range.last <= Progress::kNumberMax;
 }
 
+void write_patterns(Bytes& bytes, std::span<const std::string> patterns) {
+    ByteWriter writer(bytes);
+    for (const std::string& pattern : patterns) {
+        writer.u8(static_cast<std::uint8_t>(pattern.size()));
+        writer.bytes(bytes_of(pattern));
+    }
+}
+
+std::vector<std::string> read_patterns(ByteReader& reader) {
+    std::vector<std::string> patterns;
+    while (!reader.rest().empty() && patterns.size() < config::kLeafTopicsMax) {
+        const std::size_t size = reader.u8();
+        patterns.emplace_back(text_of(reader.bytes(size)));
+    }
+    return patterns;
+}
+
 }  // namespace
 
 Bytes encode_heads(std::span<const Head> heads) {
@@ -105,10 +122,7 @@ Bytes encode_filter(const Filter& filter) {
     writer.u8(static_cast<std::uint8_t>((filter.is_primary ? 1 : 0) | (filter.wants_all ? 2 : 0) |
                                         (filter.is_waited_for ? 4 : 0) | (filter.is_full ? 8 : 0) |
                                         (filter.has_other_hub ? 16 : 0)));
-    for (const std::string& pattern : filter.topics) {
-        writer.u8(static_cast<std::uint8_t>(pattern.size()));
-        writer.bytes(bytes_of(pattern));
-    }
+    write_patterns(bytes, filter.topics);
     return bytes;
 }
 
@@ -117,11 +131,7 @@ std::optional<Filter> decode_filter(ByteView bytes) {
     const std::uint32_t version = reader.u32();
     const std::uint8_t flags = reader.u8();
     const auto has = [&](unsigned flag) { return (flags & flag) != 0; };
-    Filter filter{version, has(1), {}, has(2), has(4), has(8), has(16)};
-    while (!reader.rest().empty() && filter.topics.size() < config::kLeafTopicsMax) {
-        const std::size_t size = reader.u8();
-        filter.topics.emplace_back(text_of(reader.bytes(size)));
-    }
+    Filter filter{version, has(1), read_patterns(reader), has(2), has(4), has(8), has(16)};
     if (!reader.at_end() || filter.version == 0) return std::nullopt;
     return filter;
 }
@@ -148,6 +158,26 @@ std::optional<CongestionNotice> decode_notice(ByteView bytes) {
                                   .share = reader.u32(),
                                   .host_rate = reader.u32(),
                                   .hops = reader.u8()};
+    if (!reader.at_end()) return std::nullopt;
+    return notice;
+}
+
+Bytes encode_mixing_notice(const MixingNotice& notice) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    writer.bytes(notice.publisher.view());
+    writer.bytes(notice.batch.view());
+    writer.u8(notice.hops);
+    for (const std::string& pattern : notice.patterns)
+        if (bytes.size() + 1 + pattern.size() <= wire::kFrameSizeMax)
+            write_patterns(bytes, {&pattern, 1});
+    return bytes;
+}
+
+std::optional<MixingNotice> decode_mixing_notice(ByteView bytes) {
+    ByteReader reader(bytes);
+    MixingNotice notice{reader.fixed<crypto::NodeId>(), reader.fixed<crypto::Uid>(), reader.u8(),
+                        read_patterns(reader)};
     if (!reader.at_end()) return std::nullopt;
     return notice;
 }

@@ -81,4 +81,14 @@ struct CongestionNotice {
 Bytes encode_notice(const CongestionNotice& notice);
 std::optional<CongestionNotice> decode_notice(ByteView bytes);
 
+// A leaf wants only some messages of this mixed batch. It travels back the way that `batch` came.
+struct MixingNotice {
+    crypto::NodeId publisher;
+    crypto::Uid batch;
+    std::uint8_t hops = 0;
+    std::vector<std::string> patterns{};  // that match them; those that fit a frame are sent
+};
+Bytes encode_mixing_notice(const MixingNotice& notice);
+std::optional<MixingNotice> decode_mixing_notice(ByteView bytes);
+
 }  // namespace hearsay::gossip

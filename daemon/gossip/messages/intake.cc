@@ -515,40 +515,39 @@ void Intake::remember_later(const StoredBatch& batch, Now now) {
 
 // ---- what this node says itself -----------------------------------------------------------------
 
-MessageId Intake::publish(std::string_view topic, std::span<const ByteView> payloads,
-                          std::uint32_t lifetime_ms, Now created, Now now, ByteView letter,
-                          bool is_urgent) {
-    payloads_.assign(payloads.begin(), payloads.end());
-    if (!letter.empty()) payloads_.push_back(letter);
-    const BuiltBatch built = build_batch(payloads_, topic.size());
+MessageId Intake::publish(const Draft& draft, Now now) {
+    const BuiltBatch built = draft.build();
+    const ByteView letter = draft.letter;
     wire::BatchHeader header;
     header.publisher = core_.self_id;
     header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
-    header.created_ms = created.wall.ms;
-    header.lifetime_ms = lifetime_ms;
+    header.flags = draft.is_copy ? wire::kFlagCopy : 0;
+    if (!draft.more_topics.empty()) header.flags |= wire::kFlagMixed;
+    header.created_ms = draft.created.wall.ms;
+    header.lifetime_ms = draft.lifetime_ms;
     header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());
     header.body_size = static_cast<std::uint32_t>(built.body.size());
-    header.topic = topic;
+    header.topic = draft.topic;
     const auto address = letter.empty() ? std::nullopt : decode_letter(letter);
     if (const auto sent_back = address ? send_back(header, built, *address, now) : std::nullopt)
         return *sent_back;
     header.epoch = core_.epoch | (letter.empty() ? 0 : wire::kLetterEpoch);
     header.seq = next_own_seq(header.epoch);
-    const Instant deadline = created.monotonic + std::chrono::milliseconds(lifetime_ms);
+    const Instant deadline = draft.created.monotonic + std::chrono::milliseconds(draft.lifetime_ms);
     Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
-    batch.is_urgent = is_urgent;
+    batch.is_urgent = draft.is_urgent;
     batch.published_at = now.monotonic;
     if (!address || address->kind == Letter::Kind::message)
-        batch.own_messages = static_cast<std::uint32_t>(payloads.size());
+        batch.own_messages = static_cast<std::uint32_t>(draft.tickets.size());
     note_stored(stream, batch, now.monotonic);
     core_.message_bytes += header.body_size;
     settle(batch, now);
     for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);
     if (batch.is_large()) parts_.fetch.note_published(batch, now.monotonic);
     make_room(batch);
-    core_.count(Counter::messages_published, payloads.size());
+    core_.count(Counter::messages_published, draft.tickets.size());
     core_.count(Counter::batches_published);
     return MessageId{batch.uid, 0};
 }

@@ -76,11 +76,9 @@ public:
     // The verdict never came. That is nobody's fault: the batch may come again.
     void forget_check(std::uint64_t pending);
 
-    // Signs the messages as one batch, stores it, delivers it here and relays it. Returns the id of
-    // the first. The arguments have been checked by the engine. `letter`: encoded, or none.
-    MessageId publish(std::string_view topic, std::span<const ByteView> payloads,
-                      std::uint32_t lifetime_ms, Now created, Now now, ByteView letter = {},
-                      bool is_urgent = false);
+    // Signs it, stores it, delivers it here and relays it. Returns the id of its first message.
+    // Its contents have been checked by the engine.
+    MessageId publish(const Draft& draft, Now now);
     void publish_record(const Publication& publication, Now now);
 
     // Whether this seq is neither settled nor whole nor being checked: worth asking for.
@@ -148,7 +146,6 @@ private:
     std::uint64_t sent_back_ = 0;
     std::uint64_t dedup_evicted_ = 0;
     std::vector<RemovedBatch> removed_;  // scratch, as are:
-    std::vector<ByteView> payloads_;
     Bytes signed_bytes_;
 };
 

@@ -1,7 +1,6 @@
 #include "daemon/gossip/messages/leaf_filters.h"
 
 #include "config/text/glob.h"
-#include "daemon/gossip/messages/batch_body.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -22,9 +21,9 @@ Bytes tail_of(const StoredBatch& batch, std::size_t size) {
 // The body is walked once, however many leaves ask.
 std::optional<Letter> address_of(StoredBatch& batch) {
     if (batch.letter_size == 0) {
-        const Bytes body = tail_of(batch, batch.header.body_size);
-        std::vector<ByteView> payloads;
-        const std::size_t size = split_body(body, payloads) ? payloads.back().size() : 0;
+        Bytes body;
+        BatchContent content;
+        const std::size_t size = content.read(batch, body) ? content.letter_bytes.size() : 0;
         batch.letter_size = static_cast<std::uint32_t>(std::max<std::size_t>(size, 1));
     }
     return decode_letter(tail_of(batch, batch.letter_size));
@@ -65,7 +64,7 @@ void LeafFilters::follow_auto_leaf(Link& from, const Filter& before, Instant now
     if (from.is_leaf() && (filter.is_full || is_wider(filter.topics, before.topics)))
         from.widened_at = now;
     const auto is_unwanted = [&](StoredBatch& batch) {
-        return (batch.is_whole() || !wire::is_addressed(batch.header.kind)) && !wants(from, batch);
+        return (batch.is_whole() || !batch.is_judged_by_body()) && !wants(from, batch);
     };
     if (!filter.is_full) from.drop_messages_if(is_unwanted, store_);
 }
@@ -78,7 +77,36 @@ bool LeafFilters::has_other_hub(const Link& leaf) {
 bool LeafFilters::wants(const Link& leaf, StoredBatch& batch) {
     if (batch.header.publisher == leaf.id() || peers_[leaf.slot()].filter.wants_all) return true;
     if (wire::is_addressed(batch.header.kind)) return is_addressee(leaf, batch);
-    return passes(peers_[leaf.slot()].filter.topics, batch.topic);
+    const std::vector<std::string>& patterns = peers_[leaf.slot()].filter.topics;
+    if (!batch.is_mixed()) return passes(patterns, batch.topic);
+    return std::ranges::any_of(sections_of(batch),
+                               [&](const Section& each) { return passes(patterns, each.topic); });
+}
+
+// None if it is malformed.
+std::span<const Section> LeafFilters::sections_of(const StoredBatch& mixed) {
+    if (std::exchange(read_uid_, mixed.uid) != mixed.uid && !read_content_.read(mixed, read_body_))
+        read_content_.sections.clear();
+    return read_content_.sections;
+}
+
+void LeafFilters::note_mixed(const StoredBatch& message, Instant now) {
+    const bool is_filtered = links_.acts_as_leaf() && message.first_from != 0 &&
+                             !wire::is_addressed(message.header.kind);
+    if (!is_filtered) return;
+    const std::span<const Section> sections = sections_of(message);
+    const auto is_wanted = [&](const Section& each) { return passes(own_.topics, each.topic); };
+    if (std::ranges::all_of(sections, is_wanted)) return;
+    MixingNotice notice{message.header.publisher, message.uid};
+    for (const std::string& pattern : own_.topics)
+        if (std::ranges::any_of(sections, [&](const Section& each) {
+                return config::glob_matches(pattern, each.topic);
+            }))
+            notice.patterns.push_back(pattern);
+    Link* const next = links_.towards(notice.publisher, notice.batch);
+    if (!notice.patterns.empty() && next != nullptr && next->reads(wire::Extra::mixing_notice) &&
+        mixing_notices_.take(1, now))
+        next->queue_extra(wire::Extra::mixing_notice, encode_mixing_notice(notice));
 }
 
 // What cannot be judged here is sent: the leaf judges it anyway.
@@ -227,11 +255,17 @@ void LeafFilters::weigh(StoredBatch& message) {
         const auto& roles = keeping_.decisions().roles_of(core_.self_id);
         return !letter || is_for({core_.self_id, membership_.own().says().tags, roles}, *letter);
     };
-    const bool is_wanted = wire::is_addressed(message.header.kind)
-                               ? is_for_this_host()
-                               : passes(own_.topics, message.topic);
-    weights->all += message.header.body_size;
-    if (!is_wanted) weights->unwanted += message.header.body_size;
+    const std::uint64_t size = message.header.body_size;
+    weights->all += size;
+    if (wire::is_addressed(message.header.kind)) {
+        if (!is_for_this_host()) weights->unwanted += size;
+    } else if (message.is_mixed()) {
+        for (const Section& section : sections_of(message))
+            if (!passes(own_.topics, section.topic))
+                weights->unwanted += read_content_.size_of(section);
+    } else if (!passes(own_.topics, message.topic)) {
+        weights->unwanted += size;
+    }
 }
 
 void LeafFilters::tell_filter(Instant now) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/delivery_frames.h"
 #include "daemon/gossip/neighbour/links.h"
 #include "daemon/gossip/neighbour/per_link.h"
@@ -29,6 +31,7 @@ public:
     static constexpr Duration kListFilteredAfter = std::chrono::seconds(1);
     static constexpr Duration kSwitchAfter = std::chrono::seconds(15);  // of backlog
     static constexpr std::size_t kUnlistedMax = 1024;
+    static constexpr double kMixingNoticeRate = 20;
 
     LeafFilters(Core& core, Links& links, ChunkStore& store, Streams& streams,
                 const Membership& membership, const Keeping& keeping)
@@ -46,7 +49,7 @@ public:
     std::uint32_t version_of(const Link& leaf) { return peers_[leaf.slot()].filter.version; }
     // Leaves of 0.2.0 say so only to the hub that is not their primary.
     bool has_other_hub(const Link& leaf);
-    // Precondition: it has told a filter; a letter or an answer is whole.
+    // Precondition: it has told a filter; a batch that is_judged_by_body() is whole.
     bool wants(const Link& leaf, StoredBatch& batch);
     // Whether it is sent without being asked for.
     bool is_pushed(const Link& leaf, StoredBatch& batch);
@@ -58,6 +61,8 @@ public:
     bool is_current(const Link& hub, const Listing& listing);
     // Its own tags have changed, with the presence that was signed last.
     void handle_tags_changed();
+    // Asks the publisher of a mixed batch to keep what this leaf wants apart from the rest.
+    void note_mixed(const StoredBatch& message, Instant now);
     LinkMask primary_hub() const { return primary_; }
     const std::vector<std::string>& topics() const { return own_.topics; }
 
@@ -111,6 +116,7 @@ private:
 
     void follow_auto_leaf(Link& from, const Filter& before, Instant now);
     bool is_addressee(const Link& leaf, StoredBatch& batch) const;
+    std::span<const Section> sections_of(const StoredBatch& mixed);
     static void list(Link& leaf, Peer& peer);
     bool is_informed(const Link& hub) const;
     void follow_roles();
@@ -135,6 +141,11 @@ private:
     std::vector<std::string> roles_;
     LinkMask primary_ = 0;
     Instant primary_clear_at_{};  // it last had no backlog
+    TokenBucket mixing_notices_{kMixingNoticeRate, kMixingNoticeRate};
+    // The mixed batch that was read last: every leaf asks about the same one.
+    crypto::Uid read_uid_;
+    Bytes read_body_;
+    BatchContent read_content_;
 };
 
 }  // namespace hearsay::gossip

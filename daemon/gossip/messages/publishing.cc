@@ -13,18 +13,12 @@ double seconds(Duration duration) { return std::chrono::duration<double>(duratio
 // What was said a second ago counts half.
 double faded(double bytes, Duration since) { return bytes * std::exp2(-seconds(since)); }
 
-}  // namespace
-
-std::vector<ByteView> PublishQueue::Batch::payloads() const {
-    std::vector<ByteView> result;
-    result.reserve(sizes.size());
-    ByteView rest = bytes;
-    for (const std::size_t size : sizes) {
-        result.push_back(rest.first(size));
-        rest = rest.subspan(size);
-    }
-    return result;
+// Bytes of the body of a batch that is flooded whole.
+std::size_t room_for(std::string_view topic) {
+    return PublishQueue::kChunksMax * wire::chunk_bytes_max(topic.size(), PublishQueue::kChunksMax);
 }
+
+}  // namespace
 
 bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
     const std::size_t size = wire::kMessageOverhead + payload_size;
@@ -35,32 +29,28 @@ bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
 
 PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
                                                std::uint32_t lifetime_ms, Bytes letter, Now now) {
-    std::size_t open_count = 0;
-    Waiting* oldest_open = nullptr;
-    // Newest first: whoever publishes much mostly finds its batch at once.
-    for (auto waiting = waiting_.rbegin(); waiting != waiting_.rend(); ++waiting) {
-        if (!waiting->is_open) continue;
-        const Batch& batch = waiting->batch;
-        if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter) {
-            if (batch.bytes.size() < batch_size_ && waiting->take_room(payload_size))
-                return *waiting;
-            waiting->is_open = false;  // full; nothing may come between it and the next
-            break;
-        }
-        oldest_open = &*waiting;
-        if (++open_count == kOpenMax) {
-            oldest_open->is_open = false;
-            break;
-        }
+    const std::hash<std::string_view> hash;
+    const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms;
+    if (const auto found = open_.find(key); found != open_.end()) {
+        Waiting& waiting = *found->second;
+        const Draft& batch = waiting.batch;
+        if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter &&
+            batch.bytes.size() < batch_size_ && waiting.take_room(payload_size))
+            return waiting;
+        close(waiting);  // full; nothing may come between it and the next
     }
     Waiting& fresh = waiting_.emplace_back(
-        Waiting{{std::string(topic), lifetime_ms, now, {}, {}, {}, std::move(letter)},
-                kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax)});
+        Waiting{{std::string(topic), lifetime_ms, now, std::move(letter)}, room_for(topic), key});
     if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
     // One message that alone is more than that is a batch of its own.
     fresh.is_open = fresh.take_room(payload_size);
     fresh.is_large = !fresh.is_open;
+    if (fresh.is_open) open_[key] = &fresh;
     return fresh;
+}
+
+void PublishQueue::close(Waiting& waiting) {
+    if (std::exchange(waiting.is_open, false)) open_.erase(waiting.key);
 }
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
@@ -69,11 +59,10 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
     INSIST(has_room(payload.size()));
     Waiting& waiting = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now);
     waiting.programs |= std::uint64_t{1} << program;
-    if (is_alone) waiting.is_open = false;
-    Batch& batch = waiting.batch;
-    batch.bytes.insert(batch.bytes.end(), payload.begin(), payload.end());
-    batch.sizes.push_back(payload.size());
-    batch.tickets.push_back(ticket);
+    waiting.is_alone = is_alone;
+    if (is_alone) close(waiting);
+    waiting.batch.add(payload);
+    waiting.batch.tickets.push_back(ticket);
     ++message_count_;
     byte_count_ += payload.size();
 }
@@ -90,18 +79,43 @@ void PublishQueue::note_lateness(Duration delay, Instant now) {
                                      : std::max(stretch_ * kStretchDecay, 1.0);
 }
 
-std::optional<PublishQueue::Batch> PublishQueue::take(Duration delay, Instant now) {
+std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const GroupOf& group_of) {
     if (waiting_.empty() || due_at(delay) > now) return std::nullopt;
     // The delay is over for all that wait, however many batches they are.
     if (waiting_.front().is_open) {
         note_lateness(delay, now);
-        for (Waiting& waiting : waiting_) waiting.is_open = false;
+        while (!open_.empty()) close(*open_.begin()->second);
     }
     last_left_ = now;
     served_ |= waiting_.front().programs;
-    Batch batch = remove(waiting_.begin(), now);
+    const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();
+    Draft batch = remove(waiting_.begin(), now);
+    if (may_mix) mix_into(batch, group_of, now);
     pass_turn();
     return batch;
+}
+
+void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) {
+    const auto group = group_of(draft);
+    if (!group) return;
+    const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
+    std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
+    std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
+    std::size_t looks = kLookedMax;
+    for (Place next = waiting_.begin(); next != waiting_.end() && looks > 0;) {
+        const Place place = next++;
+        const Draft& other = place->batch;
+        if (!place->is_small()) passed_over.push_back(place->key);
+        if (other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
+            std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
+            --looks;
+            continue;
+        }
+        size += other.mixed_size();
+        if (size > room) return;
+        served_ |= place->programs;
+        draft.add(remove(place, now));
+    }
 }
 
 // The first that fits and has no batch of its topic or its programs before it.
@@ -127,23 +141,23 @@ void PublishQueue::pass_turn() {
     if (next == waiting_.end()) {
         served_ = 0;
     } else if (next != waiting_.begin()) {
-        next->is_open = false;
-        std::rotate(waiting_.begin(), next, next + 1);
+        close(*next);
+        waiting_.splice(waiting_.begin(), waiting_, next);
     }
 }
 
-std::optional<PublishQueue::Batch> PublishQueue::take_short(std::string_view but_topic,
-                                                            Instant now) {
+std::optional<Draft> PublishQueue::take_short(const BusyTopics& busy, Instant now) {
     const Place place = first_free([&](const Waiting& one) {
-        return one.batch.bytes.size() <= kShortMax && one.batch.topic != but_topic;
+        return one.batch.bytes.size() <= kShortMax && !busy.is_busy(one.batch.topic);
     });
     if (place == waiting_.end()) return std::nullopt;
     place->batch.is_urgent = true;
     return remove(place, now);
 }
 
-PublishQueue::Batch PublishQueue::remove(Place place, Instant now) {
-    Batch batch = std::move(place->batch);
+Draft PublishQueue::remove(Place place, Instant now) {
+    close(*place);
+    Draft batch = std::move(place->batch);
     waiting_.erase(place);
     message_count_ -= batch.sizes.size();
     byte_count_ -= batch.bytes.size();
@@ -157,7 +171,7 @@ PublishQueue::Batch PublishQueue::remove(Place place, Instant now) {
 std::vector<WaitingSnapshot::Topic> PublishQueue::topics(Instant now) const {
     std::vector<WaitingSnapshot::Topic> found;
     for (const Waiting& waiting : waiting_) {
-        const Batch& batch = waiting.batch;
+        const Draft& batch = waiting.batch;
         auto topic = std::ranges::find(found, batch.topic, &WaitingSnapshot::Topic::topic);
         if (topic == found.end()) {
             if (found.size() == WaitingSnapshot::kTopicsMax) continue;
@@ -275,8 +289,13 @@ void PublishPace::note_published(std::size_t bytes, Instant now, bool is_large) 
 // ---- the gate -----------------------------------------------------------------------------------
 
 PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
-                         Throttle& throttle)
-    : core_(core), pace_(pace), backpressure_(backpressure), fetch_(fetch), throttle_(throttle) {
+                         Throttle& throttle, Mixing& mixing)
+    : core_(core),
+      pace_(pace),
+      backpressure_(backpressure),
+      fetch_(fetch),
+      throttle_(throttle),
+      mixing_(mixing) {
     configure();
 }
 
@@ -304,7 +323,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
                        const PublishOptions& options, PublishTicket ticket, Now now) {
     if (!queue_.has_room(payload.size())) return false;
     if (debt() > kDebtMax &&
-        (payload.size() > PublishQueue::kShortMax || topic == busy_topic_ || passes_ == kPassesMax))
+        (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
@@ -322,45 +341,58 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
     return std::nullopt;
 }
 
-std::optional<PublishQueue::Batch> PublishGate::take(Instant now) {
+std::optional<Draft> PublishGate::take(Instant now) {
     pay(now);
     const Instant lately = now - kQuietFor;
     core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
     hold_.reset();
-    if (queue_.is_empty()) return std::nullopt;
+    if (is_empty()) return std::nullopt;
     hold_ = find_hold(now);
     if (hold_) held_at_ = now;
     if (hold_ && hold_->slow_host && passes_ == kPassesMax && passed_at_ <= now - kPassInterval)
         --passes_;
     const bool is_crowded = held_at_ && now - *held_at_ < kCrowdedFor;
     if (is_crowded && passes_ < kPassesMax)
-        if (auto batch = queue_.take_short(busy_topic_, now)) {
+        if (auto batch = queue_.take_short(busy_, now)) {
             ++passes_;
             passed_at_ = now;
             if (hold_) hold_->look_at = now;  // there may be another
             return batch;
         }
     if (hold_) return std::nullopt;
-    const bool is_large = queue_.is_next_large();  // these leave room by themselves: Fetch
-    auto batch = queue_.take(core_.config.flood.batch_delay, now);
-    if (!batch) return batch;
-    pace_.note_published(batch->bytes.size(), now, is_large);
-    throttle_.note_published(batch->bytes.size(), now);
-    note_turn(*batch);
+    auto batch = take_in_turn(now);
+    if (batch) note_turn(*batch, now);
     return batch;
 }
 
-// A majority vote by bytes (Boyer, Moore): one alarm between logs does not become the busy topic.
-void PublishGate::note_turn(const PublishQueue::Batch& batch) {
-    constexpr std::size_t kLeadMax = 4 * PublishQueue::kShortMax;
-    const std::size_t bytes = batch.bytes.size();
+std::optional<Draft> PublishGate::take_in_turn(Instant now) {
+    if (std::exchange(is_turn_of_copy_, false))
+        if (auto copy = mixing_.take_copy(now)) return copy;
+    const auto group_of = [&](const Draft& draft) -> std::optional<std::uint64_t> {
+        const auto group = mixing_.is_on(now) ? mixing_.group_of(draft) : std::nullopt;
+        if (!group) return std::nullopt;
+        return *group << 1 | (busy_.is_busy(draft.topic) ? 1 : 0);
+    };
+    auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
+    is_turn_of_copy_ = batch.has_value();
+    return batch ? std::move(batch) : mixing_.take_copy(now);
+}
+
+void PublishGate::note_turn(const Draft& batch, Instant now) {
     passes_ = 0;
-    if (batch.topic != busy_topic_ && bytes < busy_lead_) {
-        busy_lead_ -= bytes;
-        return;
+    // Large messages leave room by themselves: Fetch.
+    pace_.note_published(batch.bytes.size(), now, batch.bytes.size() >= room_for(batch.topic));
+    throttle_.note_published(batch.bytes.size(), now);
+    if (!batch.more_topics.empty()) mixing_.note_mixed(batch);
+    std::string_view topic = batch.topic;
+    auto next = batch.more_topics.begin();
+    std::size_t bytes = 0;
+    for (std::size_t i = 0; i < batch.sizes.size(); ++i) {
+        if (next != batch.more_topics.end() && next->begin == i)
+            busy_.note(std::exchange(topic, (next++)->name), std::exchange(bytes, 0), now);
+        bytes += wire::kMessageOverhead + batch.sizes[i];
     }
-    busy_topic_ = batch.topic;
-    busy_lead_ = std::min(busy_lead_ + bytes, kLeadMax);
+    busy_.note(topic, bytes, now);
 }
 
 void PublishGate::handle_links_flushed(Instant now) {
@@ -370,7 +402,8 @@ void PublishGate::handle_links_flushed(Instant now) {
 }
 
 std::optional<Instant> PublishGate::next_deadline() const {
-    return hold_ ? hold_->look_at : queue_.next_deadline(core_.config.flood.batch_delay);
+    if (hold_) return hold_->look_at;
+    return mixing_.has_copies() ? Instant{} : queue_.next_deadline(core_.config.flood.batch_delay);
 }
 
 WaitingSnapshot PublishGate::snapshot(Instant now) const {

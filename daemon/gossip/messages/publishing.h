@@ -1,14 +1,18 @@
 #pragma once
 
-#include <deque>
+#include <functional>
+#include <list>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/time.h"
 #include "daemon/gossip/messages/backpressure.h"
+#include "daemon/gossip/messages/busy_topics.h"
 #include "daemon/gossip/messages/fetch.h"
+#include "daemon/gossip/messages/mixing.h"
 #include "daemon/gossip/messages/throttle.h"
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/gossip/told/snapshot.h"
@@ -98,7 +102,7 @@ private:
 
 // Messages that local applications have published and that wait to be signed: those of one topic,
 // lifetime and letter share a batch, and with it a signature. A sealed message is a batch of its
-// own.
+// own. A small batch that leaves takes small ones of other topics with it, as far as Mixing allows.
 //
 // When a batch leaves (as Nagle did for TCP, RFC 896, but bounded in time): at once if the last
 // one left at least `delay` ago, so that a lone message never waits; else when `delay` has passed,
@@ -119,8 +123,8 @@ public:
     static constexpr std::size_t kMessagesMax = 16'384;
     static constexpr std::size_t kBytesMax = 16 << 20;
     static constexpr std::size_t kChunksMax = wire::kFloodedChunksMax;
-    // Batches that are still open to more messages, one for each topic and lifetime.
-    static constexpr std::size_t kOpenMax = 16;
+    // Bytes of payloads. A batch with more is worth a signature of its own.
+    static constexpr std::size_t kMixedMax = 16'384;
     static constexpr std::size_t kShortMax = 2048;  // bytes of a batch's payloads
     // Batches that are looked at for one that may overtake.
     static constexpr std::size_t kLookedMax = 1024;
@@ -130,19 +134,8 @@ public:
     static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
     static constexpr double kStretchDecay = 0.97;   // with any other
 
-    struct Batch {
-        std::string topic;
-        std::uint32_t lifetime_ms = 0;
-        // Of its first message: a clock that steps while they wait must not date them.
-        Now created;
-        Bytes bytes;  // of all payloads, one after the other
-        std::vector<std::size_t> sizes;
-        std::vector<PublishTicket> tickets;
-        Bytes letter;  // encoded; none: for everybody
-        bool is_urgent = false;  // it left out of turn
-
-        std::vector<ByteView> payloads() const;
-    };
+    // Those with the same answer may be mixed; nullopt: it stays alone.
+    using GroupOf = std::function<std::optional<std::uint64_t>(const Draft&)>;
 
     bool has_room(std::size_t payload_size) const {
         return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
@@ -153,9 +146,9 @@ public:
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
               bool is_alone = false);
     // The next batch, if it is due; it counts as having left at `now`.
-    std::optional<Batch> take(Duration delay, Instant now);
-    // Out of turn: a short one, of another topic than this.
-    std::optional<Batch> take_short(std::string_view but_topic, Instant now);
+    std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
+    // Out of turn: a short one, of a topic that is not busy.
+    std::optional<Draft> take_short(const BusyTopics& busy, Instant now);
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
     void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
     std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
@@ -169,27 +162,33 @@ public:
 
 private:
     struct Waiting {
-        Batch batch;
-        std::size_t room;  // bytes of its body that still fit kChunksMax chunks
+        Draft batch;
+        std::size_t room;   // bytes of its body that still fit kChunksMax chunks
+        std::uint64_t key;  // a hash of topic, lifetime and letter
         bool is_open = true;
         bool is_large = false;
+        bool is_alone = false;
         std::uint64_t programs = 0;  // a bit for each that has a message in it
 
+        bool is_small() const { return !is_alone && batch.bytes.size() <= kMixedMax; }
         // False when a payload of so many bytes no longer fits: nothing has changed then.
         bool take_room(std::size_t payload_size);
     };
 
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, std::uint32_t lifetime_ms,
                        Bytes letter, Now now);
-    using Place = std::deque<Waiting>::iterator;
+    using Place = std::list<Waiting>::iterator;
+    void close(Waiting& waiting);
     template <typename Fits>
     Place first_free(const Fits& fits);
     void pass_turn();
-    Batch remove(Place place, Instant now);
+    Draft remove(Place place, Instant now);
+    void mix_into(Draft& draft, const GroupOf& group_of, Instant now);
     Instant due_at(Duration delay) const;
     void note_lateness(Duration delay, Instant now);
 
-    std::deque<Waiting> waiting_;  // in the order they were begun, but for the first
+    std::list<Waiting> waiting_;  // in the order they were begun, but for the first
+    std::unordered_map<std::uint64_t, Waiting*> open_;  // by key
     std::uint64_t served_ = 0;     // programs that have had their turn in this round
     std::uint64_t batch_size_ = UINT64_MAX;
     std::optional<Instant> last_left_;
@@ -207,6 +206,8 @@ private:
 //
 // While something is held, short batches of other topics pass all the same: an alarm beside a flood
 // of logs. They are paid for too, and only kPassesMax pass for each batch that leaves in its turn.
+//
+// Copies for older hosts (Mixing) take turns with new batches.
 class PublishGate {
 public:
     static constexpr std::size_t kPassesMax = 64;
@@ -223,7 +224,7 @@ public:
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
 
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
-                Throttle& throttle);
+                Throttle& throttle, Mixing& mixing);
     // flood.rate may have changed.
     void configure();
 
@@ -231,8 +232,8 @@ public:
     bool push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               const PublishOptions& options, PublishTicket ticket, Now now);
     // The next batch to sign.
-    std::optional<PublishQueue::Batch> take(Instant now);
-    bool is_empty() const { return queue_.is_empty(); }
+    std::optional<Draft> take(Instant now);
+    bool is_empty() const { return queue_.is_empty() && !mixing_.has_copies(); }
     // That may have made room.
     void handle_links_flushed(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -245,7 +246,8 @@ private:
         std::optional<crypto::NodeId> slow_host{};
     };
 
-    void note_turn(const PublishQueue::Batch& batch);
+    std::optional<Draft> take_in_turn(Instant now);
+    void note_turn(const Draft& batch, Instant now);
     void pay(Instant now);
     Duration debt() const;
     std::optional<Hold> find_hold(Instant now);
@@ -256,11 +258,12 @@ private:
     Backpressure& backpressure_;
     Fetch& fetch_;
     Throttle& throttle_;
+    Mixing& mixing_;
     std::optional<Hold> hold_;
     std::optional<Instant> held_at_;
     std::optional<Instant> passed_at_;
-    std::string busy_topic_;  // that has lately had most bytes leave in their turn
-    std::size_t busy_lead_ = 0;
+    BusyTopics busy_;  // by what has left in its turn
+    bool is_turn_of_copy_ = false;
     std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};

@@ -33,7 +33,8 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     const LinkMask lazy = batch.is_message() ? lazy_for(batch, now) : 0;
     LinkMask skipped = batch.chunks[index].held_by;
     if (batch.is_message() && !core_.is_leaf()) skipped |= core_.sites.closed_to(header.publisher);
-    if (header.kind == wire::Kind::letter) skipped |= links_.leaves();  // until note_whole()
+    // Until note_whole().
+    if (batch.is_message() && batch.is_judged_by_body()) skipped |= links_.leaves();
     const bool is_filtered =
         batch.is_message() || (header.kind == wire::Kind::answer && batch.is_whole());
     links_.for_each([&](Link& link) {
@@ -66,6 +67,7 @@ void Spread::handle_prune(Link& from, const crypto::NodeId& publisher, Instant n
 
 void Spread::note_whole(StoredBatch& message, Instant now) {
     filters_.weigh(message);
+    if (message.is_mixed()) filters_.note_mixed(message, now);
     // Those that are not sent a publisher's messages could not have used it before it was whole.
     if (message.is_large()) {
         const LinkMask lazy = lazy_for(message, now);
@@ -75,8 +77,7 @@ void Spread::note_whole(StoredBatch& message, Instant now) {
     }
     if (links_.leaves() == 0 || !is_relayed(message)) return;
     filters_.note_whole(message, now);
-    if (message.header.kind != wire::Kind::letter || message.is_history) return;
-    // Whom a letter is for stands at its end.
+    if (!message.is_judged_by_body() || message.is_history) return;
     const std::uint16_t count = message.is_large() ? 1 : message.header.chunk_count;
     links_.for_each([&](Link& link) {
         if (!link.is_leaf() || !filters_.is_pushed(link, message)) return;

@@ -29,6 +29,12 @@ Link* Links::find(wire::SessionId session) const {
     return found == by_session_.end() ? nullptr : slots_[found->second].get();
 }
 
+Link* Links::towards(const crypto::NodeId& publisher, const crypto::Uid& batch) const {
+    if (Link* const direct = find(publisher)) return direct;
+    const StoredBatch* const stored = store_.find(batch);
+    return stored == nullptr || stored->first_from == 0 ? nullptr : lowest_of(stored->first_from);
+}
+
 bool Links::is_linked_at(const Endpoint& at) const {
     return std::any_of(slots_.begin(), slots_.end(),
                        [&](const auto& link) { return link && link->at() == at; });

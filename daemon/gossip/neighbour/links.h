@@ -40,6 +40,8 @@ public:
     Link* find(const crypto::NodeId& id) const;
     Link* find(wire::SessionId session) const;
     Link* at(std::size_t slot) const { return slots_[slot].get(); }
+    // The publisher itself, or else the neighbour that brought its batch. Null: there is neither.
+    Link* towards(const crypto::NodeId& publisher, const crypto::Uid& batch) const;
     bool is_linked_at(const Endpoint& at) const;
     std::size_t size() const { return by_id_.size(); }
     // Links on which the neighbour is heard in time: Link::is_heard().

@@ -75,6 +75,10 @@ public:
     // Why this message is refused; none: it is taken.
     std::optional<Counter> refusal(const crypto::NodeId& publisher, std::string_view topic);
     std::optional<Refusal> refuse_own(std::string_view topic);
+    // The same for topics on which the same hosts may publish.
+    std::uint64_t hash_of_rights(std::string_view topic) {
+        return decisions_.limits_nobody() ? 0 : rules_.hash_of_needed(topic);
+    }
 
     // The keeper and all decisions: what a restart needs.
     Bytes save() const;

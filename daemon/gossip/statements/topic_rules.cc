@@ -21,6 +21,15 @@ bool TopicRules::allows(const std::vector<std::string>& roles, std::string_view 
                        [&](const auto* wanted) { return share_one(*wanted, roles); });
 }
 
+std::uint64_t TopicRules::hash_of_needed(std::string_view topic) {
+    std::string text;
+    for (const std::vector<std::string>* const roles : needed_for(topic)) {
+        for (const std::string& role : *roles) text += role + ' ';
+        text += ';';
+    }
+    return std::hash<std::string>{}(text);
+}
+
 const TopicRules::Needed& TopicRules::needed_for(std::string_view topic) {
     const auto known = found_.find(topic);
     if (known != found_.end()) return known->second;

@@ -19,6 +19,8 @@ public:
 
     // Of each pattern that matches, one of its roles is needed.
     bool allows(const std::vector<std::string>& roles, std::string_view topic);
+    // The same for topics that need the same roles.
+    std::uint64_t hash_of_needed(std::string_view topic);
     // Precondition of the next allows() after any decision: it holds on to what they say.
     void forget() { found_.clear(); }
 

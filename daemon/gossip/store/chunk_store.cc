@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "base/insist.h"
+#include "daemon/gossip/store/topic_family.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -86,11 +87,11 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.held_count = 0;
     batch.hops = 0;
     batch.first_from = 0;
-    batch.is_urgent = batch.is_history = batch.is_age_known = false;
+    batch.is_urgent = batch.is_history = batch.is_age_known = batch.has_refused_topics = false;
     batch.own_messages = 0;
     batch.deferred_for = 0;
-    batch.topic_hash =
-        static_cast<std::uint16_t>(crypto::short_hash(hash_key_, bytes_of(batch.topic)));
+    batch.topic_hash = static_cast<std::uint16_t>(crypto::short_hash(
+        hash_key_, bytes_of(batch.is_mixed() ? family_of(batch.topic) : batch.topic)));
     batch.letter_size = 0;
     batch.stored_at = Instant::max();
     batch.deadline = deadline;

@@ -114,7 +114,8 @@ struct StoredBatch {
     LinkMask deferred_for = 0;        // links too congested for it: left to repair
     std::uint8_t hops = 0;            // links it crossed to get here
     bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
-    std::uint16_t topic_hash = 0;
+    bool has_refused_topics = false;  // a mixed one: some of its messages were not delivered
+    std::uint16_t topic_hash = 0;     // of a mixed one: of the family of its first topic
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many
     bool is_history = false;         // it was old when it came: see Intake::note_age()
@@ -130,6 +131,10 @@ struct StoredBatch {
     bool is_whole() const { return held_count == chunks.size(); }
     bool is_passed_on() const { return std::ranges::all_of(chunks, &StoredChunk::is_acked); }
     bool is_message() const { return wire::is_message(header.kind); }
+    bool is_mixed() const { return is_message() && (header.flags & wire::kFlagMixed) != 0; }
+    bool is_copy() const { return is_message() && (header.flags & wire::kFlagCopy) != 0; }
+    // Only its body says whom it is for.
+    bool is_judged_by_body() const { return wire::is_addressed(header.kind) || is_mixed(); }
     // Its first chunk is flooded, the others are asked for: Fetch.
     bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
     ChunkRef ref(std::uint16_t index) const {

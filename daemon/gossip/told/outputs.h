@@ -53,6 +53,7 @@ struct Delivery {
     std::string_view publisher_name{};
     std::uint64_t kept_epoch = 0;
     std::uint64_t kept_number = 0;
+    bool changes_topic = false;  // the message before it in its batch has another
 };
 
 enum class EventKind : std::uint8_t {

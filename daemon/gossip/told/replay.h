@@ -29,7 +29,7 @@ enum class ReplayGap : std::uint8_t {
 };
 std::string_view name_of(ReplayGap gap);
 
-// How far one reader has come. The reader keeps it and counts `index` up.
+// How far one reader has come. The reader keeps it, and sets `index` behind what it has read.
 struct ReplayPlace {
     std::uint64_t log = 0;     // the engine it is of; 0: there was none yet
     std::uint64_t number = 0;  // of the next batch
@@ -56,6 +56,8 @@ struct ReplayStep {
 struct ReplayBatch {
     const wire::BatchHeader& header;
     const crypto::Uid& uid;
+    // Of a mixed batch. A reader that wants any of them gets all its messages, and has to choose.
+    std::span<const std::string_view> topics{};
 };
 using ReplayFilter = std::function<bool(const ReplayBatch& batch)>;
 

@@ -45,7 +45,10 @@ Link& Stage::establish(unsigned number, SessionEnds ends, Now now) {
 
 MessageId Stage::publish(std::string_view payload, Now now, std::string_view topic) {
     const std::array<ByteView, 1> payloads{bytes_of(payload)};
-    return intake.publish(topic, payloads, 30'000, now, now);
+    Draft draft{std::string(topic), 30'000, now};
+    for (const ByteView each : payloads) draft.add(each);
+    draft.tickets.resize(draft.sizes.size());
+    return intake.publish(draft, now);
 }
 
 void Stage::add_member(unsigned number, const Presence& presence, Now now) {

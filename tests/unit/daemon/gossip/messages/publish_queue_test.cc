@@ -60,10 +60,15 @@ TEST_CASE("out of turn leaves only what is short, of another topic and program",
     scene.push_by(1, "done", 10);
     scene.push_by(2, "logs", 10);
     scene.push_by(3, "table", PublishQueue::kShortMax + 1);
-    CHECK_FALSE(scene.queue.take_short("", kStart));
+    const auto take_beside = [&](std::string_view flood) {
+        BusyTopics busy;
+        busy.note(flood, 50'000, kStart);
+        return scene.queue.take_short(busy, kStart);
+    };
+    CHECK_FALSE(take_beside("other"));
     scene.push_by(4, "alarm", 10);
-    CHECK_FALSE(scene.queue.take_short("alarm", kStart));
-    CHECK(scene.queue.take_short("logs", kStart).value().topic == "alarm");
+    CHECK_FALSE(take_beside("alarm"));
+    CHECK(take_beside("logs").value().topic == "alarm");
     CHECK(scene.queue.size() == 4);
 }
 

@@ -1,0 +1,38 @@
+#include "daemon/gossip/messages/batch_content.h"
+
+namespace hearsay::gossip {
+
+bool BatchContent::read(const StoredBatch& batch, Bytes& memory) {
+    memory.clear();
+    memory.reserve(batch.byte_count);  // growing by doubling would touch twice the memory
+    memory.assign(batch.topic.begin(), batch.topic.end());
+    for (const StoredChunk& chunk : batch.chunks)
+        memory.insert(memory.end(), chunk.bytes.begin(), chunk.bytes.end());
+    const ByteView body = ByteView(memory).subspan(batch.topic.size());
+    letter.reset();
+    letter_bytes = {};
+    if (body.size() != batch.header.body_size) return false;
+    if (batch.is_mixed()) {
+        if (!split_mixed_body(body, payloads, sections)) return false;
+    } else {
+        if (!split_body(body, payloads)) return false;
+        sections.assign(
+            {{text_of(ByteView(memory).first(batch.topic.size())), 0, payloads.size()}});
+    }
+    if (!wire::is_addressed(batch.header.kind)) return true;
+    letter_bytes = payloads.back();
+    letter = decode_letter(letter_bytes);
+    payloads.pop_back();
+    if (--sections.back().end == sections.back().begin) return false;
+    // Each sealed payload costs a key exchange, so a batch has only one.
+    return letter && (!letter->is_sealed || payloads.size() == 1);
+}
+
+std::size_t BatchContent::size_of(const Section& section) const {
+    std::size_t size = wire::kMessageOverhead + section.topic.size();
+    for (std::size_t i = section.begin; i < section.end; ++i)
+        size += wire::kMessageOverhead + payloads[i].size();
+    return size;
+}
+
+}  // namespace hearsay::gossip

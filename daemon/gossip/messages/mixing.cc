@@ -1,0 +1,116 @@
+#include "daemon/gossip/messages/mixing.h"
+
+#include "config/text/glob.h"
+#include "daemon/gossip/messages/batch_content.h"
+
+namespace hearsay::gossip {
+
+bool Mixing::has_older_member() const {
+    return std::ranges::any_of(membership_.all(), [&](const auto& entry) {
+        const Member& member = entry.second;
+        return member.spoken != nullptr && !member.has_feature(kFeatureReadsMixed) &&
+               !member.is_forgotten && !keeping_.is_out(member.id);
+    });
+}
+
+bool Mixing::is_on(Instant now) {
+    if (now - looked_at_ >= kLookPause) {
+        looked_at_ = now;
+        has_older_ = has_older_member();
+    }
+    return !has_older_ && now - membership_.own().started() >= kSettleTime;
+}
+
+std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {
+    if (!draft.letter.empty() && Letter::Kind{draft.letter[0]} != Letter::Kind::message)
+        return std::nullopt;
+    // Every leaf gets these.
+    if (config::glob_matches(config::kInternalTopics, draft.topic) ||
+        config::glob_matches(config::kDutyTopics, draft.topic))
+        return std::nullopt;
+    constexpr std::uint64_t kPrime = 0x100000001b3;  // of FNV
+    std::uint64_t group = keeping_.hash_of_rights(draft.topic);
+    for (std::size_t i = 0; i < patterns_.size(); ++i)
+        if (config::glob_matches(patterns_[i].text, draft.topic)) group = (group + i + 1) * kPrime;
+    return group;
+}
+
+void Mixing::note_mixed(const Draft& draft) {
+    mixed_until_ = std::max(mixed_until_,
+                            draft.created.monotonic + std::chrono::milliseconds(draft.lifetime_ms));
+}
+
+// Nobody signs a notice: whoever makes one up costs this node signatures, as any older host does.
+void Mixing::handle_notice(MixingNotice notice, Instant now) {
+    if (notice.publisher != core_.self_id) {
+        Link* const next = links_.towards(notice.publisher, notice.batch);
+        if (next != nullptr && next->reads(wire::Extra::mixing_notice) &&
+            notice.hops++ < kHopsMax && forwards_.take(1, now))
+            next->queue_extra(wire::Extra::mixing_notice, encode_mixing_notice(notice));
+        return;
+    }
+    for (std::string& text : notice.patterns) {
+        if (std::ranges::count(patterns_, text, &Pattern::text) > 0) continue;
+        if (patterns_.size() == kPatternsMax) patterns_.pop_front();
+        patterns_.push_back({std::move(text), now + kPatternLifetime});
+    }
+}
+
+void Mixing::handle_timeout(Instant now) {
+    while (!patterns_.empty() && patterns_.front().until <= now) patterns_.pop_front();
+    if (now >= mixed_until_ || is_on(now)) return;
+    mixed_until_ = {};
+    make_copies();
+}
+
+// Newest first.
+std::vector<const StoredBatch*> Mixing::take_uncopied() {
+    std::vector<const StoredBatch*> mixed;
+    for (const std::uint64_t epoch : {core_.epoch, core_.epoch | wire::kLetterEpoch}) {
+        const Stream* const stream = streams_.find({core_.self_id, epoch});
+        if (stream == nullptr) continue;
+        const std::uint64_t copied = std::exchange(copied_to_[epoch], stream->top);
+        for (auto slot = stream->slots.upper_bound(copied); slot != stream->slots.end(); ++slot)
+            if (const StoredBatch& batch = store_.at(slot->second);
+                batch.is_mixed() && batch.first_from == 0)
+                mixed.push_back(&batch);
+    }
+    std::ranges::stable_sort(mixed, {}, &StoredBatch::published_at);
+    std::ranges::reverse(mixed);
+    return mixed;
+}
+
+void Mixing::make_copies() {
+    std::size_t messages = 0;
+    std::size_t bytes = 0;
+    Bytes body;
+    BatchContent content;
+    for (const StoredBatch* const batch : take_uncopied()) {
+        if (messages >= kCopiedMessagesMax || bytes >= kCopiedBytesMax) return;
+        if (!content.read(*batch, body)) continue;
+        messages += content.payloads.size();
+        bytes += body.size();
+        const wire::BatchHeader& header = batch->header;
+        const Now created{batch->deadline - std::chrono::milliseconds(header.lifetime_ms),
+                          {header.created_ms}};
+        std::ranges::reverse(content.sections);
+        for (const Section& section : content.sections) {
+            Draft& copy = copies_.emplace_front(
+                Draft{std::string(section.topic), header.lifetime_ms, created,
+                      Bytes(content.letter_bytes.begin(), content.letter_bytes.end())});
+            copy.is_copy = true;
+            for (std::size_t i = section.begin; i < section.end; ++i) copy.add(content.payloads[i]);
+        }
+    }
+}
+
+std::optional<Draft> Mixing::take_copy(Instant now) {
+    while (!copies_.empty()) {
+        Draft copy = std::move(copies_.front());
+        copies_.pop_front();
+        if (now < copy.created.monotonic + std::chrono::milliseconds(copy.lifetime_ms)) return copy;
+    }
+    return std::nullopt;
+}
+
+}  // namespace hearsay::gossip

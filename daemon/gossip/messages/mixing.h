@@ -1,0 +1,86 @@
+#pragma once
+
+#include <deque>
+
+#include "daemon/gossip/messages/delivery_frames.h"
+#include "daemon/gossip/messages/draft.h"
+#include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/statements/keeping.h"
+#include "daemon/gossip/store/streams.h"
+
+namespace hearsay::gossip {
+
+// Which topics may share a batch, and with it a signature (docs/decisions/0071).
+//
+// Only those that every host treats alike: they need the same roles, and the same leaves want them.
+// A leaf that gets a batch of which it wants a part tells the publisher its patterns.
+//
+// Hosts before 0.3.0 cannot read a mixed batch. So nothing is mixed while one is listed, alive or
+// not. When one appears, the messages of mixed batches that still live are signed again topic by
+// topic, as copies that only such hosts deliver.
+//
+// Bounds: kPatternsMax patterns, of which the oldest makes room. Copies are made of the newest
+// kCopiedMessagesMax messages or kCopiedBytesMax bytes.
+class Mixing {
+public:
+    // A node that has just started may not know the other members yet.
+    static constexpr Duration kSettleTime = std::chrono::seconds(1);
+    // A look at the members takes time in their number. Copies make up for a late one.
+    static constexpr Duration kLookPause = std::chrono::milliseconds(100);
+    // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
+    static constexpr Duration kPatternLifetime = std::chrono::minutes(10);
+    static constexpr std::size_t kPatternsMax = 1024;
+    static constexpr std::uint8_t kHopsMax = 16;
+    static constexpr double kForwardRate = 1000;
+    // About what the default store holds of messages that are signed one by one.
+    static constexpr std::size_t kCopiedMessagesMax = 65'536;
+    static constexpr std::size_t kCopiedBytesMax = 16 << 20;
+
+    Mixing(Core& core, Links& links, ChunkStore& store, Streams& streams,
+           const Membership& membership, Keeping& keeping)
+        : core_(core),
+          links_(links),
+          store_(store),
+          streams_(streams),
+          membership_(membership),
+          keeping_(keeping) {}
+
+    bool is_on(Instant now);
+    // Drafts of the same group, lifetime and letter may be mixed. nullopt: this one stays alone.
+    std::optional<std::uint64_t> group_of(const Draft& draft);
+    void note_mixed(const Draft& draft);
+
+    bool has_copies() const { return !copies_.empty(); }
+    // The oldest that still lives.
+    std::optional<Draft> take_copy(Instant now);
+
+    void handle_notice(MixingNotice notice, Instant now);
+    // Needs no deadline: heartbeats make turns often enough.
+    void handle_timeout(Instant now);
+
+private:
+    struct Pattern {
+        std::string text;
+        Instant until;
+    };
+
+    bool has_older_member() const;
+    std::vector<const StoredBatch*> take_uncopied();
+    void make_copies();
+
+    Core& core_;
+    Links& links_;
+    ChunkStore& store_;
+    Streams& streams_;
+    const Membership& membership_;
+    Keeping& keeping_;
+    bool has_older_ = false;
+    Instant looked_at_{};
+    std::deque<Pattern> patterns_;  // oldest first
+    TokenBucket forwards_{kForwardRate, kForwardRate};
+    Instant mixed_until_{};                             // a batch that has no copies may live
+    std::map<std::uint64_t, std::uint64_t> copied_to_;  // the highest seq, by epoch
+    std::deque<Draft> copies_;
+};
+
+}  // namespace hearsay::gossip
