@@ -114,6 +114,13 @@ struct ApiRequest {
     bool wait_reboot = false;
     std::optional<std::string> wait_healthy;
     std::optional<std::uint64_t> wait_timeout;
+    std::optional<std::string> group;
+    std::optional<std::uint64_t> limit;
+    std::optional<std::uint64_t> attempts;
+    std::optional<Duration> delay;
+    std::optional<std::vector<std::string>> messages;
+    bool one = false;
+    bool retry = false;
 
     bool operator==(const ApiRequest&) const = default;
 };
@@ -182,6 +189,13 @@ inline constexpr ApiKey kApiKeys[] = {
     {"wait_reboot", &ApiRequest::wait_reboot},
     {"wait_healthy", &ApiRequest::wait_healthy},
     {"wait_timeout", &ApiRequest::wait_timeout},
+    {"group", &ApiRequest::group},
+    {"limit", &ApiRequest::limit},
+    {"attempts", &ApiRequest::attempts},
+    {"delay", &ApiRequest::delay},
+    {"messages", &ApiRequest::messages},
+    {"one", &ApiRequest::one},
+    {"retry", &ApiRequest::retry},
 };
 
 // Why a line is refused. `code` is one of docs/API.md.
