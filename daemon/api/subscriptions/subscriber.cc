@@ -17,7 +17,7 @@ void Subscriber::subscribe(const ApiRequest& request) {
     ApiReply reply(line, request.id, true);
     const auto outside = uncovered_patterns(feed_.node().config().flood, *request.topics);
     if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
-    write_warnings(reply.json(), output_.caller().warn_of_hidden(ApiRight::read, *request.topics));
+    write_warnings(reply.json(), output_.caller().warn_of_missed(ApiRight::read, *request.topics));
     reply.end();
     follower_.reply_when_placed(std::move(line));
 }
@@ -60,7 +60,7 @@ void Subscriber::stop() {
 
 void Subscriber::deliver(const gossip::Delivery& delivery) {
     if (follower_.is_on()) return;
-    // A run is of one signed batch, so of one topic that has been admitted.
+    // A run is of one topic, which has been admitted.
     if (output_.continues_run(delivery))
         output_.offer_message(delivery, nullptr);
     else if (topics_.match(delivery.topic) && feed_.admits(delivery, output_))
