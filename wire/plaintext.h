@@ -26,6 +26,7 @@ enum class Extra : std::uint8_t {
     // Never sent: its bit says that pieces of large messages may come with short paths.
     short_paths = 11,
     fragment = 12,  // of a bundle: wire/bundle.h
+    hints = 13,     // about the packet that it is in: u8, see kHintAckMayWait
     // A new secret of the network (gossip::Secrets):
     secret_wanted = 16,  // its print[16] | u64, the digest of the decisions held
     secret = 17,
@@ -67,7 +68,11 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) | bit_of(Extra::short_paths) |
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
-    bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice);
+    bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints);
+// In Extra::hints: the ack may wait 50 ms instead of 5.
+inline constexpr std::uint8_t kHintAckMayWait = 1;
+// Likewise: the packet before was a size probe, whose absence is no loss.
+inline constexpr std::uint8_t kHintFollowsProbe = 2;
 // In the flags of an AuthPayload and in those of a presence's header: its sender reads or skips
 // extras, and relays batches of kinds that it does not know whole.
 inline constexpr std::uint16_t kFlagReadsExtras = 2;

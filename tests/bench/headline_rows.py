@@ -8,6 +8,7 @@ from flood_max import PAYLOAD, highest, highest_quickly
 from large_message import row_of as large_message_row
 from load import load, median, memory_mb, times
 from meters import cost_of
+from systems import Hearsay
 
 TOPIC_COUNTS = (1, 16, 17, 1000)
 TOPICS_RATE = 20_000
@@ -75,7 +76,8 @@ def topics(system, namespace):
 
 
 def chatter(system, namespace):
-    publish(system, namespace, system.nodes, CHATTER_RATE, 3)  # 30 messages of each make the trees
+    # Links count as clean after 3 s, and some tens of messages of each host then make the trees.
+    publish(system, namespace, system.nodes, CHATTER_RATE, 6 if isinstance(system, Hearsay) else 1)
     cost = chatter_cost(system, namespace, CHATTER_RATE, 4 * trial_seconds())
     yield Figure(CHATTER_CPU, cost.cpu_us / cost.found["received"], cost.found["ratio_min"])
     yield Figure(CHATTER_BYTES, cost.counted / cost.found["received"])
@@ -122,7 +124,7 @@ def lone_memory(system, namespace):
 def growth(system, namespace):
     """With settled trees, and with what an idle host costs. A long latency tells that the cores were too few."""
     hosts = system.nodes
-    if system.name == "hearsay":
+    if isinstance(system, Hearsay):
         rate = min(CHATTER_RATE, SETTLING_DELIVERIES / hosts**2)
         publish(system, namespace, hosts, rate, SETTLING_MESSAGES / rate)
     seconds = max(1, round(10 * trial_seconds() * GROWTH_RATE)) / GROWTH_RATE

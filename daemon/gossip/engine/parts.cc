@@ -84,7 +84,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       backpressure(core, links, tree),
       fetch(core, store, links),
       deliverer(core, store, streams, membership, keeping, kept),
-      spread(core, links, store, tree, fetch, filters, deliverer.history()),
+      spread(core, links, store, tree, fetch, offers, filters, deliverer.history()),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
       handshakes(core, desk),
@@ -196,6 +196,7 @@ void Engine::Parts::handle_timeout(Now now) {
     tree.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);
+    offers.handle_timeout(now.monotonic);
     handshakes.handle_timeout(now.monotonic);
     if (!departure.has_said_goodbye()) {
         overlay.handle_timeout(now);
@@ -312,6 +313,7 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
     next = earliest(next, gaps.next_deadline());
     next = earliest(next, auto_leaf.next_deadline());
     next = earliest(next, fetch.next_deadline());
+    next = earliest(next, offers.next_deadline());
     next = earliest(next, handshakes.next_deadline());
     next = earliest(next, desk.next_deadline());
     if (!departure.has_said_goodbye()) {
@@ -336,6 +338,7 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
     wire::PlaintextReader reader(plaintext, *codec, arena);
     wire::Frame frame;
     bool elicits_ack = false;
+    std::uint8_t hints = 0;
     bool is_acknowledged = true;
     const crypto::NodeId peer = link.id();
     while (true) {
@@ -355,6 +358,8 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
         } else if (reader.extra() == wire::Extra::fragment) {
             elicits_ack = true;
             is_acknowledged &= handle_fragment(link, *codec, reader.extra_bytes(), now);
+        } else if (reader.extra() == wire::Extra::hints) {
+            hints |= reader.extra_bytes().front();
         } else {
             handle_extra(link, reader.extra(), reader.extra_bytes(), now);
         }
@@ -362,7 +367,8 @@ void Engine::Parts::handle_plaintext(Link& link, Channel& channel, const wire::S
         if (links.find(peer) != &link) return;
     }
     if (is_acknowledged)
-        channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic);
+        channel.note_received(packet.counter, elicits_ack || reader.is_padded(), now.monotonic,
+                              hints);
 }
 
 bool Engine::Parts::handle_fragment(Link& link, wire::Codec& codec, ByteView bytes, Now now) {
@@ -515,6 +521,7 @@ void Engine::Parts::handle_closed(Instant now) {
         tree.handle_link_down(closed.slot);
         backpressure.handle_link_down(closed.slot);
         fetch.handle_link_down(closed.slot);
+        offers.handle_link_down(closed.slot);
         congestion.handle_link_down(closed.slot);
         queue_watch.handle_link_down(closed.slot);
         auto_leaf.handle_link_down(closed.slot);

@@ -102,6 +102,7 @@ struct Engine::Parts {
     Tree tree;
     Backpressure backpressure;
     Fetch fetch;
+    Offers offers{core, store, links};
     PublishPace pace;
     Throttle throttle{core};
     LeafFilters filters{core, links, store, streams, membership, keeping};

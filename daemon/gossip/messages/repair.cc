@@ -425,7 +425,7 @@ void Repair::handle_want(Link& from, const wire::Want& want, Instant now) {
     for (const wire::WantedChunks& wanted : want.chunks) {
         StoredBatch* batch = parts_.store.find(wanted.uid);
         if (batch == nullptr) continue;
-        if (batch->is_large()) parts_.fetch.note_want(from, *batch, wanted);
+        if (batch->is_large()) spread_.note_want(from, *batch, wanted);
         for (std::size_t i = wanted.first; i <= wanted.last && i < batch->chunks.size(); ++i)
             if (!answer_chunk(from, *batch, i, now)) return;
     }

@@ -25,8 +25,23 @@ LinkMask Spread::lazy_for(const StoredBatch& message, Instant now) {
     return message.is_history ? ~LinkMask{0} : tree_.lazy(message.header.publisher, now);
 }
 
+// A neighbour that has pruned a quiet publisher has it from two relays or from the publisher
+// itself.
+LinkMask Spread::impatient_of(LinkMask lazy, const StoredBatch& message, Instant now) const {
+    if (!message.is_lone() || message.is_history ||
+        tree_.has_single_parents(message.header.publisher, now))
+        return lazy;
+    links_.for_each([&](const Link& link) {
+        if ((lazy & link.mask()) != 0 && link.is_clean(now)) lazy &= ~link.mask();
+    });
+    return lazy;
+}
+
 void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
-    if (batch.is_large() && index > 0) return fetch_.pass_on(batch, index);
+    if (batch.is_large() && index > 0) {
+        if (batch.held_count == Fetch::kPiece) offers_.note_flowing(batch, now);
+        return fetch_.pass_on(batch, index);
+    }
     if (!is_relayed(batch)) return;
     const wire::BatchHeader& header = batch.header;
     // Records are rare and urgent: everybody sends them to everybody.
@@ -37,14 +52,21 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
     if (batch.is_message() && batch.is_judged_by_body()) skipped |= links_.leaves();
     const bool is_filtered =
         batch.is_message() || (header.kind == wire::Kind::answer && batch.is_whole());
+    const bool is_staged = batch.is_message() && !batch.is_history && Offers::is_staged(header);
+    LinkMask staged = 0;
+    LinkMask only_told = 0;
     links_.for_each([&](Link& link) {
         if ((skipped & link.mask()) != 0 || !can_take(link, batch)) return;
         if (link.is_leaf() && is_filtered && !filters_.is_pushed(link, batch)) return;
-        if ((lazy & link.mask()) != 0)
-            untold_ |= link.mask();
+        if (is_staged && offers_.may_wait(link, now))
+            staged |= link.mask();
+        else if ((lazy & link.mask()) != 0)
+            only_told |= link.mask();
         else
             push(link, batch, index, now);
     });
+    if (staged != 0) offers_.begin(batch, staged, now);
+    if (only_told != 0) untold_ |= impatient_of(only_told, batch, now);
 }
 
 // A batch's first chunk decides for all of it: a part would be of no use.

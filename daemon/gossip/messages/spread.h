@@ -5,13 +5,15 @@
 #include "daemon/gossip/messages/deliveries.h"
 #include "daemon/gossip/messages/fetch.h"
 #include "daemon/gossip/messages/leaf_filters.h"
+#include "daemon/gossip/messages/offers.h"
 #include "daemon/gossip/messages/tree.h"
 
 namespace hearsay::gossip {
 
 // Who gets it? A chunk that is in the store goes to every neighbour not known to hold it: at once
 // along its publisher's tree, while the others are only told, by Repair. Records go to everybody,
-// the rest of a large message to who asks, and an answer back the way that its question came.
+// the first chunk of a very large message as Offers says, the rest of a large message to who asks,
+// and an answer back the way that its question came.
 // A leaf gets what passes its filter, and passes on no message of others. Old messages that this
 // node has fetched are announced and never pushed.
 class Spread {
@@ -24,12 +26,13 @@ public:
     static constexpr std::size_t kAccusationsMax = 8192;
 
     Spread(const Core& core, Links& links, ChunkStore& store, Tree& tree, Fetch& fetch,
-           LeafFilters& filters, const Deliveries& deliveries)
+           Offers& offers, LeafFilters& filters, const Deliveries& deliveries)
         : core_(core),
           links_(links),
           store_(store),
           tree_(tree),
           fetch_(fetch),
+          offers_(offers),
           filters_(filters),
           deliveries_(deliveries) {}
 
@@ -39,6 +42,11 @@ public:
     // answers.
     Link* way_back(const MessageId& question);
     void note_whole(StoredBatch& message, Instant now);
+    // Of a large message.
+    void note_want(const Link& from, const StoredBatch& batch, const wire::WantedChunks& wanted) {
+        fetch_.note_want(from, batch, wanted);
+        offers_.note_want(from, batch, wanted);
+    }
     // Also for links that come up while it is in the store.
     void note_accusation(const StoredBatch& batch);
 
@@ -52,6 +60,8 @@ public:
 
 private:
     LinkMask lazy_for(const StoredBatch& message, Instant now);
+    // Links on which the announcement of this message cannot wait for Repair's regular ones.
+    LinkMask impatient_of(LinkMask lazy, const StoredBatch& message, Instant now) const;
     void push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now);
     bool is_relayed(const StoredBatch& batch) const;
 
@@ -60,6 +70,7 @@ private:
     ChunkStore& store_;
     Tree& tree_;
     Fetch& fetch_;
+    Offers& offers_;
     LeafFilters& filters_;
     const Deliveries& deliveries_;
     std::deque<ChunkRef> accusations_;  // oldest first; some may have left the store

@@ -1,6 +1,7 @@
 #include "daemon/gossip/messages/tree.h"
 
 #include "base/insist.h"
+#include "daemon/gossip/messages/offers.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -31,6 +32,11 @@ LinkMask Tree::pruned(const crypto::NodeId& publisher) const {
     return found == branches_.end() ? 0 : found->second.pruned;
 }
 
+bool Tree::has_single_parents(const crypto::NodeId& publisher, Instant now) const {
+    const auto found = branches_.find(publisher);
+    return redundancy() < 2 || found == branches_.end() || found->second.busy_until > now;
+}
+
 void Tree::note_volume(Branch& branch, const wire::BatchHeader& header, Instant now) {
     if (header.chunk_count > wire::kFloodedChunksMax) return;  // it is fetched, and comes once
     if (now - branch.bytes_since >= std::chrono::seconds(1)) {
@@ -52,19 +58,48 @@ std::size_t Tree::parents_wanted(const Branch& branch, Instant now) const {
     return is_lossy ? redundancy() : 1;
 }
 
+Link* Tree::direct_link(const Branch& branch, const crypto::NodeId& publisher, Instant now) const {
+    Link* const link = branch.busy_until > now ? nullptr : links_.find(publisher);
+    const bool is_fit = link != nullptr && !link->is_leaf() &&
+                        (core_.sites.outside & link->mask()) == 0 && link->is_clean(now);
+    return is_fit ? link : nullptr;
+}
+
+bool Tree::note_direct(Link& from, Branch& branch, const crypto::NodeId& publisher,
+                       LinkMask earlier, Instant now) {
+    const Link* const direct = direct_link(branch, publisher, now);
+    if (direct == nullptr) return false;
+    if (direct == &from) {
+        if ((branch.pruned & from.mask()) != 0) graft(from, branch, publisher);
+        branch.parents |= from.mask();
+        return true;
+    }
+    if ((branch.parents & direct->mask()) == 0 || earlier == 0) return false;
+    prune(from, branch, publisher);
+    branch.spares |= branch.pruned & from.mask();
+    branch.is_direct = true;
+    thinned_.insert(publisher);
+    return true;
+}
+
 void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier,
                       Instant now) {
     const crypto::NodeId& publisher = header.publisher;
-    if (is_off()) return;
+    if (is_off() || Offers::is_staged(header)) return;
     Branch& branch = branch_of(publisher);
     branch.heard_at = now;
     std::uint8_t& late = branch.late[from.slot()];
     earlier &= ~from.mask();
     if (earlier == 0) note_volume(branch, header, now);
+    if (note_direct(from, branch, publisher, earlier, now)) return;
     const std::size_t wanted = parents_wanted(branch, now);
     if (wanted < redundancy()) thinned_.insert(publisher);
-    if (count(earlier) < wanted) {
-        late = 0;
+    const bool is_frugal = header.chunk_count == 1 && wanted > 1 && from.is_clean(now);
+    if (is_frugal && count(earlier & ~branch.pruned) >= wanted &&
+        (branch.pruned & from.mask()) != 0)
+        return prune(from, branch, publisher);
+    if (count(is_frugal ? earlier & ~branch.pruned : earlier) < wanted) {
+        if (!is_frugal) late = 0;
         if ((branch.pruned & from.mask()) != 0)
             return earlier == 0 ? note_repaired(from, branch, publisher, now) : void();
         branch.parents |= from.mask();
@@ -161,11 +196,16 @@ bool Tree::graft_one(Branch& branch, const crypto::NodeId& publisher) {
 }
 
 void Tree::handle_timeout(Instant now) {
+    if (now < look_at_) return;
+    look_at_ = now + kLookPause;
     std::erase_if(thinned_, [&](const crypto::NodeId& publisher) {
         Branch& branch = branches_.at(publisher);
-        if (parents_wanted(branch, now) < redundancy()) return false;
+        if (branch.is_direct ? direct_link(branch, publisher, now) != nullptr
+                             : parents_wanted(branch, now) < redundancy())
+            return false;
         while (count(branch.parents) < redundancy() && graft_one(branch, publisher)) continue;
         branch.spares = 0;
+        branch.is_direct = false;
         return true;
     });
 }

@@ -29,6 +29,12 @@ namespace hearsay::gossip {
 //      nothing: each link repairs its own losses, and a second copy doubles the cost of a flood.
 //      The other parents become spares, and are grafted when it is quiet or a parent is lossy.
 //      No more are grafted than are missing: the link may be congested.
+//   7. A publisher that is not busy, and has a clean link with this node, is its only parent: each
+//      late copy is pruned at once. When that ends, others are grafted as in rule 6, so that a
+//      busy publisher need not send to all its neighbours.
+//   8. Relays at the same distance come first by chance, so rule 2 would keep three or four. For
+//      lone messages on a clean link the late copies need not be in a row, and after a lapse the
+//      first one is enough.
 //
 // Prune and Graft are not acknowledged. A lost Prune is repeated after as many late batches, a
 // lost Graft after as many repairs, and whatever both sides think, repair delivers.
@@ -50,6 +56,8 @@ public:
     // A publisher is busy for kBusyFor after so many flooded bytes within a second.
     static constexpr std::size_t kBusyBytes = 50'000;
     static constexpr Duration kBusyFor = std::chrono::seconds(2);
+    // Most turns are for one message, and should not pay for a look at every publisher.
+    static constexpr Duration kLookPause = std::chrono::milliseconds(20);
 
     Tree(Core& core, Links& links) : core_(core), links_(links) {}
 
@@ -57,6 +65,8 @@ public:
     LinkMask lazy(const crypto::NodeId& publisher, Instant now);
     // Links that we have asked for less of it.
     LinkMask pruned(const crypto::NodeId& publisher) const;
+    // Whether the neighbours that have pruned this publisher probably rely on a single relay.
+    bool has_single_parents(const crypto::NodeId& publisher, Instant now) const;
     // The first chunk of a batch came over a link; `earlier` had brought it before.
     void note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier, Instant now);
 
@@ -80,7 +90,8 @@ private:
         LinkMask lazy = 0;     // they asked us
         LinkMask pruned = 0;   // we asked them
         LinkMask parents = 0;  // have lately been among the first
-        LinkMask spares = 0;   // of `pruned`: only because the publisher is busy
+        LinkMask spares = 0;   // of `pruned`: only because of rule 6 or 7
+        bool is_direct = false;                      // rule 7 has applied
         std::array<std::uint8_t, kLinksMax> late{};  // batches in a row
         std::vector<std::pair<std::size_t, Instant>> lapses;  // of `lazy`, by slot
         Instant heard_at{};
@@ -93,6 +104,11 @@ private:
 
     std::size_t redundancy() const { return core_.config.flood.redundancy; }
     std::size_t parents_wanted(const Branch& branch, Instant now) const;
+    // The publisher's own link, if rule 7 allows to rely on it.
+    Link* direct_link(const Branch& branch, const crypto::NodeId& publisher, Instant now) const;
+    // False: rule 7 does not apply to this copy.
+    bool note_direct(Link& from, Branch& branch, const crypto::NodeId& publisher, LinkMask earlier,
+                     Instant now);
     static void note_volume(Branch& branch, const wire::BatchHeader& header, Instant now);
     bool is_off() const {
         return redundancy() == 0 || links_.size() < kLinksMin || links_.acts_as_leaf();
@@ -110,6 +126,7 @@ private:
     Links& links_;
     std::map<crypto::NodeId, Branch> branches_;
     std::set<crypto::NodeId> thinned_;  // publishers for which one parent has been enough
+    Instant look_at_{};
 };
 
 }  // namespace hearsay::gossip

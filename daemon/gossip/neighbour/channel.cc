@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
+#include "wire/plaintext.h"
 
 namespace hearsay::gossip {
 
@@ -24,14 +25,26 @@ Result<std::size_t, crypto::OpenError> Channel::open(const wire::Sealed& packet,
     return opened;
 }
 
-void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now) {
+void Channel::note_received(std::uint64_t number, bool elicits_ack, Instant now,
+                            std::uint8_t hints) {
     if (received_.empty() || number > received_.largest()) largest_at_ = now;
+    const bool is_gap = !received_.empty() && number > received_.largest() + 1;
     gaps_.note_packet();
-    if (!received_.empty() && number > received_.largest() + 1) gaps_.note_loss();
+    if (is_gap) gaps_.note_loss();
+    if (is_gap && (hints & wire::kHintFollowsProbe) == 0 && now - opened_at_ >= kGapsCountAfter)
+        gap_at_ = now;
     received_.add(number);
-    if (!elicits_ack) return;
-    if (unacked_ == 0) oldest_unacked_at_ = now;
-    unacked_ += opened_weight_;
+    if (unacked_ == 0) ack_due_at_ = now + kAckDelay + RoundTrip::kAckDelayExtra;
+    if (is_gap || (elicits_ack && (hints & wire::kHintAckMayWait) == 0))
+        ack_due_at_ = std::min(ack_due_at_, now + kAckDelay);
+    if (elicits_ack) unacked_ += opened_weight_;
+    if (unacked_ >= kAckEvery) ack_due_at_ = std::min(ack_due_at_, now);
+}
+
+void Channel::note_ack(const wire::Ack& ack, Instant now) {
+    if (ack.ranges.size() < 2 || ack.ranges.front().first <= gaps_known_to_) return;
+    gaps_known_to_ = ack.ranges.front().first;
+    gap_at_ = now;
 }
 
 std::size_t Channel::seal(ByteView plaintext, MutableBytes out, std::uint64_t& number) {
@@ -43,13 +56,13 @@ std::size_t Channel::seal(ByteView plaintext, MutableBytes out, std::uint64_t& n
 }
 
 void Channel::owe_ack(Instant now) {
-    if (unacked_ == 0) oldest_unacked_at_ = now;
+    ack_due_at_ = std::min(ack_due_at_, now);
     unacked_ = std::max(unacked_, kAckEvery);
 }
 
 std::optional<Instant> Channel::ack_deadline() const {
     if (unacked_ == 0) return std::nullopt;
-    return unacked_ >= kAckEvery ? oldest_unacked_at_ : oldest_unacked_at_ + kAckDelay;
+    return ack_due_at_;
 }
 
 wire::Ack Channel::take_ack(std::span<wire::NumberRange> ranges, Instant now) {

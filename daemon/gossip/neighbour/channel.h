@@ -88,7 +88,12 @@ public:
     // The plaintext, in `scratch`, which must hold the packet's size.
     Result<std::size_t, crypto::OpenError> open(const wire::Sealed& packet, MutableBytes scratch);
     // After open() of the same packet: takes its number into account for acks.
-    void note_received(std::uint64_t number, bool elicits_ack, Instant now);
+    void note_received(std::uint64_t number, bool elicits_ack, Instant now, std::uint8_t hints = 0);
+    void note_ack(const wire::Ack& ack, Instant now);
+    void note_probe(std::uint64_t number) { gaps_known_to_ = number + 1; }
+    bool follows_probe() const { return gaps_known_to_ > 0 && gaps_known_to_ == next_number(); }
+    // When a packet was last found missing in either direction, be it only a heartbeat.
+    std::optional<Instant> gap_at() const { return gap_at_; }
 
     // By the gaps in the numbers that arrive.
     bool is_inbound_lossy() const { return gaps_.is_lossy(); }
@@ -120,6 +125,9 @@ public:
     static constexpr std::size_t kAckEvery = 8;  // packets, by weight: an ack goes out at once
     static constexpr Duration kAuthRetry = std::chrono::milliseconds(200);
 
+    // Until then a size probe may leave before it is known that the neighbour reads hints.
+    static constexpr Duration kGapsCountAfter = std::chrono::milliseconds(500);
+
 private:
     Established facts_;
     crypto::Session session_;
@@ -130,9 +138,11 @@ private:
 
     PacketRanges received_;
     LossMeter gaps_;
+    std::optional<Instant> gap_at_;
+    std::uint64_t gaps_known_to_ = 0;  // in the peer's acks, gaps below this number are no news
     std::size_t opened_weight_ = 0;   // of the packet opened last
     std::size_t unacked_ = 0;         // ack-eliciting packets since the last ack, by weight
-    Instant oldest_unacked_at_;
+    Instant ack_due_at_;
     Instant largest_at_;              // when the largest number arrived
     LossRecovery recovery_;
 };

@@ -26,6 +26,7 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       is_leaf_(established.is_leaf),
       path_(established.datagram_size),
       served_since_(now),
+      clean_from_(now + kCleanAfterOpening),
       last_received_(now),
       reading_since_(now) {
     // At once, since it is what tells the initiator that its AUTH_I arrived.
@@ -102,6 +103,8 @@ std::vector<wire::SessionId> Link::retire_channels(Instant now) {
         Channel& channel = *channels_[i];
         if (!channel.retire_at() || *channel.retire_at() > now) continue;
         retired.push_back(channel.facts().our_session);
+        if (const auto gap = channel.gap_at())
+            clean_from_ = std::max(clean_from_, *gap + kCleanAfterLoss);
         lost_.clear();
         channel.recovery().take_all(lost_);
         chunks_.put_back(lost_);
@@ -132,9 +135,19 @@ void Link::note_received(std::size_t bytes, Instant now) {
     bytes_received_ += bytes;
 }
 
+bool Link::is_clean(Instant now) const {
+    const auto has_lost = [&](const auto& channel) {
+        return channel->gap_at() > now - kCleanAfterLoss;
+    };
+    return core_.config.flood.adaptive && now >= clean_from_ && is_heard(now) && !is_slow_ &&
+           !drain_.is_narrow(now) && backlog_until <= now &&
+           std::ranges::none_of(channels_, has_lost);
+}
+
 void Link::handle_ack(Channel& channel, const wire::Ack& ack, Instant now) {
     if (!channel.has_sent(ack)) return core_.count(Counter::refused_bad_ack);
     touch();
+    channel.note_ack(ack, now);
     lost_.clear();
     extras_.handle_ack(channel.facts().our_session, ack);
     path_.handle_ack(channel.facts().our_session, ack);
@@ -495,6 +508,7 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
     wire::Codec& codec = *channel.facts().codec;
     const bool is_silent = now.monotonic - last_received_ >= core_.config.link.probe_after;
     const bool is_asking_due = is_silent && next_asking_ <= now.monotonic;
+    if (channel.follows_probe()) add_hint(writer, wire::kHintFollowsProbe);
     if (channel.has_ack_pending()) {
         std::array<wire::NumberRange, wire::kAckRangesMax> ranges;
         wire::Ack ack = channel.take_ack(ranges, now.monotonic);
@@ -521,6 +535,16 @@ void Link::elicit_ack(wire::PlaintextWriter& writer) {
     if (sending_bytes_ == 0 && has_room) writer.pad(wire::kFrameHeaderSize);
     wants_ack_ = sending_bytes_ == 0 && !has_room;
     reply_due_ |= wants_ack_ && !extras_.has_waiting();  // a packet more, which has room
+}
+
+bool Link::add_hint(wire::PlaintextWriter& writer, std::uint8_t hint) const {
+    return reads(wire::Extra::hints) && writer.add_extra(wire::Extra::hints, {&hint, 1});
+}
+
+// Then it mostly rides on a packet that leaves anyway, and wakes neither host.
+bool Link::let_ack_wait(wire::PlaintextWriter& writer, Instant now) {
+    return sending_bytes_ > 0 && is_sending_lone_ && chunks_.size() == 0 && extras_.is_empty() &&
+           is_clean(now) && add_hint(writer, wire::kHintAckMayWait);
 }
 
 void Link::fill_chunks(wire::PlaintextWriter& writer, ChunkStore& store, ChunkEncodings& encodings,
@@ -586,6 +610,7 @@ bool Link::fill_bundle(OutgoingBundle& bundle, SendQueue::Lane& lane, StoredBatc
 
 void Link::note_written(const StoredBatch& batch, std::size_t bytes) {
     sending_bytes_ += bytes;
+    is_sending_lone_ &= batch.is_lone();
     if (batch.is_message() && batch.first_from == 0) sending_own_ += bytes;
 }
 
@@ -611,7 +636,9 @@ void Link::send_size_probe(Now now) {
     wire::PlaintextWriter writer(MutableBytes(plain).first(room));
     add_heartbeat(writer, now, false);
     writer.pad();
-    path_.note_probe(channel.facts().our_session, send(channel, writer.written()), now.monotonic);
+    const std::uint64_t number = send(channel, writer.written());
+    path_.note_probe(channel.facts().our_session, number, now.monotonic);
+    channel.note_probe(number);
     core_.count(Counter::path_probes_sent);
 }
 
@@ -639,18 +666,21 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         sending_.clear();
         sending_bytes_ = sending_own_ = 0;
         is_ending_bundle_ = false;
+        is_sending_lone_ = true;
         if (may_send_chunks(now.monotonic)) {
             // Only chunks are acknowledged: whatever is larger holds some, or its loss went unseen.
             writer.widen(MutableBytes(plain).first(path_.size() - wire::kSealedOverhead));
             fill_chunks(writer, store, encodings, now.monotonic);
         }
         if (writer.is_empty()) continue;
+        const bool may_wait = let_ack_wait(writer, now.monotonic);
         if (wants_ack_) elicit_ack(writer);
         const std::uint64_t number = send(channel, writer.written());
         if (sending_bytes_ == 0) continue;
         const std::size_t size = writer.size() + wire::kSealedOverhead;
         core_.own_bytes_sent += (size + kCableOverhead) * sending_own_ / sending_bytes_;
-        channel.recovery().note_sent({number, now.monotonic, size, sending_, is_ending_bundle_});
+        channel.recovery().note_sent(
+            {number, now.monotonic, size, sending_, is_ending_bundle_, may_wait});
         pacer_.note_sent(weight_of(size), channel.recovery().window(), round_trip_, now.monotonic);
     }
     return false;

@@ -47,6 +47,9 @@ public:
     static constexpr Duration kRetireAfter = std::chrono::seconds(5);
     // Two sessions opened towards each other within this time are one meeting.
     static constexpr Duration kMeetingTime = std::chrono::seconds(3);
+    // See is_clean(). Heartbeats alone make 120 packets in the longer time.
+    static constexpr Duration kCleanAfterOpening = std::chrono::seconds(3);
+    static constexpr Duration kCleanAfterLoss = std::chrono::seconds(30);
 
     Link(Core& core, std::size_t slot, Established established, Instant now);
 
@@ -99,6 +102,9 @@ public:
     void note_received(std::size_t bytes, Instant now);
     BundleReceiver& bundles_received() { return bundles_received_; }
     bool is_inbound_lossy() const { return preferred().is_inbound_lossy(); }
+    // It has lasted, is wide enough, and loses nothing. Lone messages then go without the copies,
+    // acks and announcements that would only speed up a repair (docs/decisions/0072).
+    bool is_clean(Instant now) const;
     void handle_ack(Channel& channel, const wire::Ack& ack, Instant now);
     void handle_heartbeat(const wire::Heartbeat& heartbeat, Now now);
     // The kernel would not send a datagram of that size to it.
@@ -252,6 +258,9 @@ private:
     void note_written(const StoredBatch& batch, std::size_t bytes);
     void note_sending(const StoredBatch& batch, const ChunkRef& chunk);
     void elicit_ack(wire::PlaintextWriter& writer);
+    bool add_hint(wire::PlaintextWriter& writer, std::uint8_t hint) const;
+    // False: the ack for this packet is needed soon.
+    bool let_ack_wait(wire::PlaintextWriter& writer, Instant now);
     void send_size_probe(Now now);
     // Returns the packet's number.
     std::uint64_t send(Channel& channel, ByteView plaintext);
@@ -283,6 +292,7 @@ private:
     bool is_slow_ = false;
     Instant served_since_;  // older messages are catch-up: the link was not there, or slow
     Instant catching_up_until_{};
+    Instant clean_from_;  // by the opening, and by sessions that have ended
     bool reply_due_ = false;
     bool reply_asked_ = false;
     bool has_sent_heartbeat_ = false;
@@ -309,6 +319,7 @@ private:
     std::size_t sending_bytes_ = 0;  // of its chunks and fragments
     std::size_t sending_own_ = 0;    // of those, what this node has published
     bool is_ending_bundle_ = false;
+    bool is_sending_lone_ = false;  // nothing but messages of one chunk
 };
 
 }  // namespace hearsay::gossip

@@ -95,7 +95,7 @@ void LossRecovery::note_sent(const SentPacket& packet) {
     if (sent_.empty() && probe_count_ == 0) progress_at_ = packet.sent_at;
     sent_.push_back({packet.number, packet.sent_at, chunks_begin_ + chunks_.size(),
                      static_cast<std::uint16_t>(packet.chunks.size()),
-                     static_cast<std::uint16_t>(packet.size), packet.ends_bundle});
+                     static_cast<std::uint16_t>(packet.size), packet.ends_bundle, packet.may_wait});
     chunks_.insert(chunks_.end(), packet.chunks.begin(), packet.chunks.end());
     weight_ += weight_of(packet.size);
     losses_.note_packet();
@@ -120,7 +120,11 @@ void LossRecovery::handle_ack(const wire::Ack& ack, RoundTrip& round_trip, Insta
     if (newest->number == ack.ranges.front().last) {
         const Duration took = now - newest->sent_at;
         const Duration held = std::chrono::microseconds(ack.delay_us);
-        round_trip.add_sample(took, held);
+        const Duration extra = newest->may_wait
+                                   ? std::clamp(held - RoundTrip::kAckDelayMax, Duration::zero(),
+                                                RoundTrip::kAckDelayExtra)
+                                   : Duration::zero();
+        round_trip.add_sample(took - extra, held);
         const Duration travelled = held < took ? took - held : took;
         window_.note_round_trip(travelled, now);
         delay_window_.handle_acked(newest->sent_at, travelled, weight_, round_trip, now);
@@ -218,7 +222,9 @@ std::optional<Instant> LossRecovery::loss_deadline(const RoundTrip& round_trip) 
 }
 
 Instant LossRecovery::probe_deadline(const RoundTrip& round_trip) const {
-    return sent_.back().sent_at + round_trip.probe_timeout() * (1U << std::min(probe_count_, 6U));
+    const Sent& last = sent_.back();
+    return last.sent_at + round_trip.probe_timeout() * (1U << std::min(probe_count_, 6U)) +
+           (last.may_wait ? RoundTrip::kAckDelayExtra : Duration::zero());
 }
 
 std::optional<Instant> LossRecovery::next_deadline(const RoundTrip& round_trip) const {

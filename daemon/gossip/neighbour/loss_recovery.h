@@ -27,6 +27,8 @@ public:
     Duration probe_timeout() const;
 
     static constexpr Duration kAckDelayMax = std::chrono::milliseconds(5);
+    // So much longer for a packet with wire::kHintAckMayWait.
+    static constexpr Duration kAckDelayExtra = std::chrono::milliseconds(45);
 
 private:
     bool has_sample_ = false;
@@ -144,6 +146,7 @@ public:
         std::size_t size = 0;              // of the datagram
         std::span<const ChunkRef> chunks;  // copied
         bool ends_bundle = false;          // not acknowledged if an earlier packet was lost
+        bool may_wait = false;             // wire::kHintAckMayWait
     };
     // What the last handle_ack() or handle_timeout() found, by the size of the datagrams; 0: none.
     struct Fates {
@@ -195,6 +198,7 @@ private:
         std::uint16_t chunk_count = 0;
         std::uint16_t size = 0;
         bool ends_bundle = false;
+        bool may_wait = false;
     };
     static_assert(wire::kDatagramSizeMax <= UINT16_MAX);
 

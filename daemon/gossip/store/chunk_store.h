@@ -135,6 +135,7 @@ struct StoredBatch {
     bool is_copy() const { return is_message() && (header.flags & wire::kFlagCopy) != 0; }
     // Only its body says whom it is for.
     bool is_judged_by_body() const { return wire::is_addressed(header.kind) || is_mixed(); }
+    bool is_lone() const { return is_message() && chunks.size() == 1; }
     // Its first chunk is flooded, the others are asked for: Fetch.
     bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
     ChunkRef ref(std::uint16_t index) const {

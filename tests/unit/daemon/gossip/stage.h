@@ -56,6 +56,7 @@ struct Stage {
     PublishPace pace;
     LeafFilters filters{core, links, store, streams, membership, keeping};
     Deliverer deliverer;
+    Offers offers{core, store, links};
     Spread spread;
     Intake intake;
     Repair repair;

@@ -43,6 +43,7 @@ struct Scene : Stage {
         for (const std::uint16_t index : indices)
             receive(number, batch.short_chunk(index), after(now));
     }
+    void offer_to_all() { offers.handle_timeout(after(Offers::kAllAfter).monotonic); }
     std::vector<wire::Chunk> chunks_to(unsigned number, Duration now = 0s) {
         return only<wire::Chunk>(flush_to(number, after(now)));
     }
@@ -59,6 +60,7 @@ bool are_apart(const Indices& a, const Indices& b) {
 TEST_CASE("of a large message nobody is sent more than its first chunk unasked", "[fetch]") {
     Scene scene;
     scene.publish(std::string(kPayload, 'x'), after(0s));
+    scene.offer_to_all();
     for (const unsigned number : {2U, 3U, 4U}) {
         const auto chunks = scene.chunks_to(number);
         REQUIRE(chunks.size() == 1);
@@ -79,6 +81,7 @@ TEST_CASE("who asks for pieces gets them, and without the header it has", "[fetc
     Scene scene;
     scene.receive_and_check(2, scene.large.chunk(), after(0s));
     scene.bring(2, scene.large, {1, 2, 3}, 0s);
+    scene.offer_to_all();
     CHECK(scene.chunks_to(3).size() == 1);
     scene.want(3, scene.large, 2, 3);
     const auto chunks = scene.chunks_to(3);

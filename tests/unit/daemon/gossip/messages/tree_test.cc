@@ -104,7 +104,7 @@ TEST_CASE("a busy publisher has one parent until it is quiet or that is lossy", 
     REQUIRE(scene.told<wire::Prune>(3) == 0);
     scene.batch({2, 3}, 1s, 64);
     REQUIRE(scene.told<wire::Prune>(3) == 1);
-    scene.tree.handle_timeout(after(2s).monotonic);
+    scene.tree.handle_timeout(after(1500ms).monotonic);
     REQUIRE(scene.told<wire::Graft>(3) == 0);
 
     const auto lose_from_parent = [&] {
@@ -154,7 +154,7 @@ TEST_CASE("a fixed redundancy holds for a busy publisher, and for large messages
     Scene scene(2);
     const bool is_large = GENERATE(false, true);
     scene.core.config.flood.adaptive = is_large;
-    for (int i = 0; i < 20; ++i) scene.batch({2, 3, 4}, 1s, is_large ? 1000 : 64);
+    for (int i = 0; i < 20; ++i) scene.batch({2, 3, 4}, 1s, is_large ? 200 : 64);
     CHECK(scene.tree.pruned(kPublisher) == scene.link(4).mask());
 }
 

@@ -1,0 +1,128 @@
+#include "tests/sim/bandwidth/scenario.h"
+
+// What hosts leave out while links lose nothing (docs/decisions/0072 and 0073), and that it costs
+// little when that ends.
+namespace hearsay::sim {
+namespace {
+
+using gossip::Counter;
+
+std::vector<std::size_t> chatter(Scenario& scenario, Duration duration, Duration interval = 100ms) {
+    std::vector<std::size_t> flows;
+    for (std::size_t node = 0; node < scenario.network.size(); ++node)
+        flows.push_back(
+            scenario.workload.start({.publisher = node,
+                                     .size = 100,
+                                     .interval = interval,
+                                     .after = scenario.network.random().between(0ms, interval),
+                                     .duration = duration}));
+    return flows;
+}
+
+Options on_cables(std::size_t nodes, std::uint64_t seed) {
+    Options options = ethernet(nodes, seed);
+    for (std::size_t node = 0; node < nodes; ++node)
+        options.bottlenecks.set_access(node, {.bits_per_second = 100 * kMbit});
+    return options;
+}
+
+Duration time_for_mebibyte(Network& network) {
+    Bytes payload(wire::kPayloadSizeMax);
+    network.random().fill(payload);
+    const Instant start = network.time();
+    const Published message = network.publish(0, "large", payload);
+    const auto has_arrived = [&] { return network.nodes_reached(message) >= network.size() - 1; };
+    REQUIRE(network.run_until(has_arrived, 5s));
+    return network.time() - start;
+}
+
+}  // namespace
+
+TEST_CASE("a lone message takes one datagram from a neighbour, and two from afar", "[sim][clean]") {
+    const std::size_t nodes = GENERATE(6U, 16U);
+    CAPTURE(nodes);
+    Scenario scenario(ethernet(nodes));
+    Network& network = scenario.network;
+    chatter(scenario, 15s);
+    network.run_for(10s);
+    const Traffic before = network.traffic();
+    const std::uint64_t delivered = network.ledger().delivery_count();
+    const std::uint64_t resent = network.counter_sum(Counter::packets_lost);
+    network.run_for(5s);
+    const auto each = [&](std::uint64_t count) {
+        return static_cast<double>(count) /
+               static_cast<double>(network.ledger().delivery_count() - delivered);
+    };
+    // With few messages on each link, many an ack finds no datagram to ride on.
+    CHECK(Scenario::show("datagrams", each(network.traffic().datagrams - before.datagrams)) < 2.1);
+    CHECK(Scenario::show("bytes", each(network.traffic().bytes - before.bytes)) <
+          (nodes == 6 ? 480 : 850));
+    CHECK(network.counter_sum(Counter::packets_lost) == resent);
+    scenario.check_no_loss();
+}
+
+TEST_CASE("the first fault on clean links delays messages a little and loses none",
+          "[sim][clean]") {
+    enum class Fault { loss, blocked_way, paused_relay, killed_relay };
+    const Fault fault =
+        GENERATE(Fault::loss, Fault::blocked_way, Fault::paused_relay, Fault::killed_relay);
+    for (std::uint64_t i = 0; i < number_from_environment("HEARSAY_SIM_CLEAN", 2); ++i) {
+        INFO(replay_hint(base_seed() + i) << ", fault " << static_cast<int>(fault));
+        Scenario scenario(ethernet(i % 2 == 0 ? 16 : 5, base_seed() + i));
+        Network& network = scenario.network;
+        scenario.workload.start({.interval = 20ms, .duration = 2s});
+        network.run_for(2s + network.random().between(20ms, 500ms));
+        const std::size_t other = network.neighbours(0).front();
+        if (fault == Fault::loss) network.faults().loss = 0.1;
+        if (fault == Fault::blocked_way) network.fabric().block(0, other);
+        if (fault == Fault::paused_relay) network.pause(other);
+        if (fault == Fault::killed_relay) scenario.workload.kill(other, Stop::crash_members_kept);
+        const std::size_t first = scenario.workload.start({.interval = 20ms, .duration = 2s});
+        const std::size_t later =
+            scenario.workload.start({.interval = 20ms, .after = 2s, .duration = 4s});
+        network.run_for(7s);
+        for (std::size_t node = 1; node < network.size(); ++node) {
+            if (node == other && fault >= Fault::paused_relay) continue;
+            CAPTURE(node);
+            CHECK(scenario.workload.figures(first, node).lost == 0);
+            CHECK(scenario.workload.figures(first, node).max_ms <
+                  (fault == Fault::blocked_way && node == other ? 1200
+                   : fault == Fault::loss                       ? 300
+                                                                : 30));
+        }
+        if (fault < Fault::paused_relay) CHECK(scenario.workload.figures(later).p99_ms < 30);
+    }
+}
+
+TEST_CASE("a publisher that turns busy does not go on feeding all its neighbours", "[sim][clean]") {
+    Scenario scenario(on_cables(16, base_seed()));
+    scenario.workload.start({.interval = 20ms, .duration = 1s});
+    scenario.network.run_for(1s);
+    const std::size_t flood = scenario.workload.start(logs_at(12'000'000, 2s));
+    scenario.network.run_for(3s);
+    // Seven neighbours would leave 1.5 MB/s.
+    CHECK(Scenario::show("rate", scenario.workload.figures(flood).rate) > 2.2e6);
+}
+
+TEST_CASE("1 MiB takes the time of two or three copies", "[sim][clean][large]") {
+    for (std::uint64_t i = 0; i < number_from_environment("HEARSAY_SIM_CLEAN", 2); ++i) {
+        INFO(replay_hint(base_seed() + i));
+        Scenario scenario(on_cables(16, base_seed() + i));
+        Network& network = scenario.network;
+        network.pause(15);  // so that both cases wait for the same hosts
+        network.run_for(5s);
+        CHECK(Scenario::show("ms", time_for_mebibyte(network) / 1ms) < 330);
+        network.resume(15);
+        network.run_for(5s);
+        // A host that has begun to fetch it, and that others fetch from, freezes.
+        network.at(40ms, [&] {
+            const auto neighbours = network.neighbours(0);
+            network.pause(*std::ranges::max_element(neighbours, {}, [&](std::size_t node) {
+                return network.snapshot(node).counters[Counter::chunks_wanted];
+            }));
+        });
+        CHECK(Scenario::show("ms, frozen", time_for_mebibyte(network) / 1ms) < 900);
+    }
+}
+
+}  // namespace hearsay::sim
