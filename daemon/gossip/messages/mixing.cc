@@ -28,11 +28,20 @@ std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {
     if (config::glob_matches(config::kInternalTopics, draft.topic) ||
         config::glob_matches(config::kDutyTopics, draft.topic))
         return std::nullopt;
+    return keeping_.hash_of_rights(draft.topic) + hash_of_patterns(draft.topic);
+}
+
+// Remembered, as each batch that leaves asks about all that wait: where a thousand leaves have a
+// topic each, that would be a million matches for one signature.
+std::uint64_t Mixing::hash_of_patterns(const std::string& topic) {
+    if (patterns_.empty()) return 0;
+    if (matched_.size() >= kMatchedMax) matched_.clear();
+    const auto [entry, is_new] = matched_.try_emplace(topic);
     constexpr std::uint64_t kPrime = 0x100000001b3;  // of FNV
-    std::uint64_t group = keeping_.hash_of_rights(draft.topic);
-    for (std::size_t i = 0; i < patterns_.size(); ++i)
-        if (config::glob_matches(patterns_[i].text, draft.topic)) group = (group + i + 1) * kPrime;
-    return group;
+    for (std::size_t i = 0; is_new && i < patterns_.size(); ++i)
+        if (config::glob_matches(patterns_[i].text, topic))
+            entry->second = (entry->second + i + 1) * kPrime;
+    return entry->second;
 }
 
 void Mixing::note_mixed(const Draft& draft) {
@@ -53,11 +62,15 @@ void Mixing::handle_notice(MixingNotice notice, Instant now) {
         if (std::ranges::count(patterns_, text, &Pattern::text) > 0) continue;
         if (patterns_.size() == kPatternsMax) patterns_.pop_front();
         patterns_.push_back({std::move(text), now + kPatternLifetime});
+        matched_.clear();
     }
 }
 
 void Mixing::handle_timeout(Instant now) {
-    while (!patterns_.empty() && patterns_.front().until <= now) patterns_.pop_front();
+    while (!patterns_.empty() && patterns_.front().until <= now) {
+        patterns_.pop_front();
+        matched_.clear();
+    }
     if (now >= mixed_until_ || is_on(now)) return;
     mixed_until_ = {};
     make_copies();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <unordered_map>
 
 #include "daemon/gossip/messages/delivery_frames.h"
 #include "daemon/gossip/messages/draft.h"
@@ -30,6 +31,7 @@ public:
     // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
     static constexpr Duration kPatternLifetime = std::chrono::minutes(10);
     static constexpr std::size_t kPatternsMax = 1024;
+    static constexpr std::size_t kMatchedMax = 4096;
     static constexpr std::uint8_t kHopsMax = 16;
     static constexpr double kForwardRate = 1000;
     // About what the default store holds of messages that are signed one by one.
@@ -65,6 +67,7 @@ private:
     };
 
     bool has_older_member() const;
+    std::uint64_t hash_of_patterns(const std::string& topic);
     std::vector<const StoredBatch*> take_uncopied();
     void make_copies();
 
@@ -77,6 +80,7 @@ private:
     bool has_older_ = false;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
+    std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic
     TokenBucket forwards_{kForwardRate, kForwardRate};
     Instant mixed_until_{};                             // a batch that has no copies may live
     std::map<std::uint64_t, std::uint64_t> copied_to_;  // the highest seq, by epoch

@@ -101,14 +101,18 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
     const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
     std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
     std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
+    std::size_t overtaken = 0;               // bytes
+    std::uint64_t held = 0;  // programs that would overtake more than a batch of their own
     std::size_t looks = kLookedMax;
     for (Place next = waiting_.begin(); next != waiting_.end() && looks > 0;) {
         const Place place = next++;
         const Draft& other = place->batch;
-        if (!place->is_small()) passed_over.push_back(place->key);
+        if (!place->is_small() || (place->programs & held) != 0) passed_over.push_back(place->key);
         if (other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
             std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
             --looks;
+            overtaken += other.mixed_size();
+            if (overtaken > room) held |= place->programs;
             continue;
         }
         size += other.mixed_size();
