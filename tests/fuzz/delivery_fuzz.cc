@@ -1,5 +1,6 @@
 #include "base/insist.h"
 #include "daemon/gossip/messages/congestion.h"
+#include "daemon/gossip/messages/mixing.h"
 #include "daemon/gossip/overlay/sites.h"
 #include "daemon/gossip/statements/failure_reports.h"
 #include "tests/fuzz/program.h"
@@ -50,7 +51,7 @@ private:
     }
 
     void act(Link& from, Instant now) {
-        switch (program_.below(10)) {
+        switch (program_.below(11)) {
             case 0: {
                 const std::array heads{Head{stream_, any_number(), any_amount()}};
                 if (const auto read = decode_heads(damaged(encode_heads(heads))))
@@ -93,6 +94,13 @@ private:
             case 7:
                 sites_.handle_routes(from, damaged(Bytes(4 + 10 * any_number() % 200, 1)));
                 return sites_.plan();
+            case 8: {
+                const MixingNotice notice{node_of(1 + any_id()), {}, program_.byte(), {"n*", "x"}};
+                if (const auto read = decode_mixing_notice(damaged(encode_mixing_notice(notice))))
+                    mixing_.handle_notice(*read, now);
+                INSIST(mixing_.group_of({"news", 0, {}}).has_value());
+                return mixing_.handle_timeout(now);
+            }
             default: return pass_time();
         }
     }
@@ -128,6 +136,8 @@ private:
     Throttle throttle_{stage_.core};
     Congestion congestion_{stage_.core, stage_.links, stage_.store,
                            stage_.tree, stage_.filters, throttle_};
+    Mixing mixing_{stage_.core,    stage_.links,      stage_.store,
+                   stage_.streams, stage_.membership, stage_.keeping};
     FailureReports reports_{stage_.core, stage_.links, stage_.membership};
     Sites sites_{stage_.core, stage_.links, stage_.membership};
     StreamKey stream_{node_of(5), kEpoch};

@@ -1,11 +1,12 @@
 #include <cstdlib>
 
 #include "crypto/ids.h"
+#include "daemon/gossip/messages/draft.h"
 #include "daemon/gossip/statements/value_table.h"
 #include "daemon/gossip/told/letter.h"
 
-// What members write beside messages: letters, and values. Their signature is not looked at:
-// whoever has a key may sign nonsense.
+// What members write beside plain messages: letters, values, and mixed bodies. Their signature is
+// not looked at: whoever has a key may sign nonsense.
 namespace hearsay::gossip {
 namespace {
 
@@ -20,6 +21,27 @@ void check_letter(ByteView bytes) {
     require(decode_letter(encode_letter(*letter)) == letter);
     const std::vector<std::string> roles{"ops"};
     is_meant({crypto::NodeId{}, {}, roles}, letter->to);
+}
+
+// Its sections cover all payloads, no older host reads it, and it is the same when built again.
+void check_mixed_body(ByteView bytes) {
+    std::vector<ByteView> payloads;
+    std::vector<Section> sections;
+    if (!split_mixed_body(bytes, payloads, sections)) return;
+    const auto build = [&] {
+        Draft draft{std::string(sections.front().topic), 0, {}};
+        for (const Section& section : sections) {
+            require(section.begin == draft.sizes.size() && section.begin < section.end);
+            Draft more{std::string(section.topic), 0, {}};
+            for (std::size_t i = section.begin; i < section.end; ++i) more.add(payloads[i]);
+            draft.add(std::move(more));
+        }
+        require(draft.sizes.size() == payloads.size());
+        return draft.more_topics.empty() ? Bytes() : draft.build().body;
+    };
+    const Bytes body = build();
+    require(!split_body(bytes, payloads));
+    require(body.empty() || (split_mixed_body(body, payloads, sections) && build() == body));
 }
 
 void check_value(ByteView bytes) {
@@ -41,8 +63,10 @@ void check_value(ByteView bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     if (size == 0) return 0;
     const hearsay::ByteView bytes(data + 1, size - 1);
-    if (data[0] % 2 == 0)
+    if (data[0] % 3 == 0)
         hearsay::gossip::check_letter(bytes);
+    else if (data[0] % 3 == 2)
+        hearsay::gossip::check_mixed_body(bytes);
     else
         hearsay::gossip::check_value(bytes);
     return 0;

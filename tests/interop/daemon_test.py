@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """A real daemon on loopback and the second implementation hold a whole conversation."""
+import json
+import time
 import unittest
 
 from requirements import require
@@ -8,6 +10,7 @@ require("nacl", "flatbuffers")
 
 from protocol.names import Identity, Network, base32
 from protocol.peer import Peer
+from protocol.records import READS_MIXED
 from support.harness import Case
 from support.python_client import hearsay
 from support.waiting import eventually
@@ -119,6 +122,30 @@ class Conversation(Case):
         shared = {message.id.split("/")[0] for message in peer.messages}
         self.assertLess(len(shared), len(payloads))
         self.assertEqual(peer.refused, [])
+
+    def test_mixed_batches_pass_both_ways_and_an_older_member_gets_copies(self):
+        daemon, network = self.started()
+        peer = self.peer(network, features=READS_MIXED)
+        self.joined(daemon, peer)
+        time.sleep(1)  # until then the daemon does not mix
+        sent = [(f"jobs/{number}", b"%3d" % number) for number in range(100)]
+        with daemon.api() as api:
+            api.sock.sendall(b"".join(json.dumps({"op": "publish", "topic": topic, "size": 3}).encode()
+                                      + b"\n" + payload for topic, payload in sent))
+            ids = [api.read()[0]["message"] for _ in sent]
+            self.assertLess(len({each.split("/")[0] for each in ids}), 10)
+            api.call("subscribe", topics=["news/*"])
+            made = peer.publish_mixed([(b"news/a", b"1"), (b"other", b"2" * 2000), (b"news/b", b"3")])
+            self.until(peer, lambda: len(peer.messages) >= len(sent) and not api.is_silent(0.01), "both")
+            got = [api.next_event("message") for _ in range(2)]
+        self.assertEqual([(head["id"], head["topic"], payload) for head, payload in got],
+                         [(f"{made.uid.hex()}/0", "news/a", b"1"), (f"{made.uid.hex()}/2", "news/b", b"3")])
+        older = self.peer(network, name="older")
+        self.joined(daemon, older)
+        self.until(older, lambda: len(older.messages) >= len(sent), "the copies")
+        peer.run_until(lambda: False, 0.2)
+        self.assertCountEqual([(m.topic, m.payload) for m in older.messages], sent)
+        self.assertCountEqual([(m.id, (m.topic, m.payload)) for m in peer.messages], zip(ids, sent))
 
     def test_what_was_published_before_it_came_is_repaired_both_ways(self):
         daemon, network = self.started()

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The golden vectors, read and made again by the second implementation."""
+import dataclasses
 import struct
 import unittest
 
@@ -139,6 +140,30 @@ class Signed(unittest.TestCase):
             self.assertEqual(len(pieces) == 1, sum(sizes) + 4 * len(sizes) <= 894)
 
 
+class Mixed(unittest.TestCase):
+    def setUp(self):
+        self.vectors = vector_file.read("mixed.txt")
+
+    def signed(self, parts, types, **fields):
+        return batch.Batch.make(s(0x40, 32), Identity(s(0, 32)), batch.pieces_at(parts, [], types), kind=batch.MESSAGE,
+                                epoch=1700000000000, created_ms=1700000001234, lifetime_ms=60000, **fields).signed
+
+    def test_a_batch_and_a_copy(self):
+        messages = [(b"jobs/1", b"one"), (b"jobs/1", b"two"), (b"logs", b"three")]
+        types, parts = batch.parts_of(messages)
+        self.assertEqual(batch.body_of(parts, types), self.vectors["body"])
+        self.assertEqual(batch.messages_in(self.vectors["body"]), messages)
+        self.assertEqual(self.signed(parts, types, seq=8, flags=batch.MIXED, topic=b"jobs/1"), self.vectors["signed"])
+        self.assertEqual(self.signed([b"three"], None, seq=10, flags=batch.COPY, topic=b"logs"),
+                         self.vectors["copy.signed"])
+        with self.assertRaises(Refused):
+            batch.payloads_in(self.vectors["body"])
+
+    def test_the_notice_and_the_feature(self):
+        self.assertEqual(frames.mixing_notice(s(0, 32), s(0x10, 16), 2, [b"jobs/*", b"a"]), self.vectors["notice"])
+        self.assertEqual(records.Presence.decoded(self.vectors["presence"]).features, records.READS_MIXED)
+
+
 class Packets(unittest.TestCase):
     def setUp(self):
         self.vectors = vector_file.read("wire_packets.txt")
@@ -268,6 +293,8 @@ HEADER = batch.Header(s(0, 32), 1700000000000, 7, 1700000001234, 60000, 0, 0, 3,
 FRAMES = {
     "chunk": frames.Chunk(batch.Piece(1, 2, 3, b"\4\0\0\0v2.1"), (s(0x80, 32), s(0xa0, 32)), 4,
                           HEADER, s(0x40, 64)),
+    "mixed_chunk": frames.Chunk(batch.Piece(1, 2, 3, b"\4\0\0\0v2.1"), (s(0x80, 32), s(0xa0, 32)), 4,
+                                dataclasses.replace(HEADER, flags=batch.MIXED), s(0x40, 64)),
     "chunk_without_header": frames.Chunk(batch.Piece(0, 0, 0, b"\4\0\0\0v2.1"), (), 0,
                                          uid=s(0x10, 16)),
     "ack": frames.Ack(2500, ((90, 100), (80, 88)), ((s(0, 32), 65536),)),

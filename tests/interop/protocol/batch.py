@@ -14,6 +14,8 @@ CHUNKS_MAX = 4096
 LIFETIME_MS = range(1000, 3_600_000 + 1)
 CLOCK_SKEW_MAX_MS = 5 * 60 * 1000
 QUIET = 1  # bit 0 of a record's flags
+MIXED, COPY = 2, 4  # bits 1 and 2 of a message's or letter's
+PAYLOAD_PART, TOPIC_PART = 0, 1
 
 
 @dataclasses.dataclass(frozen=True)
@@ -173,8 +175,10 @@ def proved(network_id, header, signature, piece, path):
 
 # ---- bodies
 
-def body_of(payloads):
-    return b"".join(struct.pack("<I", len(payload)) + payload for payload in payloads)
+def body_of(payloads, types=None):
+    """With `types`, one for each, these are the parts of a mixed body."""
+    return b"".join(struct.pack("<I", kind << 24 | len(payload)) + payload
+                    for kind, payload in zip(types or [PAYLOAD_PART] * len(payloads), payloads))
 
 
 def payloads_in(body):
@@ -189,9 +193,39 @@ def payloads_in(body):
     return payloads
 
 
-def pieces_at(payloads, cuts):
+def parts_of(messages):
+    """The types and the parts of a mixed body with these (topic, payload)."""
+    parts, last = [], None
+    for topic, payload in messages:
+        if topic != last:
+            parts.append((TOPIC_PART, topic))
+        parts.append((PAYLOAD_PART, payload))
+        last = topic
+    return zip(*parts)
+
+
+def messages_in(body):
+    """The (topic, payload) of a mixed body."""
+    messages, topic, is_empty, at = [], None, False, 0
+    while at < len(body):
+        demand(at + 4 <= len(body), "a body that ends within a length")
+        size, kind = int.from_bytes(body[at:at + 3], "little"), body[at + 3]
+        demand(size <= PAYLOAD_MAX and at + 4 + size <= len(body), "a part behind the body")
+        part, at = body[at + 4:at + 4 + size], at + 4 + size
+        demand(topic or kind == TOPIC_PART, "a mixed body that begins with no topic")
+        if kind == TOPIC_PART:
+            demand(is_topic(part) and not is_empty, "a topic that is none, or follows another")
+            topic, is_empty = part, True
+        elif kind == PAYLOAD_PART:
+            messages.append((topic, part))
+            is_empty = False
+    demand(messages and not is_empty, "a topic without a message")
+    return messages
+
+
+def pieces_at(payloads, cuts, types=None):
     """The chunks of a body cut at these offsets, ascending, neither 0 nor its size."""
-    body = body_of(payloads)
+    body = body_of(payloads, types)
     starts = [0]
     for payload in payloads:
         starts.append(starts[-1] + 4 + len(payload))

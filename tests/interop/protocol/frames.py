@@ -144,3 +144,8 @@ def check_apart(ranges):
         demand(first <= last, "a range that ends before it begins")
     for (_, last), (first, _) in zip(ranges, ranges[1:]):
         demand(last < first, "ranges that are not apart, or not in order")
+
+
+def mixing_notice(publisher, uid, hops, patterns):
+    """Extra 47 (sections 6 and 12)."""
+    return publisher + uid + bytes([hops]) + b"".join(bytes([len(each)]) + each for each in patterns)

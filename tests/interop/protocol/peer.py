@@ -59,7 +59,8 @@ class Link:
 class Peer:
     """`lose` drops that share of the datagrams, both ways, by a seeded random stream."""
 
-    def __init__(self, identity, network, name="python", lose=0.0, seed=1):
+    def __init__(self, identity, network, name="python", lose=0.0, seed=1, features=0):
+        self.features = features
         self.identity = identity
         self.network = network
         self.name = name
@@ -97,12 +98,19 @@ class Peer:
 
     def publish(self, topic, *payloads, lifetime_ms=60_000):
         """One batch of these messages, signed once; returns it."""
-        topic = topic.encode()
+        return self.publish_parts(topic.encode(), payloads, None, lifetime_ms)
+
+    def publish_mixed(self, messages):
+        """The same of (topic, payload); only for members that read it."""
+        types, parts = batch.parts_of(messages)
+        return self.publish_parts(parts[0], parts, types, 60_000)
+
+    def publish_parts(self, topic, parts, types, lifetime_ms):
         self.seq += 1
-        pieces = batch.pieces_at(payloads, batch.cuts_for(payloads, len(topic)))
+        pieces = batch.pieces_at(parts, batch.cuts_for(parts, len(topic)), types)
         made = batch.Batch.make(self.network.id, self.identity, pieces, epoch=self.epoch,
                                 seq=self.seq, created_ms=wall_ms(), lifetime_ms=lifetime_ms,
-                                kind=batch.MESSAGE, flags=0, topic=topic)
+                                kind=batch.MESSAGE, flags=batch.MIXED if types else 0, topic=topic)
         self.own[self.seq] = made
         self.settled.add(made.uid)
         for link in self.links.values():
@@ -111,7 +119,8 @@ class Peer:
 
     def say_presence(self):
         self.say_record(batch.PRESENCE, records.Presence(
-            self.name, "hearsay interop", [self.address], {"language": "python"}).encoded(),
+            self.name, "hearsay interop", [self.address], {"language": "python"},
+            self.features).encoded(),
             PRESENCE_LIFETIME_MS)
 
     def say_record(self, kind, body, lifetime_ms):
@@ -366,8 +375,13 @@ class Peer:
                 frames.Want(chunks=((uid, missing[0], missing[-1]),))))
 
     def deliver(self, uid, header, body, hops):
-        for index, payload in enumerate(batch.payloads_in(body)):
-            self.messages.append(Message(header.publisher, header.topic.decode(), payload,
+        # It delivers either mixed batches or their copies.
+        if header.flags & (batch.COPY if self.features & records.READS_MIXED else batch.MIXED):
+            return
+        messages = (batch.messages_in(body) if header.flags & batch.MIXED
+                    else [(header.topic, payload) for payload in batch.payloads_in(body)])
+        for index, (topic, payload) in enumerate(messages):
+            self.messages.append(Message(header.publisher, topic.decode(), payload,
                                          f"{uid.hex()}/{index}", hops + 1))
 
     def handle_record(self, uid, chunk):

@@ -22,6 +22,9 @@ def unmapped(packed):
     return str(address.ipv4_mapped or address)
 
 
+READS_MIXED = 64  # of the features
+
+
 @dataclasses.dataclass(frozen=True)
 class Presence:
     name: str

@@ -9,7 +9,7 @@ namespace {
 constexpr std::uint8_t kBytes[] = {4, 0, 0, 0, 'v', '2', '.', '1'};
 constexpr std::uint64_t kEpoch = 1'700'000'000'000;
 
-Frame chunk() {
+Frame chunk(std::uint16_t flags = 0) {
     static const crypto::Hash path[] = {counting<crypto::Hash>(0x80),
                                         counting<crypto::Hash>(0xa0)};
     Chunk chunk;
@@ -19,6 +19,7 @@ Frame chunk() {
     chunk.header.created_ms = kEpoch + 1234;
     chunk.header.lifetime_ms = 60'000;
     chunk.header.kind = Kind::message;
+    chunk.header.flags = flags;
     chunk.header.chunk_count = 3;
     chunk.header.body_size = 2'000;
     chunk.header.topic = "deploy";
@@ -104,6 +105,7 @@ Frame close() {
 Frame golden_frame(const std::string& name) {
     if (name == "chunk") return chunk();
     if (name == "chunk_without_header") return chunk_without_header();
+    if (name == "mixed_chunk") return chunk(kFlagMixed);
     if (name == "ack") return ack();
     if (name == "have") return have();
     if (name == "want") return want();

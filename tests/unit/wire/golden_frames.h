@@ -11,8 +11,8 @@ namespace hearsay::wire::test {
 Frame golden_frame(const std::string& name);
 
 inline constexpr const char* kGoldenFrames[] = {
-    "chunk", "chunk_without_header", "ack",   "have",  "want",
-    "heartbeat", "prune",            "graft", "close",
+    "chunk", "chunk_without_header", "ack", "have", "want", "heartbeat", "prune", "graft",
+    "close", "mixed_chunk",
 };
 
 }  // namespace hearsay::wire::test
