@@ -89,6 +89,16 @@ class ManyTopics(Case):
             self.assertCountEqual(read(api, count - at - 1), got[at + 1:])
         self.assertTrue(api.is_silent(0.3))
 
+    def test_who_has_confirmed_all_is_told_of_no_gap_after_a_restart(self):
+        alpha, = self.mixing("alpha")
+        api = self.reader(alpha, name="jobs")
+        got = read(api, len(jobs_of(burst(alpha))))
+        alpha.call("confirm", name="jobs", message=got[-1][0])
+        alpha.stop()
+        api = self.reader(alpha.start(), name="jobs")
+        sent = alpha.call("publish", b"jobs/1 again", topic="jobs/1")["message"]
+        self.assertEqual(read(api, 1), [(sent, "jobs/1 again")])
+
 
 if __name__ == "__main__":
     unittest.main()

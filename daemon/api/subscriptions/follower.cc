@@ -172,6 +172,8 @@ void Follower::follow() {
                 if (named_ != nullptr) {
                     place_->index = delivery.id.index;
                     named_->note_sent(delivery, *place_, &delivery == &messages.back());
+                    if (&delivery == &messages.back() && messages.size() < step.messages.size())
+                        named_->skip_rest_of(delivery.id.uid);
                 }
                 feed_.begin_delivery();
                 output_.add_message(

@@ -119,7 +119,8 @@ void NamedReader::note_gap(const gossip::ReplayStep& step) {
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
     const auto found = std::find_if(sent_.begin(), sent_.end(),
                                     [&](const Sent& sent) { return sent.id == message; });
-    if (found == sent_.end()) return saved_.last == message;
+    if (found == sent_.end())
+        return saved_.last == message || saved_.last == gossip::MessageId{message.uid, UINT32_MAX};
     if (alone && found != sent_.begin()) {
         take_out(found);
         return true;

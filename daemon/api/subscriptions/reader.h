@@ -88,6 +88,10 @@ public:
     bool has_finished(const gossip::Delivery& delivery) const;
     void note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
                    bool is_end_of_batch);
+    // The rest of that mixed batch has other topics, so nothing of it can be missed.
+    void skip_rest_of(const crypto::Uid& batch) {
+        if (newest_sent_.uid == batch) newest_sent_.index = UINT32_MAX;
+    }
     // A reader that ends before it has got to this gap is sent it again.
     void note_gap(const gossip::ReplayStep& step);
     // An earlier place of this name had to make room for another reader.
