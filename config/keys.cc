@@ -105,7 +105,7 @@ constexpr Key kKeys[] = {
      "the least bandwidth, more reduce latency under packet loss. 0: all."},
     {"flood", "adaptive", Kind::flag, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.flood.adaptive; },
-     "Whether a busy publisher's messages are received only once while links lose no packets. "
+     "Whether hosts save copies and acknowledgements of messages while links lose no packets. "
      "Setting flood.redundancy turns this off, unless this is set too."},
     {"flood", "rate", Kind::size, {0, 100 * kGiB}, kReloadable,
      [](Config& c) -> Field { return &c.flood.rate; },

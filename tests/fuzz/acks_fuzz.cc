@@ -47,7 +47,8 @@ public:
     void note_sent(const LossRecovery::SentPacket& packet) {
         if (sent_.empty() && packet.sent_at - probed_at_ > std::chrono::milliseconds(250))
             probes_ = 0;
-        sent_[packet.number] = {packet.sent_at, {packet.chunks.begin(), packet.chunks.end()}};
+        sent_[packet.number] = {
+            packet.sent_at, {packet.chunks.begin(), packet.chunks.end()}, packet.may_wait};
     }
     void handle_ack(const wire::Ack& ack, const RoundTrip& after, Instant now, Chunks& lost) {
         const std::size_t before = sent_.size();
@@ -63,7 +64,8 @@ public:
         find_lost(round_trip, now, lost);
         if (sent_.empty()) return;
         const Duration patience = round_trip.probe_timeout() * (1U << std::min(probes_, 6U));
-        if (sent_.rbegin()->second.at + patience > now) return;
+        const Packet& last = sent_.rbegin()->second;
+        if (last.at + patience + (last.may_wait ? 45ms : 0ms) > now) return;
         ++probes_;
         probed_at_ = now;
         for (int i = 0; i < 2 && !sent_.empty(); ++i) give_up(sent_.begin()->first, lost);
@@ -80,6 +82,7 @@ private:
     struct Packet {
         Instant at;
         Chunks chunks;
+        bool may_wait;
     };
     void find_lost(const RoundTrip& round_trip, Instant now, Chunks& lost) {
         const Duration patience =
@@ -140,6 +143,7 @@ private:
             LossRecovery::SentPacket packet;
             packet.number = number_;
             packet.sent_at = now_;
+            packet.may_wait = number_ % 3 == 0;
             packet.size = 1 + number_ * 997 % wire::kDatagramSizeMax;
             Chunks chunks;
             for (std::uint16_t i = 0; i <= number_ % 8; ++i)

@@ -164,6 +164,12 @@ class Mixed(unittest.TestCase):
         self.assertEqual(records.Presence.decoded(self.vectors["presence"]).features, records.READS_MIXED)
 
 
+class Hints(unittest.TestCase):
+    def test_each_bit(self):
+        self.assertEqual(sealed.hints_frame(follows_probe=True) + sealed.hints_frame(ack_may_wait=True),
+                         vector_file.read("hints.txt")["plaintext"])
+
+
 class Packets(unittest.TestCase):
     def setUp(self):
         self.vectors = vector_file.read("wire_packets.txt")

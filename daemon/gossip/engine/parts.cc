@@ -84,7 +84,7 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       backpressure(core, links, tree),
       fetch(core, store, links),
       deliverer(core, store, streams, membership, keeping, kept),
-      spread(core, links, store, tree, fetch, offers, filters, deliverer.history()),
+      spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
       handshakes(core, desk),

@@ -45,8 +45,11 @@ void Repair::handle_link_down(std::size_t slot) {
 
 // Late rounds first, so that one change is told in different datagrams at different times.
 void Repair::tell_streams(Link& link, Instant now) {
-    for (std::size_t round = Link::kTellRounds; round-- > 0;)
-        for (int frame = 0; frame < 4 && tell_round(link, round, now); ++frame) continue;
+    for (std::size_t round = Link::kTellRounds; round-- > 0;) tell_frames(link, round, now);
+}
+
+void Repair::tell_frames(Link& link, std::size_t round, Instant now) {
+    for (int frame = 0; frame < 4 && tell_round(link, round, now); ++frame) continue;
 }
 
 bool Repair::tell_round(Link& link, std::size_t round, Instant now) {
@@ -498,6 +501,10 @@ void Repair::tend_peers(Instant now) {
 
 void Repair::handle_timeout(Instant now) {
     if (spread_.has_untold()) schedule_lazy_tells(now);
+    if (const LinkMask due = spread_.take_told_with_heartbeat(now))
+        parts_.links.for_each([&](Link& link) {
+            if ((due & link.mask()) != 0) tell_frames(link, 0, now);
+        });
     if (peers_due_ <= now) tend_peers(now);
     if (tell_at_ <= now) {
         // Not all at once, though all hear of a message at once.

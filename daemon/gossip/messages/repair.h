@@ -13,7 +13,8 @@ namespace hearsay::gossip {
 // learns which streams changed since it was last told. Nobody acknowledges a Have, so every
 // change is told kTellRounds times, the last time once the neighbour has echoed a heartbeat that
 // was sent after the time before. A neighbour that is only told of a publisher's messages (Tree)
-// learns of each kTellLazily after it came, but not more often than every kTellLazilyPause.
+// learns of each kTellLazily after it came, but not more often than every kTellLazilyPause; of a
+// lone one on a clean link with the next heartbeat (Spread).
 //
 // What is asked: only what is missing and was announced by that neighbour, some time after the
 // announcement (it may be on its way), from one neighbour at a time, at most kOutstandingMax at
@@ -136,6 +137,7 @@ private:
     void add_offer(const Link& from, Announced offer, Instant now);
     bool is_behind(const Link& link) const;
     void tell_streams(Link& link, Instant now);
+    void tell_frames(Link& link, std::size_t round, Instant now);
     bool tell_round(Link& link, std::size_t round, Instant now);
     void schedule_lazy_tells(Instant now);
     void tend_peers(Instant now);

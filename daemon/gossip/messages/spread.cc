@@ -27,14 +27,31 @@ LinkMask Spread::lazy_for(const StoredBatch& message, Instant now) {
 
 // A neighbour that has pruned a quiet publisher has it from two relays or from the publisher
 // itself.
-LinkMask Spread::impatient_of(LinkMask lazy, const StoredBatch& message, Instant now) const {
-    if (!message.is_lone() || message.is_history ||
-        tree_.has_single_parents(message.header.publisher, now))
-        return lazy;
-    links_.for_each([&](const Link& link) {
-        if ((lazy & link.mask()) != 0 && link.is_clean(now)) lazy &= ~link.mask();
+// The announcement seldom matters then, and waits for a heartbeat, which wakes both hosts anyway.
+// Where each host dials Overlay::kChosen others, it is enough that those announce.
+void Spread::announce(const StoredBatch& message, LinkMask to, Instant now) {
+    const bool may_wait = message.is_lone() && !message.is_history &&
+                          !tree_.has_single_parents(message.header.publisher, now);
+    links_.for_each([&](Link& link) {
+        if ((to & link.mask()) == 0) return;
+        if (!may_wait || !link.is_clean(now)) {
+            untold_ |= link.mask();
+        } else if (!link.is_chosen() || membership_.alive_count() <= kFullMeshMax) {
+            untold_until_heartbeat_ |= link.mask();
+            link.send_heartbeat_by(now + kAnnounceDelayMax);
+        }
     });
-    return lazy;
+}
+
+LinkMask Spread::take_told_with_heartbeat(Instant now) {
+    LinkMask due = 0;
+    for (LinkMask rest = untold_until_heartbeat_; rest != 0; rest &= rest - 1) {
+        const auto slot = static_cast<std::size_t>(std::countr_zero(rest));
+        const Link* const link = links_.at(slot);
+        if (link == nullptr || link->is_heartbeat_due(now)) due |= mask_of(slot);
+    }
+    untold_until_heartbeat_ &= ~due;
+    return due;
 }
 
 void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
@@ -66,7 +83,7 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
             push(link, batch, index, now);
     });
     if (staged != 0) offers_.begin(batch, staged, now);
-    if (only_told != 0) untold_ |= impatient_of(only_told, batch, now);
+    if (only_told != 0) announce(batch, only_told, now);
 }
 
 // A batch's first chunk decides for all of it: a part would be of no use.

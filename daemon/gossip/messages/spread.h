@@ -24,9 +24,14 @@ public:
     // three of them: there is room for half of limits.members.
     static constexpr Duration kAccusationRelayTime = std::chrono::seconds(10);
     static constexpr std::size_t kAccusationsMax = 8192;
+    // With a repair, that is within the 0.5 s by which a failed relay may delay a message.
+    static constexpr Duration kAnnounceDelayMax = std::chrono::milliseconds(400);
+    // Overlay::kEveryoneMax. Up to so many members, one of them may have dialled nobody.
+    static constexpr std::size_t kFullMeshMax = 9;
 
     Spread(const Core& core, Links& links, ChunkStore& store, Tree& tree, Fetch& fetch,
-           Offers& offers, LeafFilters& filters, const Deliveries& deliveries)
+           Offers& offers, LeafFilters& filters, const Deliveries& deliveries,
+           const Membership& membership)
         : core_(core),
           links_(links),
           store_(store),
@@ -34,7 +39,8 @@ public:
           fetch_(fetch),
           offers_(offers),
           filters_(filters),
-          deliveries_(deliveries) {}
+          deliveries_(deliveries),
+          membership_(membership) {}
 
     void relay(StoredBatch& batch, std::uint16_t index, Instant now);
     void relay_answer(StoredBatch& answer, const MessageId& question, Instant now);
@@ -57,11 +63,12 @@ public:
     // Links that are only told of messages and have not been told of all; none afterwards.
     LinkMask take_untold() { return std::exchange(untold_, 0); }
     bool has_untold() const { return untold_ != 0; }
+    // Those that are to be told with the heartbeat that is due now.
+    LinkMask take_told_with_heartbeat(Instant now);
 
 private:
     LinkMask lazy_for(const StoredBatch& message, Instant now);
-    // Links on which the announcement of this message cannot wait for Repair's regular ones.
-    LinkMask impatient_of(LinkMask lazy, const StoredBatch& message, Instant now) const;
+    void announce(const StoredBatch& message, LinkMask to, Instant now);
     void push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now);
     bool is_relayed(const StoredBatch& batch) const;
 
@@ -73,8 +80,10 @@ private:
     Offers& offers_;
     LeafFilters& filters_;
     const Deliveries& deliveries_;
+    const Membership& membership_;
     std::deque<ChunkRef> accusations_;  // oldest first; some may have left the store
     LinkMask untold_ = 0;
+    LinkMask untold_until_heartbeat_ = 0;
 };
 
 }  // namespace hearsay::gossip

@@ -132,6 +132,11 @@ public:
         reply_asked_ = true;
         touch();
     }
+    bool is_heartbeat_due(Instant now) const;
+    void send_heartbeat_by(Instant at) {
+        if (at < next_heartbeat_) touch();
+        next_heartbeat_ = std::min(next_heartbeat_, at);
+    }
     // What it may have. Heartbeats, acks and extras it gets in any case.
     enum class Service : std::uint8_t {
         all,
@@ -237,7 +242,6 @@ private:
     const Channel& preferred() const;
     Channel& preferred() { return const_cast<Channel&>(std::as_const(*this).preferred()); }
     void handle_fates(const LossRecovery& recovery, Instant now);
-    bool is_heartbeat_due(Instant now) const;
     void watch_progress(ChunkStore& store, Instant now);
     bool is_flush_due(Instant now) const;
     bool may_send_chunks(Instant now) const;

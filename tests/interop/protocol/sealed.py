@@ -63,6 +63,11 @@ def plaintext_of(frames):
     return out
 
 
+def hints_frame(ack_may_wait=False, follows_probe=False):
+    """Extra 13 (sections 6 and 11), with its head and its zeros."""
+    return struct.pack("<HB5xB7x", 1, 13, ack_may_wait | follows_probe << 1)
+
+
 def is_padding(rest):
     return len(rest) >= 8 and not any(rest)
 

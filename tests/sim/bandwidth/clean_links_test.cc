@@ -54,9 +54,9 @@ TEST_CASE("a lone message takes one datagram from a neighbour, and two from afar
                static_cast<double>(network.ledger().delivery_count() - delivered);
     };
     // With few messages on each link, many an ack finds no datagram to ride on.
-    CHECK(Scenario::show("datagrams", each(network.traffic().datagrams - before.datagrams)) < 2.1);
+    CHECK(Scenario::show("datagrams", each(network.traffic().datagrams - before.datagrams)) < 2.4);
     CHECK(Scenario::show("bytes", each(network.traffic().bytes - before.bytes)) <
-          (nodes == 6 ? 480 : 850));
+          (nodes == 6 ? 620 : 950));
     CHECK(network.counter_sum(Counter::packets_lost) == resent);
     scenario.check_no_loss();
 }
@@ -86,11 +86,29 @@ TEST_CASE("the first fault on clean links delays messages a little and loses non
             CAPTURE(node);
             CHECK(scenario.workload.figures(first, node).lost == 0);
             CHECK(scenario.workload.figures(first, node).max_ms <
-                  (fault == Fault::blocked_way && node == other ? 1200
+                  (fault == Fault::blocked_way && node == other ? 500
                    : fault == Fault::loss                       ? 300
                                                                 : 30));
         }
         if (fault < Fault::paused_relay) CHECK(scenario.workload.figures(later).p99_ms < 30);
+    }
+}
+
+// Two neighbours may have the same relay and each other as parents.
+TEST_CASE("whichever relay pauses, a lone message is half a second late at most", "[sim][clean]") {
+    for (std::uint64_t i = 0; i < number_from_environment("HEARSAY_SIM_CLEAN", 1); ++i) {
+        INFO(replay_hint(base_seed() + i));
+        Scenario scenario(ethernet(24, base_seed() + i));
+        Network& network = scenario.network;
+        for (const std::size_t relay : network.neighbours(0)) {
+            scenario.workload.start({.interval = 50ms, .duration = 4s});
+            network.run_for(5s);
+            network.pause(relay);
+            const Published message = network.publish(0, "without " + std::to_string(relay));
+            network.run_for(500ms);
+            CHECK(network.nodes_reached(message) == network.size() - 1);
+            network.resume(relay);
+        }
     }
 }
 

@@ -15,7 +15,7 @@ Stage::Stage(const config::Gossip& config, unsigned number)
       backpressure(core, links, tree),
       fetch(core, store, links),
       deliverer(core, store, streams, membership, keeping, kept),
-      spread(core, links, store, tree, fetch, offers, filters, deliverer.history()),
+      spread(core, links, store, tree, fetch, offers, filters, deliverer.history(), membership),
       intake(core, parts(), spread, deliverer),
       repair(core, parts(), intake, spread) {}
 
