@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "wire/signed_bytes.h"
 
 namespace hearsay::host {
 namespace {
@@ -42,8 +43,7 @@ Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller
 Publisher::~Publisher() {
     // It was about to answer, and whoever asked waits.
     if (publish_ && publish_->kind == Kind::answer && publish_->letter && publish_->unread > 0)
-        questions_.answering().refuse(*publish_->letter, "the program that answers has ended",
-                                      now_().monotonic);
+        questions_.answering().refuse(*publish_->letter, Answering::kEnded, now_().monotonic);
     shared_.leave(*this, program_);
 }
 
@@ -117,6 +117,8 @@ bool Publisher::publish_payload() {
     if (reader_.is_payload_too_large())
         return refuse_message(error_of(refusals::kPayloadTooLarge)), true;
 
+    if (publish.for_one) return ask_one(), true;
+
     gossip::PublishTicket ticket = 0;
     if (publish.kind == Kind::answer && answer_here(publish)) return true;
     const gossip::PublishOptions options{
@@ -148,6 +150,53 @@ bool Publisher::publish_payload() {
     if (is_busy && publish.may_wait) publish.refusal = error;
     refuse_message(std::move(error));
     return true;
+}
+
+std::optional<ApiError> Publisher::begin_for_one(const ApiRequest& request) {
+    const std::string& topic = publish_->topic;
+    if (api::is_service_topic(topic) || topic == api::kLinksTopic)
+        return ApiError{"bad_request", topic + " belongs to hearsay, and is not for \"one\""};
+    if (!wire::is_valid_topic(topic)) return error_of(refusals::kBadTopic);
+    if (!node_.status().network) return error_of(refusals::kNoNetwork);
+    publish_->for_one = {.asker = &output_,
+                         .id = request.id,
+                         .topic = topic,
+                         .words = SelectionWords::of(request),
+                         .is_sealed = request.op->is_sealed,
+                         .may_retry = request.retry,
+                         .may_wait = request.wait};
+    return std::nullopt;
+}
+
+// Each attempt is sealed anew, for its host alone. For one recipient that is done in place.
+void Publisher::ask_one() {
+    OneReplyQuestions::Request request = std::move(*publish_->for_one);
+    request.timeout = *publish_->timeout;
+    request.size = reader_.payload().size();
+    request.send = [this, topic = request.topic, is_sealed = request.is_sealed,
+                    model = *publish_->letter,
+                    text = Bytes(reader_.payload().begin(), reader_.payload().end())](
+                       const MeantHost& host, Duration patience,
+                       OneReplyQuestions::OnSent on_sent) -> std::optional<Refusal> {
+        SealedLetter sent{model, {}};
+        sent.letter.to = {crypto::to_text(host.id), kWordForOne};
+        sent.letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
+        if (is_sealed) {
+            const NodeStatus status = node_.status();
+            auto sealed = seal_letter(
+                {status.whole_network_id, status.id, topic, sent.letter, {host.id}}, text);
+            if (!sealed) return sealed.error();
+            sent = std::move(*sealed);
+        }
+        gossip::PublishTicket ticket = 0;
+        const auto refusal =
+            node_.publish(topic, is_sealed ? sent.payload : text,
+                          {letter_lifetime(patience), sent.letter, program_}, ticket);
+        if (!refusal) shared_.when_accepted(ticket, std::move(on_sent));
+        return refusal;
+    };
+    --publish_->unread;
+    questions_.for_one().ask(std::move(request));
 }
 
 void Publisher::record_order(const ApiPublish& publish, gossip::PublishTicket ticket) {
@@ -257,18 +306,21 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
             publish_->recipients = {answer->letter.asker};
         return std::nullopt;
     }
+    if ((request.one && publish_->kind != Kind::question) || (request.retry && !request.one))
+        return ApiError{"bad_request", R"("one" is for ask, and "retry" needs "one")"};
     const bool selects = request.to || request.where || request.except;
     if (publish_->kind == Kind::message && !selects && !gossip::is_kept(request.lifetime))
         return std::nullopt;
     gossip::Letter& letter = publish_->letter.emplace();
     letter.kind = publish_->kind;
     if (api::is_service_topic(publish_->topic)) letter.user = caller_.user();
-    if (auto error = address(request)) return error;
+    if (auto error = request.one ? begin_for_one(request) : address(request)) return error;
     if (publish_->kind == Kind::question) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);
         if (timeout < kTimeoutMin || timeout > kTimeoutMax)
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
-        if (questions_.asked().count_of(output_) >= AskedQuestions::kOpenMax)
+        if (questions_.asked().count_of(output_) + questions_.for_one().unsent_of(output_) >=
+            AskedQuestions::kOpenMax)
             return ApiError{"busy", "64 questions of this connection are open already"};
         letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
         publish_->timeout = timeout;

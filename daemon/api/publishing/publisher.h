@@ -30,6 +30,7 @@ struct ApiPublish {
     std::optional<Refusal> seal_refusal;     // or why it cannot be
     std::vector<std::string> warnings;       // about the words of "to"
     std::optional<ApiError> refusal;         // of the whole request
+    std::optional<OneReplyQuestions::Request> for_one;
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;      // payloads that have not come yet
     std::size_t unaccepted = 0;  // tickets whose event has not come yet
@@ -74,6 +75,8 @@ private:
     // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const ApiRequest& request);
     std::optional<ApiError> address(const ApiRequest& request);
+    std::optional<ApiError> begin_for_one(const ApiRequest& request);
+    void ask_one();
     // Whether this host has asked itself: then nobody else need hear the answer.
     bool answer_here(ApiPublish& publish);
     void seal_payload();

@@ -73,6 +73,13 @@ std::vector<std::string> Answering::patterns_of(const Output& program) const {
     return {};
 }
 
+std::set<std::string> Answering::patterns() const {
+    std::set<std::string> all;
+    for (const auto& [program, topics] : programs_)
+        for (std::string& pattern : topics.texts()) all.insert(std::move(pattern));
+    return all;
+}
+
 std::vector<Output*> Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
     const bool is_internal = api::is_service_topic(topic);
@@ -98,8 +105,10 @@ void Answering::ask(Question question, Instant now) {
     std::erase_if(listeners, [&](const Output* program) {
         return question.is_sealed && !program->caller().may(ApiRight::read_sealed, question.topic);
     });
+    const auto untaken =
+        question.is_for_one ? gossip::Letter::Outcome::nobody : gossip::Letter::Outcome::failed;
     if (listeners.empty())
-        return say(question, gossip::Letter::Outcome::failed,
+        return say(question, untaken,
                    "the program that answers may not read sealed questions: it has to run as "
                    "root, or be named in `read` of an [[api.topic]] table of that host");
     Output* idlest = nullptr;
@@ -112,8 +121,7 @@ void Answering::ask(Question question, Instant now) {
     }
     if (idlest == nullptr || !has_room_for(question) ||
         !idlest->hand(line_of(question, now), question.payload))
-        return say(question, gossip::Letter::Outcome::failed,
-                   "busy: too many questions wait for the program that answers");
+        return say(question, untaken, "busy: too many questions wait for the program that answers");
     const gossip::MessageId id = question.id;
     given_.insert_or_assign(id, Given{idlest, std::move(question)});
 }
@@ -151,10 +159,10 @@ void Answering::remove(const Output& program, Instant now) {
         return true;
     });
     for (Question& question : left) {
-        if (!listeners_for(question).empty())
+        if (!question.is_for_one && !listeners_for(question).empty())
             ask(std::move(question), now);
         else
-            say(question, gossip::Letter::Outcome::failed, "the program that answers has ended");
+            say(question, gossip::Letter::Outcome::failed, kEnded);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "daemon/api/answers/output.h"
@@ -30,6 +31,8 @@ public:
     // Answers that are kept until their question is over, and how long each may be: one chunk.
     static constexpr std::size_t kSaidMax = 1024;
     static constexpr std::size_t kSaidSizeMax = 900;
+    // Askers of other hosts compare it.
+    static constexpr std::string_view kEnded = "the program that answers has ended";
 
     struct Question {
         gossip::MessageId id;
@@ -42,6 +45,8 @@ public:
         Instant until;
         std::string user = {};
         bool is_sealed = false;  // then so is a program's answer
+        // Its asker decides whether a second program gets it, and needs to know if none has.
+        bool is_for_one = false;
     };
     // What this host has to say to a question.
     struct Answer {
@@ -56,6 +61,7 @@ public:
     // Without patterns it answers nothing any more.
     void listen(Output& program, TopicPatterns topics);
     std::vector<std::string> patterns_of(const Output& program) const;
+    std::set<std::string> patterns() const;
     void ask(Question question, Instant now);
     // By this host itself.
     void answer(const Question& question, std::string_view text) {
@@ -68,7 +74,7 @@ public:
     void note_said(const gossip::Letter& answer, ByteView payload, Instant until);
     // Whoever asked has not heard it.
     void say_again(const gossip::MessageId& question);
-    // Its questions go to others.
+    // Its questions go to others, but for those for one reply.
     void remove(const Output& program, Instant now);
     // What was not given to a program.
     std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }

@@ -28,11 +28,13 @@ std::size_t AskedQuestions::count_of(const Output& asker) const {
 }
 
 void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
-                           std::vector<MeantHost> hosts, Instant now, Instant until) {
+                           std::vector<MeantHost> hosts, Instant now, Instant until,
+                           Attempt attempt) {
     Question question;
     question.asker = &asker;
     question.asked = now;
     question.until = until;
+    question.attempt = std::move(attempt);
     for (MeantHost& host : hosts) {
         if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
             question.left.push_back(std::move(host.label));
@@ -47,15 +49,19 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
 
 void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
                           std::string_view status, ByteView payload, Instant now) {
+    const Attempt& attempt = question.attempt;
+    question.is_withheld = attempt.is_final && !attempt.is_final(status, payload);
+    if (question.is_withheld) return;
     const auto write = [&](std::string_view what, std::size_t size) {
         std::string line;
         JsonWriter json(line);
-        json.begin_object().key("event").text("answer").key("question").text(message_id_text(id));
+        json.begin_object().key("event").text("answer");
+        json.key("question").text(message_id_text(attempt.is_final ? attempt.id : id));
         json.key("status").text(what).key("host").text(crypto::to_text(host.id));
         json.key("short").text(crypto::short_text(host.id));
         json.key("name").text(host.name).key("label").text(host.label);
         if (host.is_away()) json.key("state").text(name_of(host.state));
-        json.key("took").seconds(now - question.asked);
+        json.key("took").seconds(now - (attempt.is_final ? attempt.asked : question.asked));
         json.key("size").number(size).end_object();
         return line + '\n';
     };
@@ -71,6 +77,21 @@ AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator q
     auto& [id, asked] = *question;
     if (!asked.awaited.empty()) return std::next(question);
     for (const MeantHost& host : asked.away) tell(id, asked, host, "gone", {}, now);
+    if (!asked.is_withheld) tell_end(asked.attempt.is_final ? asked.attempt.id : id, asked);
+    return questions_.erase(question);
+}
+
+void AskedQuestions::conclude(const gossip::MessageId& id, Output& asker, const MeantHost& host,
+                              std::string_view status, ByteView payload, Instant asked,
+                              Instant now) {
+    Question question;
+    question.asker = &asker;
+    question.asked = asked;
+    tell(id, question, host, status, payload, now);
+    tell_end(id, question);
+}
+
+void AskedQuestions::tell_end(const gossip::MessageId& id, const Question& asked) {
     std::string line;
     JsonWriter json(line);
     json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
@@ -80,7 +101,6 @@ AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator q
     for (const std::string& label : asked.left) json.text(label);
     json.end_array().end_object();
     asked.asker->hand(line + '\n', {});
-    return questions_.erase(question);
 }
 
 // One that comes late, twice or unasked is nobody's.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -18,12 +19,25 @@ public:
     // reminded, and says it to everybody.
     static constexpr Duration kRemindAfter = std::chrono::milliseconds(250);
 
+    // A question to one host that stands for a question for one reply: see OneReplyQuestions.
+    struct Attempt {
+        gossip::MessageId id;  // by which the asker knows it
+        Instant asked;
+        // False: the asker is not told this outcome.
+        std::function<bool(std::string_view status, ByteView payload)> is_final;
+    };
+
     std::size_t count_of(const Output& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure.
     void begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
-               std::vector<MeantHost> hosts, Instant now, Instant until);
+               std::vector<MeantHost> hosts, Instant now, Instant until, Attempt attempt = {});
+    // The asker hears no more of it. It may be called from Attempt::is_final of another one.
+    void cancel(const gossip::MessageId& id) { questions_.erase(id); }
+    // Tells the outcome of an attempt that was not thought final when it came.
+    static void conclude(const gossip::MessageId& id, Output& asker, const MeantHost& host,
+                         std::string_view status, ByteView payload, Instant asked, Instant now);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
@@ -44,12 +58,15 @@ private:
         std::size_t answered = 0;
         std::vector<std::string> missing;  // labels
         std::vector<std::string> left;     // labels
+        Attempt attempt = {};
+        bool is_withheld = false;  // its outcome was not final
     };
     using Questions = std::map<gossip::MessageId, Question>;
 
     // The host is awaited no more.
     static void tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
                      std::string_view status, ByteView payload, Instant now);
+    static void tell_end(const gossip::MessageId& id, const Question& question);
     // Once nobody is awaited.
     Questions::iterator finish(Questions::iterator question, Instant now);
 

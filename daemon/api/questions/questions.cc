@@ -36,6 +36,7 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.until = now_().monotonic + std::chrono::milliseconds(delivery.letter->patience_ms);
     question.user = delivery.letter->user;
     question.is_sealed = delivery.letter->is_sealed;
+    question.is_for_one = is_for_one(*delivery.letter);
     questions_.push_back(std::move(question));
 }
 
@@ -59,10 +60,19 @@ void Questions::listen(const ApiRequest& request, Output& program) {
             warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
                                "services, and no wildcard matches it");
     answering_.listen(program, std::move(topics));
+    responders_.announce(answering_.patterns());
+    responders_.serve();
     program.reply_result(request, std::nullopt, warnings);
 }
 
+void Questions::stop_listening(const Output& program) {
+    const bool has_listened = !answering_.patterns_of(program).empty();
+    answering_.remove(program, now_().monotonic);
+    if (has_listened) responders_.announce(answering_.patterns());
+}
+
 void Questions::remove(const Output& program) {
+    for_one_.remove(program);
     asked_.remove(program);
     stop_listening(program);
 }
@@ -76,6 +86,8 @@ void Questions::serve() {
     const Instant at = now_().monotonic;
     asked_.handle_timeout(at);
     answering_.handle_timeout(at);
+    responders_.serve();
+    for_one_.serve();
     for (Answering::Question& question : std::exchange(questions_, {})) {
         const MemberNames::Names& names = names_.of(question.asker);
         question.asker_name = names.name;
@@ -128,7 +140,8 @@ void Questions::send_reminders() {
 
 std::optional<Instant> Questions::next_deadline() const {
     std::optional<Instant> next;
-    for (const auto& due : {asked_.next_deadline(), answering_.next_deadline(), answer_again_at_})
+    for (const auto& due : {asked_.next_deadline(), answering_.next_deadline(), answer_again_at_,
+                            for_one_.next_deadline(), responders_.next_deadline()})
         if (due) next = next ? std::min(*next, *due) : *due;
     return next;
 }

@@ -2,7 +2,7 @@
 
 #include "daemon/api/answers/member_names.h"
 #include "daemon/api/questions/answering.h"
-#include "daemon/api/questions/asked.h"
+#include "daemon/api/questions/one_reply.h"
 
 namespace hearsay::host {
 
@@ -10,10 +10,11 @@ namespace hearsay::host {
 // in a turn of its own: the node cannot be asked for anything while it delivers.
 class Questions {
 public:
-    Questions(NodeMessages& node, MemberNames& names, const ApiClock& now)
-        : node_(node), names_(names), now_(now) {}
+    Questions(NodeCommands& node, MemberNames& names, const ApiClock& now)
+        : node_(node), names_(names), now_(now), responders_(node, now) {}
 
     AskedQuestions& asked() { return asked_; }
+    OneReplyQuestions& for_one() { return for_one_; }
     Answering& answering() { return answering_; }
 
     // False: it is a message, and no question, answer or reminder.
@@ -23,7 +24,7 @@ public:
 
     // The operation `answer`.
     void listen(const ApiRequest& request, Output& program);
-    void stop_listening(const Output& program) { answering_.remove(program, now_().monotonic); }
+    void stop_listening(const Output& program);
     void remove(const Output& program);
 
     bool has_work() const;
@@ -41,6 +42,8 @@ private:
     const ApiClock& now_;
     AskedQuestions asked_;
     Answering answering_;
+    Responders responders_;
+    OneReplyQuestions for_one_{asked_, responders_, now_};
     std::vector<Answering::Question> questions_;  // that have just come
     std::optional<Instant> answer_again_at_;
 };

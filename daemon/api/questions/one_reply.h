@@ -1,0 +1,92 @@
+#pragma once
+
+#include <list>
+
+#include "daemon/api/questions/asked.h"
+#include "daemon/api/questions/responders.h"
+
+namespace hearsay::host {
+
+// On the wire such a question has a word of "to" that matches no host.
+inline constexpr const char* kWordForOne = "!one";
+inline bool is_for_one(const gossip::Letter& letter) {
+    return !letter.to.empty() && letter.to.back() == kWordForOne;
+}
+
+// Questions for one responder of many: `ask` with "one". Each attempt is an ordinary question to
+// one host, the one with the fewest open questions from here. Another host is tried only if no
+// program can have started on the question, or if the asker allows it. docs/decisions/0077.
+class OneReplyQuestions {
+public:
+    // Hosts that one question goes to. It matters where many run a release that announces nothing.
+    static constexpr std::size_t kAttemptsMax = 32;
+    // Of the payloads of all open questions, which are kept for further attempts.
+    static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
+
+    using OnSent = std::function<void(const gossip::MessageId&)>;
+    struct Request {
+        Output* asker = nullptr;
+        std::string id;  // of the request, as JSON
+        std::string topic;
+        SelectionWords words;
+        std::size_t size = 0;  // of the payload
+        Duration timeout{};
+        bool is_sealed = false;
+        bool may_retry = false;
+        bool may_wait = true;  // for room to publish
+        // Publishes the question for this host, which has so long to answer.
+        std::function<std::optional<Refusal>(const MeantHost&, Duration, OnSent)> send = nullptr;
+    };
+
+    OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
+        : asked_(asked), responders_(responders), now_(now) {}
+
+    // It gives the reply, now or later, and then the events.
+    void ask(Request request);
+    // Those that have no attempt among the AskedQuestions just now.
+    std::size_t unsent_of(const Output& asker) const;
+    void remove(const Output& asker);
+    void serve();
+    std::optional<Instant> next_deadline() const;
+
+private:
+    struct Attempt {
+        crypto::NodeId host;
+        std::optional<gossip::MessageId> id;  // once it is sent
+    };
+    struct Failure {
+        MeantHost host;
+        std::string status;
+        std::string text;
+    };
+    struct Question {
+        Request request;
+        Instant asked;
+        Instant until;
+        std::optional<Instant> try_at = {};
+        std::optional<Instant> doubt_until = {};
+        std::optional<gossip::MessageId> id = {};  // of the first attempt: the asker knows no other
+        std::vector<Attempt> open = {};
+        std::set<crypto::NodeId> tried = {};
+        std::optional<Failure> failure =
+            {};  // the outcome, unless a later attempt has a better one
+        std::vector<std::string> warnings = {};
+    };
+    using Open = std::shared_ptr<Question>;
+
+    void try_next(const Open& question);
+    const MeantHost& least_loaded(const std::vector<MeantHost>& hosts) const;
+    void handle_sent(const Open& question, const MeantHost& host, const gossip::MessageId& id);
+    bool is_final(const Open& question, const MeantHost& host, std::string_view status,
+                  ByteView payload);
+    void give_up(const Open& question, const ApiError& error);
+    void end(const Open& question);
+
+    AskedQuestions& asked_;
+    Responders& responders_;
+    const ApiClock& now_;
+    std::list<Open> questions_;
+    std::uint64_t turn_ = 0;
+};
+
+}  // namespace hearsay::host
