@@ -23,6 +23,7 @@ struct KeptMessage {
     std::uint64_t waiting_count = 0;
     Texts too_old;
     Base64 payload_base64 = {};
+    Entries<std::string> headers = {};  // with the payload
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -44,6 +45,7 @@ struct KeptMessage {
         field.required("waiting_count", self.waiting_count);
         field.required("too_old", self.too_old);
         field.sparse("payload_base64", self.payload_base64);
+        field.sparse("headers", self.headers);
         field.source(self.json);
     }
 };

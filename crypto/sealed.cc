@@ -2,6 +2,8 @@
 
 #include <sodium.h>
 
+#include <utility>
+
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "crypto/random.h"
@@ -48,8 +50,8 @@ bool wrap_key(const Secret& content_key, const NodeId& recipient, MutableBytes s
 
 }  // namespace
 
-std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView context,
-                               ByteView text) {
+std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView context, ByteView text,
+                               Bytes* annex) {
     const Secret content_key = random_secret();
     const TextKeys keys = derive_text_keys(content_key);
     Bytes sealed(sealed_size(text.size(), recipients.size()));
@@ -61,8 +63,12 @@ std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView cont
         rest = rest.subspan(kSealedSlotSize);
     }
     const ByteView head = ByteView(sealed).first(sealed.size() - rest.size());
-    // The key encrypts this one text, so the nonce may be constant.
-    ChaChaSealer().seal(keys.key, 0, associated_bytes(context, head), text, rest);
+    // The key encrypts nothing else, so the nonces may be constant.
+    const Bytes associated = associated_bytes(context, head);
+    ChaChaSealer().seal(keys.key, 0, associated, text, rest);
+    if (annex == nullptr || annex->empty()) return sealed;
+    const Bytes plain = std::exchange(*annex, Bytes(annex->size() + kTagSize));
+    ChaChaSealer().seal(keys.key, 1, associated, plain, *annex);
     return sealed;
 }
 
@@ -73,8 +79,8 @@ std::optional<SealedText> SealedText::parse(ByteView bytes, std::size_t recipien
     return SealedText{bytes.first(head_size), bytes.subspan(head_size)};
 }
 
-std::optional<Bytes> SealedText::open(const Signer& host, std::size_t slot,
-                                      ByteView context) const {
+std::optional<Bytes> SealedText::open(const Signer& host, std::size_t slot, ByteView context,
+                                      Bytes* annex) const {
     const std::size_t slot_at = kSealedSlotsAt + slot * kSealedSlotSize;
     INSIST(slot_at + kSealedSlotSize <= head.size());
     const auto content_key = host.unwrap_key(head.subspan(slot_at, kSealedSlotSize));
@@ -83,8 +89,13 @@ std::optional<Bytes> SealedText::open(const Signer& host, std::size_t slot,
     if (!equal_in_constant_time(keys.check.view(), head.subspan(1, Hash::kSize)))
         return std::nullopt;
     Bytes text(ciphertext.size() - kTagSize);
-    if (!ChaChaSealer().open(keys.key, 0, associated_bytes(context, head), ciphertext, text))
-        return std::nullopt;
+    const Bytes associated = associated_bytes(context, head);
+    if (!ChaChaSealer().open(keys.key, 0, associated, ciphertext, text)) return std::nullopt;
+    if (annex == nullptr || annex->empty()) return text;
+    if (annex->size() < kTagSize) return std::nullopt;
+    Bytes plain(annex->size() - kTagSize);
+    if (!ChaChaSealer().open(keys.key, 1, associated, *annex, plain)) return std::nullopt;
+    *annex = std::move(plain);
     return text;
 }
 

@@ -12,6 +12,7 @@
 //     key | check  BLAKE2b-512 of kSealedLabel, keyed with the content key
 //     head         version u8 | check[32] | crypto_box_seal(content key, recipient)[80] for each
 //     sealed text  head | ChaCha20-Poly1305(key, nonce 0, kSealedLabel | context | head, text)
+//     annex        the same with nonce 1 and without the head: a second text that travels apart
 //
 // `check` commits to the content key. Poly1305 alone does not, so a sender could otherwise give two
 // recipients different keys and texts. Nothing here proves the sender: the caller signs the result,
@@ -27,7 +28,9 @@ constexpr std::size_t sealed_size(std::size_t text_size, std::size_t recipients)
 }
 
 // Uses the system's entropy; may be called on any thread. nullopt: a recipient is no valid key.
-std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView context, ByteView text);
+// An `annex` that is not empty is sealed in place.
+std::optional<Bytes> seal_text(std::span<const NodeId> recipients, ByteView context, ByteView text,
+                               Bytes* annex = nullptr);
 
 // Views into the bytes that it was parsed from.
 struct SealedText {
@@ -37,8 +40,10 @@ struct SealedText {
     // nullopt: of another version, or too short for so many recipients.
     static std::optional<SealedText> parse(ByteView bytes, std::size_t recipients);
     // nullopt: that slot is not this host's, or something was changed.
+    // An `annex` that is not empty is opened in place, if all is well.
     // Precondition: slot < recipients.
-    std::optional<Bytes> open(const Signer& host, std::size_t slot, ByteView context) const;
+    std::optional<Bytes> open(const Signer& host, std::size_t slot, ByteView context,
+                              Bytes* annex = nullptr) const;
 };
 
 }  // namespace hearsay::crypto

@@ -25,7 +25,7 @@ Result<SealedLetter, gossip::Refusal> seal_letter(const Sealing& sealing, ByteVi
         letter.recipients.push_back(first_bytes);
     }
     const gossip::SealedContext context{sealing.network, sealing.publisher, sealing.topic, letter};
-    auto payload = crypto::seal_text(sealing.recipients, context.encode(), text);
+    auto payload = crypto::seal_text(sealing.recipients, context.encode(), text, &letter.headers);
     if (!payload) return gossip::refusals::kBadRecipientKey;
     return SealedLetter{std::move(letter), std::move(*payload)};
 }

@@ -17,7 +17,7 @@ struct Sealing {
     crypto::NetworkId network;
     crypto::NodeId publisher;
     std::string topic;      // as it is given to Engine::publish
-    gossip::Letter letter;  // kind, patience, user, or an answer's fields; `to` is ignored
+    gossip::Letter letter;  // with its headers in the clear; `to` is ignored
     std::vector<crypto::NodeId> recipients;  // 1 to kSealedRecipientsMax, each once
 };
 

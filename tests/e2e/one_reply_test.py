@@ -87,7 +87,7 @@ class OneReply(Case):
         asker = self.connection(a)
         responders = [self.responder(host, a) for host in (b, b, b, c, c, c)]
         key = key_of(b)
-        for op, keys in (("ask", {}), ("ask", {"to": [key]})):
+        for op, keys in (("ask", {}), ("ask.sealed", {"to": [key]})):
             reply = asker.call(op, b"", topic="price", one=True, **keys)
             first, _ = self.taker(responders)
             responders.remove(first)

@@ -8,6 +8,7 @@
 #include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/members.h"
 #include "daemon/api/lines/message.h"
+#include "daemon/gossip/told/headers.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -176,13 +177,17 @@ std::optional<Bytes> payload_for(const ApiCall& to, const gossip::ListedKept& ke
     return Bytes(message.payload.begin(), message.payload.end());
 }
 
-std::optional<std::string> encoded_payload(const ApiCall& to, const gossip::ListedKept& kept,
-                                           const crypto::NodeId& self, std::size_t& room) {
-    const auto payload =
-        kept.message->payload.size() <= room ? payload_for(to, kept, self) : std::nullopt;
-    if (!payload) return std::nullopt;
-    room -= payload->size();
-    return crypto::base64(*payload);
+// With its headers, which the same readers may see.
+void add_payload(api::KeptMessage& entry, const ApiCall& to, const gossip::ListedKept& kept,
+                 const crypto::NodeId& self, std::size_t& room) {
+    const Bytes& headers = kept.message->letter.headers;
+    const bool fits = kept.message->payload.size() + headers.size() <= room;
+    const auto payload = fits ? payload_for(to, kept, self) : std::nullopt;
+    entry.payload_base64.emplace();
+    if (!payload) return;
+    room -= payload->size() + headers.size();
+    entry.payload_base64.emplace(crypto::base64(*payload));
+    entry.headers = gossip::decode_headers(kept.open_headers ? kept.open_headers() : headers);
 }
 
 }  // namespace
@@ -248,7 +253,7 @@ void answer_kept(const ApiCall& to) {
     for (const gossip::ListedKept& kept : std::span(all).last(listed)) {
         api::KeptMessage& entry = reply.messages.emplace_back(kept_entry(kept, expected, known));
         add_waiting(entry, *kept.message, expected, listed == 1 ? SIZE_MAX : kWaitingListedMax);
-        if (request.payloads) entry.payload_base64.emplace(encoded_payload(to, kept, self, room));
+        if (request.payloads) add_payload(entry, to, kept, self, room);
     }
     to.send(reply);
 }

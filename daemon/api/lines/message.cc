@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "api/json/writer.h"
+#include "daemon/gossip/told/headers.h"
 
 namespace hearsay::host {
 namespace {
@@ -65,6 +66,18 @@ std::optional<gossip::MessageId> message_id_from(std::string_view text) {
     return id;
 }
 
+std::string headers_json(ByteView headers) {
+    std::string text;
+    for (const auto& [name, value] : gossip::decode_headers(headers)) {
+        text += text.empty() ? '{' : ',';
+        append_json_string(text, name);
+        text += ':';
+        append_json_string(text, value);
+    }
+    if (!text.empty()) text += '}';
+    return text;
+}
+
 // The keys in docs/API.md's order: clients may rely on a line being quick to scan.
 void write_message(const gossip::Delivery& delivery, std::string_view name, std::string_view label,
                    ApiMessage& out) {
@@ -92,6 +105,9 @@ void write_message(const gossip::Delivery& delivery, std::string_view name, std:
         line += R"(,"user":)";
         append_json_string(line, delivery.letter->user);
     }
+    if (const ByteView headers = delivery.headers(); !headers.empty())
+        if (const std::string json = headers_json(headers); !json.empty())
+            line.append(R"(,"headers":)").append(json);
     line += R"(,"created":)";
     append_time(line, delivery.created);
     line += R"(,"lifetime":)";

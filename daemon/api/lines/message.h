@@ -24,6 +24,9 @@ private:
     std::string text_;
 };
 
+// Encoded headers as a JSON object. Empty if there are none.
+std::string headers_json(ByteView headers);
+
 // What a message is on the wire of the API, written once for all who get it.
 struct ApiMessage {
     std::string line;                // {"event":"message",...,"size":N}\n
@@ -37,8 +40,8 @@ struct ApiMessage {
 void write_message(const gossip::Delivery& delivery, std::string_view name, std::string_view label,
                    ApiMessage& out);
 
-// Collects messages for a reader that wants them many to a line. Messages of one signed batch and
-// topic, one after the other, may share an entry: a run.
+// Collects messages for a reader that wants them many to a line. Messages of one signed batch with
+// the same topic and headers, one after the other, may share an entry: a run.
 class ApiBatch {
 public:
     static constexpr std::size_t kCountMax = 256;

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/time.h"
 
 // One request line of the local API as a plain struct. docs/API.md is the specification.
@@ -121,11 +122,13 @@ struct ApiRequest {
     std::optional<std::vector<std::string>> messages;
     bool one = false;
     bool retry = false;
+    Bytes headers;  // encoded: daemon/gossip/told/headers.h
 
     bool operator==(const ApiRequest&) const = default;
 };
 
-// The keys of a line beside op, id, api, size and sizes; one that takes two types has two rows.
+// The keys of a line beside op, id, api, size, sizes and headers; one that takes two types has two
+// rows.
 struct ApiKey {
     using Time = std::optional<Duration>;
     using Number = std::optional<std::uint64_t>;

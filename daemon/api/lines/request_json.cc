@@ -7,6 +7,7 @@
 #include "api/json/writer.h"
 #include "config/text/suggest.h"
 #include "daemon/api/lines/request.h"
+#include "daemon/gossip/told/headers.h"
 
 namespace hearsay::host {
 namespace {
@@ -62,10 +63,11 @@ public:
     bool string(string_t& value) override;
     bool binary(binary_t&) override { return false; }
     bool start_object(std::size_t) override {
-        if (depth_ > 0) wrong_type();
+        is_in_headers_ = depth_ == 1 && key_ == "headers";
+        if (depth_ > 0 && !is_in_headers_) wrong_type();
         return deeper();
     }
-    bool end_object() override { return shallower(); }
+    bool end_object() override;
     bool start_array(std::size_t) override;
     bool end_array() override { return shallower(); }
     bool key(string_t& name) override;
@@ -94,6 +96,7 @@ private:
         return true;
     }
     bool wrong_type();
+    bool wrong_headers(std::string message);
     // Of the key that is being read; null: it takes no such type.
     template <typename T>
     T* field() {
@@ -110,6 +113,8 @@ private:
     std::size_t depth_ = 0;
     bool is_too_deep_ = false;
     bool is_in_list_ = false;  // of sizes or of strings, at depth 2
+    bool is_in_headers_ = false;
+    gossip::Headers headers_;
     bool is_bad_size_ = false;
     bool has_size_ = false;
     bool has_null_size_ = false;
@@ -121,9 +126,10 @@ private:
 };
 
 bool RequestBuilder::key(string_t& name) {
-    if (depth_ != 1) return true;  // inside a value that is refused anyway
+    if (is_in_headers_) headers_.emplace_back(name, "");
+    if (depth_ != 1) return true;  // or inside a value that is refused anyway
     static const std::vector<std::string_view> kKeys = [] {
-        std::vector<std::string_view> names{"op", "id", "api", "size", "sizes"};
+        std::vector<std::string_view> names{"op", "id", "api", "size", "sizes", "headers"};
         for (const ApiKey& known : kApiKeys) names.push_back(known.name);
         return names;
     }();
@@ -145,7 +151,25 @@ bool RequestBuilder::wrong_type() {
     if (depth_ == 0) return false;  // not an object
     is_bad_size_ = is_bad_size_ || key_ == "size" || key_ == "sizes";
     if (key_ == "id") request_.id.clear();
+    if (key_ == "headers")
+        return wrong_headers("\"headers\" is an object whose values are strings");
     return wrong(in_quotes(key_) + " is of the wrong type");
+}
+
+bool RequestBuilder::wrong_headers(std::string message) {
+    if (message_.empty()) code_ = "bad_headers";
+    return wrong(std::move(message));
+}
+
+bool RequestBuilder::end_object() {
+    if (std::exchange(is_in_headers_, false)) {
+        auto encoded = gossip::encode_headers(std::exchange(headers_, {}));
+        if (encoded)
+            request_.headers = std::move(*encoded);
+        else
+            wrong_headers(std::string(encoded.error().sentence));
+    }
+    return shallower();
 }
 
 bool RequestBuilder::size(std::uint64_t value) {
@@ -195,6 +219,10 @@ void RequestBuilder::set_op(std::string_view name) {
 }
 
 bool RequestBuilder::string(string_t& value) {
+    if (is_in_headers_) {
+        headers_.back().second = std::move(value);
+        return true;
+    }
     if (is_in_list_ && key_ != "sizes") {
         (*field<ApiKey::List>())->push_back(std::move(value));
         return true;

@@ -77,6 +77,10 @@ void Publisher::begin_publish(const ApiRequest& request, Kind kind) {
         publish_->refusal = {"forbidden", std::move(*why)};
     } else if (auto error = begin_letter(request)) {
         publish_->refusal = std::move(*error);
+    } else if (!request.headers.empty()) {
+        const bool is_in_letter =
+            kind != Kind::message || publish_->kept || !publish_->recipients.empty();
+        (is_in_letter ? publish_->letter->headers : publish_->headers) = request.headers;
     }
 }
 
@@ -121,8 +125,9 @@ bool Publisher::publish_payload() {
 
     gossip::PublishTicket ticket = 0;
     if (publish.kind == Kind::answer && answer_here(publish)) return true;
-    const gossip::PublishOptions options{
-        publish.lifetime, publish.sealed ? publish.sealed->letter : publish.letter, program_};
+    const gossip::PublishOptions options{publish.lifetime,
+                                         publish.sealed ? publish.sealed->letter : publish.letter,
+                                         program_, publish.headers};
     const ByteView payload = publish.sealed ? publish.sealed->payload : reader_.payload();
     const auto refusal = node_.publish(publish.topic, payload, options, ticket);
     if (!refusal) {
@@ -179,7 +184,8 @@ void Publisher::ask_one() {
                        const MeantHost& host, Duration patience,
                        OneReplyQuestions::OnSent on_sent) -> std::optional<Refusal> {
         SealedLetter sent{model, {}};
-        sent.letter.to = {crypto::to_text(host.id), kWordForOne};
+        sent.letter.to = {crypto::to_text(host.id)};
+        sent.letter.is_for_one = true;
         sent.letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
         if (is_sealed) {
             const NodeStatus status = node_.status();

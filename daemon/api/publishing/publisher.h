@@ -21,6 +21,7 @@ struct ApiPublish {
     std::string topic;
     gossip::Letter::Kind kind = gossip::Letter::Kind::message;
     std::optional<gossip::Letter> letter;    // to some hosts, a question or an answer
+    Bytes headers;                           // encoded; unless they are in the letter
     std::optional<Duration> timeout;         // of a question
     Instant until{};                         // of an answer
     std::vector<MeantHost> meant;            // of a message to some hosts and of a question

@@ -19,6 +19,7 @@ std::string line_of(const Answering::Question& question, Instant now) {
     json.key("created").time(question.created).key("timeout").seconds(question.until - now);
     if (question.is_sealed) json.key("sealed").flag(true);
     if (!question.user.empty()) json.key("user").text(question.user);
+    if (!question.headers.empty()) json.key("headers").raw(question.headers);
     json.key("size").number(question.payload.size()).end_object();
     return line + '\n';
 }
@@ -62,6 +63,7 @@ void Answering::say(const Question& question, gossip::Letter::Outcome outcome,
 void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now) {
     answer.outcome = gossip::Letter::Outcome::failed;
     answer.is_sealed = false;  // the daemon's own words
+    answer.headers.clear();
     const ByteView text = bytes_of(why);
     answers_.push_back(
         {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});

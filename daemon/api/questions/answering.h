@@ -47,6 +47,7 @@ public:
         bool is_sealed = false;  // then so is a program's answer
         // Its asker decides whether a second program gets it, and needs to know if none has.
         bool is_for_one = false;
+        std::string headers = {};  // as JSON; empty: none
     };
     // What this host has to say to a question.
     struct Answer {

@@ -48,11 +48,13 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
 }
 
 void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
-                          std::string_view status, ByteView payload, Instant now) {
+                          std::string_view status, ByteView payload, Instant now,
+                          ByteView headers) {
     const Attempt& attempt = question.attempt;
     question.is_withheld = attempt.is_final && !attempt.is_final(status, payload);
     if (question.is_withheld) return;
-    const auto write = [&](std::string_view what, std::size_t size) {
+    const auto write = [&](std::string_view what, std::size_t size,
+                           const std::string& as_json = "") {
         std::string line;
         JsonWriter json(line);
         json.begin_object().key("event").text("answer");
@@ -62,11 +64,13 @@ void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const
         json.key("name").text(host.name).key("label").text(host.label);
         if (host.is_away()) json.key("state").text(name_of(host.state));
         json.key("took").seconds(now - (attempt.is_final ? attempt.asked : question.asked));
+        if (!as_json.empty()) json.key("headers").raw(as_json);
         json.key("size").number(size).end_object();
         return line + '\n';
     };
     constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
-    const bool has_room = question.asker->hand(write(status, payload.size()), payload);
+    const bool has_room =
+        question.asker->hand(write(status, payload.size(), headers_json(headers)), payload);
     if (!has_room) question.asker->hand(write("error", kNoRoom.size()), bytes_of(kNoRoom));
     if (has_room && status == "ok") ++question.answered;
     if (!has_room || (status != "ok" && status != "nobody")) question.missing.push_back(host.label);
@@ -110,7 +114,7 @@ void AskedQuestions::handle_answer(const gossip::Delivery& answer, Instant now) 
     const auto host = question->second.awaited.extract(answer.publisher);
     if (host.empty()) return;
     tell(question->first, question->second, host.mapped(), status_of(answer.letter->outcome),
-         answer.payload, now);
+         answer.payload, now, answer.headers());
     finish(question, now);
 }
 

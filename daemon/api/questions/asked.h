@@ -65,7 +65,7 @@ private:
 
     // The host is awaited no more.
     static void tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
-                     std::string_view status, ByteView payload, Instant now);
+                     std::string_view status, ByteView payload, Instant now, ByteView headers = {});
     static void tell_end(const gossip::MessageId& id, const Question& question);
     // Once nobody is awaited.
     Questions::iterator finish(Questions::iterator question, Instant now);

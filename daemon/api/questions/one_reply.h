@@ -7,12 +7,6 @@
 
 namespace hearsay::host {
 
-// On the wire such a question has a word of "to" that matches no host.
-inline constexpr const char* kWordForOne = "!one";
-inline bool is_for_one(const gossip::Letter& letter) {
-    return !letter.to.empty() && letter.to.back() == kWordForOne;
-}
-
 // Questions for one responder of many: `ask` with "one". Each attempt is an ordinary question to
 // one host, the one with the fewest open questions from here. Another host is tried only if no
 // program can have started on the question, or if the asker allows it. docs/decisions/0077.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
 namespace {
@@ -36,7 +37,8 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.until = now_().monotonic + std::chrono::milliseconds(delivery.letter->patience_ms);
     question.user = delivery.letter->user;
     question.is_sealed = delivery.letter->is_sealed;
-    question.is_for_one = is_for_one(*delivery.letter);
+    question.is_for_one = delivery.letter->is_for_one;
+    question.headers = headers_json(delivery.headers());
     questions_.push_back(std::move(question));
 }
 

@@ -33,6 +33,7 @@ MemberSnapshot snapshot_of(const Member& member, const Links& links, Ways& ways,
         member.spoken == nullptr || (member.spoken->header.flags & wire::kFlagKeepsMessages) != 0;
     result.opens_sealed = member.opens_sealed();
     result.reads_more_hosts = (member.presence().features & kFeatureReadsMoreHosts) != 0;
+    result.reads_headers = member.has_feature(kFeatureReadsMixed);
     result.is_leaf = member.has_flag(wire::kFlagLeaf);
     result.is_auto_leaf = member.has_feature(kFeatureIsAutoLeaf);
     result.can_be_hub = !result.is_leaf && member.has_flag(wire::kFlagTracksStreams);
@@ -65,7 +66,8 @@ std::optional<Refusal> check_sealed(ByteView payload, const PublishOptions& opti
         return refusals::kNotSealed;
     const std::size_t size = payload.size() + count * sizeof(std::uint64_t);
     if (size > wire::kPayloadSizeMax) return refusals::kSealedTooLarge;
-    if (is_kept(options.lifetime) && size > KeptMessage::kPayloadSizeMax)
+    if (is_kept(options.lifetime) &&
+        size + options.letter->headers.size() > KeptMessage::kPayloadSizeMax)
         return refusals::kSealedKeptTooLarge;
     return std::nullopt;
 }
@@ -347,6 +349,7 @@ Snapshot Engine::snapshot(Now now) const {
     self.keeps_messages = true;
     self.opens_sealed = true;
     self.reads_more_hosts = true;
+    self.reads_headers = true;
     self.is_leaf = parts.core.is_leaf();
     self.is_auto_leaf = parts.core.is_auto_leaf;
     self.can_be_hub = !self.is_leaf;
@@ -505,7 +508,17 @@ KeptRecords Engine::take_kept_records() { return parts_->kept.take_new_records()
 void Engine::take_back_kept() { parts_->kept.take_back(); }
 KeptRecords Engine::kept_records() const { return parts_->kept.shelf().records(); }
 std::size_t Engine::kept_record_bytes() const { return parts_->kept.shelf().record_bytes(); }
-std::vector<ListedKept> Engine::kept(Now now) const { return parts_->kept.list(now); }
+
+std::vector<ListedKept> Engine::kept(Now now) const {
+    std::vector<ListedKept> all = parts_->kept.list(now);
+    for (ListedKept& one : all)
+        if (one.message->letter.is_sealed && !one.message->letter.headers.empty())
+            one.open_headers = [this, message = one.message] {
+                Bytes headers;
+                return parts_->kept.open(*message, &headers) ? headers : Bytes();
+            };
+    return all;
+}
 
 KeptReceipt Engine::receipt_of(const crypto::NodeId& host) const {
     return parts_->kept.receipt_of(host);

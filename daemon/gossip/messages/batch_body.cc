@@ -109,6 +109,9 @@ bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,
             if (payloads.size() >= kMessagesPerBatchMax) return false;
             payloads.push_back(part);
             ++sections.back().end;
+        } else if (type == PartType::headers) {
+            if (sections.back().begin < payloads.size()) return false;
+            sections.back().headers = part;
         }
     }
     return !sections.empty() && sections.back().begin < payloads.size();

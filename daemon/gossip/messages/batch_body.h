@@ -14,7 +14,8 @@ namespace hearsay::gossip {
 // payload above the limit, so they relay and repair the batch and deliver nothing of it.
 enum class PartType : std::uint8_t {
     payload = 0,
-    topic = 1,  // of the payloads behind it; the body begins with one
+    topic = 1,    // of the payloads behind it; the body begins with one
+    headers = 2,  // of the same payloads; between them and their topic
     // Others are of later versions, and skipped.
 };
 
@@ -51,11 +52,12 @@ BuiltBatch build_record(ByteView body);
 // limits. Views into `body`.
 bool split_body(ByteView body, std::vector<ByteView>& payloads);
 
-// Consecutive messages of one topic.
+// Consecutive messages of one topic, with the same headers.
 struct Section {
     std::string_view topic;
     std::size_t begin = 0;  // index of the first
     std::size_t end = 0;
+    ByteView headers{};
 };
 // The same for a mixed batch, none of whose sections may be empty.
 bool split_mixed_body(ByteView body, std::vector<ByteView>& payloads,

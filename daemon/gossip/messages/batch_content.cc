@@ -29,7 +29,7 @@ bool BatchContent::read(const StoredBatch& batch, Bytes& memory) {
 }
 
 std::size_t BatchContent::size_of(const Section& section) const {
-    std::size_t size = wire::kMessageOverhead + section.topic.size();
+    std::size_t size = wire::kMessageOverhead + section.topic.size() + section.headers.size();
     for (std::size_t i = section.begin; i < section.end; ++i)
         size += wire::kMessageOverhead + payloads[i].size();
     return size;

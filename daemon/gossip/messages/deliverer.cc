@@ -20,6 +20,7 @@ template <typename Visit>
 void Deliverer::for_each_message(Delivery delivery, const Section& section,
                                  const Visit& visit) const {
     delivery.topic = section.topic;
+    delivery.body_headers = section.headers;
     for (std::size_t i = section.begin; i < section.end; ++i) {
         delivery.id.index = static_cast<std::uint32_t>(i);
         delivery.payload = content_.payloads[i];
@@ -114,12 +115,14 @@ Letter Deliverer::for_this_host(Letter letter) const {
 
 // Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
 bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
+    Bytes headers;
     auto opened =
         open_sealed({core_.network.id, delivery.publisher, delivery.topic, *delivery.letter},
-                    delivery.payload, *core_.signer);
+                    delivery.payload, *core_.signer, &headers);
     if (!opened) return false;
     text = std::move(*opened);
     letter = *delivery.letter;
+    letter.headers = std::move(headers);
     letter.recipients = {first_bytes_of(core_.self_id)};
     if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core_.self_id)};
     delivery.payload = text;

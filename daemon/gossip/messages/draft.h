@@ -10,9 +10,11 @@ namespace hearsay::gossip {
 
 // A batch that this node has yet to sign.
 struct Draft {
+    // Where the topic or the headers change.
     struct Topic {
         std::string name;
-        std::size_t begin = 0;  // index of its first message
+        std::size_t begin = 0;  // index of its first message; 0 if the draft's first has headers
+        Bytes headers{};
     };
 
     std::string topic;  // of its first message
@@ -24,18 +26,27 @@ struct Draft {
     std::vector<std::size_t> sizes{};
     std::vector<PublishTicket> tickets{};
     std::vector<Topic> more_topics{};  // with any, it is mixed
+    std::size_t header_bytes = 0;      // of those
     bool is_urgent = false;            // it left out of turn
     bool is_copy = false;              // wire::kFlagCopy
 
-    void add(ByteView payload);
-    // Its messages follow, under their own topic. Precondition: it is not mixed.
-    void add(Draft other);
+    // Precondition of these three: all its messages have one topic.
+    void add(ByteView payload, ByteView headers = {});
+    // The most that a further message's headers, or their absence, add to the body.
+    std::size_t cost_of(ByteView headers) const;
+    // The most that it would take in the body of a mixed batch.
+    std::size_t mixed_size() const;
+
+    // Its messages follow, under their own topics and headers.
+    void add(const Draft& other);
+    std::size_t size() const { return bytes.size() + header_bytes; }
     std::vector<ByteView> payloads() const;
-    // What its messages and their topic would take in the body of a mixed batch.
-    std::size_t mixed_size() const {
-        return topic.size() + bytes.size() + wire::kMessageOverhead * (1 + sizes.size());
-    }
     BuiltBatch build() const;
+
+private:
+    bool ends_with(std::string_view name, ByteView headers) const;
+    bool begins_bare() const { return more_topics.empty() || more_topics.front().begin > 0; }
+    void begin_section(const std::string& name, std::size_t begin, ByteView headers);
 };
 
 }  // namespace hearsay::gossip

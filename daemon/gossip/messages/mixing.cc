@@ -1,5 +1,7 @@
 #include "daemon/gossip/messages/mixing.h"
 
+#include <ranges>
+
 #include "config/text/glob.h"
 #include "daemon/gossip/messages/batch_content.h"
 
@@ -106,14 +108,20 @@ void Mixing::make_copies() {
         const wire::BatchHeader& header = batch->header;
         const Now created{batch->deadline - std::chrono::milliseconds(header.lifetime_ms),
                           {header.created_ms}};
-        std::ranges::reverse(content.sections);
+        std::vector<Draft> copies;
         for (const Section& section : content.sections) {
-            Draft& copy = copies_.emplace_front(
-                Draft{std::string(section.topic), header.lifetime_ms, created,
-                      Bytes(content.letter_bytes.begin(), content.letter_bytes.end())});
-            copy.is_copy = true;
-            for (std::size_t i = section.begin; i < section.end; ++i) copy.add(content.payloads[i]);
+            if (copies.empty() || copies.back().topic != section.topic)
+                copies.push_back(
+                    {.topic = std::string(section.topic),
+                     .lifetime_ms = header.lifetime_ms,
+                     .created = created,
+                     .letter = {content.letter_bytes.begin(), content.letter_bytes.end()},
+                     .is_urgent = batch->is_urgent,
+                     .is_copy = true});
+            for (std::size_t i = section.begin; i < section.end; ++i)
+                copies.back().add(content.payloads[i]);
         }
+        std::ranges::move(copies | std::views::reverse, std::front_inserter(copies_));
     }
 }
 

@@ -18,7 +18,8 @@ namespace hearsay::gossip {
 //
 // Hosts before 0.3.0 cannot read a mixed batch. So nothing is mixed while one is listed, alive or
 // not. When one appears, the messages of mixed batches that still live are signed again topic by
-// topic, as copies that only such hosts deliver.
+// topic, as copies that only such hosts deliver. Headers need a mixed body even while one is
+// listed, so such a batch is copied at once, without them.
 //
 // Bounds: kPatternsMax patterns, of which the oldest makes room. Copies are made of the newest
 // kCopiedMessagesMax messages or kCopiedBytesMax bytes.
@@ -53,7 +54,7 @@ public:
     void note_mixed(const Draft& draft);
 
     bool has_copies() const { return !copies_.empty(); }
-    // The oldest that still lives.
+    // Those that were made last come first, the oldest message ahead. Expired ones are dropped.
     std::optional<Draft> take_copy(Instant now);
 
     void handle_notice(MixingNotice notice, Instant now);

@@ -28,14 +28,15 @@ bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
 }
 
 PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
-                                               std::uint32_t lifetime_ms, Bytes letter, Now now) {
+                                               ByteView headers, std::uint32_t lifetime_ms,
+                                               Bytes letter, Now now) {
     const std::hash<std::string_view> hash;
     const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms;
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
         if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter &&
-            batch.bytes.size() < batch_size_ && waiting.take_room(payload_size))
+            batch.size() < batch_size_ && waiting.take_room(payload_size + batch.cost_of(headers)))
             return waiting;
         close(waiting);  // full; nothing may come between it and the next
     }
@@ -43,7 +44,7 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
         Waiting{{std::string(topic), lifetime_ms, now, std::move(letter)}, room_for(topic), key});
     if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
     // One message that alone is more than that is a batch of its own.
-    fresh.is_open = fresh.take_room(payload_size);
+    fresh.is_open = fresh.take_room(payload_size + fresh.batch.cost_of(headers));
     fresh.is_large = !fresh.is_open;
     if (fresh.is_open) open_[key] = &fresh;
     return fresh;
@@ -55,16 +56,18 @@ void PublishQueue::close(Waiting& waiting) {
 
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
-                        bool is_alone) {
-    INSIST(has_room(payload.size()));
-    Waiting& waiting = batch_for(topic, payload.size(), lifetime_ms, std::move(letter), now);
+                        bool is_alone, ByteView headers) {
+    INSIST(has_room(payload.size() + headers.size()));
+    Waiting& waiting =
+        batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), now);
     waiting.programs |= std::uint64_t{1} << program;
     waiting.is_alone = is_alone;
     if (is_alone) close(waiting);
-    waiting.batch.add(payload);
+    const std::size_t before = waiting.batch.size();
+    waiting.batch.add(payload, headers);
     waiting.batch.tickets.push_back(ticket);
     ++message_count_;
-    byte_count_ += payload.size();
+    byte_count_ += waiting.batch.size() - before;
 }
 
 Instant PublishQueue::due_at(Duration delay) const {
@@ -152,7 +155,7 @@ void PublishQueue::pass_turn() {
 
 std::optional<Draft> PublishQueue::take_short(const BusyTopics& busy, Instant now) {
     const Place place = first_free([&](const Waiting& one) {
-        return one.batch.bytes.size() <= kShortMax && !busy.is_busy(one.batch.topic);
+        return one.batch.size() <= kShortMax && !busy.is_busy(one.batch.topic);
     });
     if (place == waiting_.end()) return std::nullopt;
     place->batch.is_urgent = true;
@@ -164,7 +167,7 @@ Draft PublishQueue::remove(Place place, Instant now) {
     Draft batch = std::move(place->batch);
     waiting_.erase(place);
     message_count_ -= batch.sizes.size();
-    byte_count_ -= batch.bytes.size();
+    byte_count_ -= batch.size();
     if (const Duration waited = now - batch.created.monotonic; waited > kDatedAgainAfter) {
         batch.created.monotonic = now;
         batch.created.wall.ms += static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1));
@@ -325,13 +328,13 @@ Duration PublishGate::debt() const {
 
 bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                        const PublishOptions& options, PublishTicket ticket, Now now) {
-    if (!queue_.has_room(payload.size())) return false;
+    if (!queue_.has_room(payload.size() + options.headers.size())) return false;
     if (debt() > kDebtMax &&
         (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
-                options.letter && options.letter->is_sealed);
+                options.letter && options.letter->is_sealed, options.headers);
     return true;
 }
 
@@ -346,6 +349,19 @@ std::optional<PublishGate::Hold> PublishGate::find_hold(Instant now) {
 }
 
 std::optional<Draft> PublishGate::take(Instant now) {
+    if (std::exchange(is_copy_due_, false)) {
+        mixing_.handle_timeout(now);
+        if (auto copy = mixing_.take_copy(now)) return copy;
+    }
+    auto batch = take_unless_held(now);
+    if (batch && !batch->more_topics.empty()) {
+        mixing_.note_mixed(*batch);
+        is_copy_due_ = !mixing_.is_on(now);
+    }
+    return batch;
+}
+
+std::optional<Draft> PublishGate::take_unless_held(Instant now) {
     pay(now);
     const Instant lately = now - kQuietFor;
     core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
@@ -385,9 +401,8 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
 void PublishGate::note_turn(const Draft& batch, Instant now) {
     passes_ = 0;
     // Large messages leave room by themselves: Fetch.
-    pace_.note_published(batch.bytes.size(), now, batch.bytes.size() >= room_for(batch.topic));
-    throttle_.note_published(batch.bytes.size(), now);
-    if (!batch.more_topics.empty()) mixing_.note_mixed(batch);
+    pace_.note_published(batch.size(), now, batch.size() >= room_for(batch.topic));
+    throttle_.note_published(batch.size(), now);
     std::string_view topic = batch.topic;
     auto next = batch.more_topics.begin();
     std::size_t bytes = 0;
@@ -406,6 +421,7 @@ void PublishGate::handle_links_flushed(Instant now) {
 }
 
 std::optional<Instant> PublishGate::next_deadline() const {
+    if (is_copy_due_) return Instant{};
     if (hold_) return hold_->look_at;
     return mixing_.has_copies() ? Instant{} : queue_.next_deadline(core_.config.flood.batch_delay);
 }

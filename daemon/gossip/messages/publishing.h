@@ -144,7 +144,7 @@ public:
     // Precondition: has_room(), and a topic and payload within the protocol's limits.
     void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
-              bool is_alone = false);
+              bool is_alone = false, ByteView headers = {});
     // The next batch, if it is due; it counts as having left at `now`.
     std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
     // Out of turn: a short one, of a topic that is not busy.
@@ -170,13 +170,13 @@ private:
         bool is_alone = false;
         std::uint64_t programs = 0;  // a bit for each that has a message in it
 
-        bool is_small() const { return !is_alone && batch.bytes.size() <= kMixedMax; }
+        bool is_small() const { return !is_alone && batch.size() <= kMixedMax; }
         // False when a payload of so many bytes no longer fits: nothing has changed then.
         bool take_room(std::size_t payload_size);
     };
 
-    Waiting& batch_for(std::string_view topic, std::size_t payload_size, std::uint32_t lifetime_ms,
-                       Bytes letter, Now now);
+    Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
+                       std::uint32_t lifetime_ms, Bytes letter, Now now);
     using Place = std::list<Waiting>::iterator;
     void close(Waiting& waiting);
     template <typename Fits>
@@ -207,7 +207,8 @@ private:
 // While something is held, short batches of other topics pass all the same: an alarm beside a flood
 // of logs. They are paid for too, and only kPassesMax pass for each batch that leaves in its turn.
 //
-// Copies for older hosts (Mixing) take turns with new batches.
+// Copies for older hosts (Mixing) take turns with new batches. That of a new batch with headers
+// follows it at once, whatever holds the others, so that those hosts see each topic in order.
 class PublishGate {
 public:
     static constexpr std::size_t kPassesMax = 64;
@@ -233,7 +234,7 @@ public:
               const PublishOptions& options, PublishTicket ticket, Now now);
     // The next batch to sign.
     std::optional<Draft> take(Instant now);
-    bool is_empty() const { return queue_.is_empty() && !mixing_.has_copies(); }
+    bool is_empty() const { return queue_.is_empty() && !mixing_.has_copies() && !is_copy_due_; }
     // That may have made room.
     void handle_links_flushed(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -246,6 +247,7 @@ private:
         std::optional<crypto::NodeId> slow_host{};
     };
 
+    std::optional<Draft> take_unless_held(Instant now);
     std::optional<Draft> take_in_turn(Instant now);
     void note_turn(const Draft& batch, Instant now);
     void pay(Instant now);
@@ -264,6 +266,7 @@ private:
     std::optional<Instant> passed_at_;
     BusyTopics busy_;  // by what has left in its turn
     bool is_turn_of_copy_ = false;
+    bool is_copy_due_ = false;  // of the batch that left last
     std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};

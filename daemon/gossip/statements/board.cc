@@ -58,12 +58,15 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
     if (is_clock_skewed(core_, links_)) return refusals::kClockSkewedForValue;
     if (const auto refused = keeping_.refuse_own(order.key))
         return *refused == refusals::kNotIn ? refusals::kNotIn : refusals::kNoRoleForKey;
+    if (order.is_of_daemon) daemon_keys_.insert(order.key);
     const SignedValue* known = table_.find(core_.self_id, order.key);
     if (known == nullptr || !known->says.is_set) {
         const auto own = table_.of(core_.self_id);
-        const auto set =
-            std::ranges::count_if(own, [](const SignedValue* value) { return value->says.is_set; });
-        if (static_cast<std::size_t>(set) >= kOwnMax) return refusals::kTooManyValues;
+        const auto set = std::ranges::count_if(own, [&](const SignedValue* value) {
+            return value->says.is_set && !daemon_keys_.contains(value->says.key);
+        });
+        if (static_cast<std::size_t>(set) >= kOwnMax && !order.is_of_daemon)
+            return refusals::kTooManyValues;
         if (known == nullptr && own.size() >= kRecordsMax) return refusals::kTooManyValues;
     }
     ordered_.insert(order.key);

@@ -112,6 +112,7 @@ private:
     std::optional<Instant> sign_at_;   // own values: again, or their time is over
     std::optional<Instant> sweep_at_;  // what nobody signs any more
     std::set<std::string> ordered_;    // keys that were set or unset here since the start
+    std::set<std::string> daemon_keys_;  // ValueOrder::is_of_daemon
     bool has_listened_ = false;
     std::optional<Instant> listen_until_;
     bool is_save_due_ = false;

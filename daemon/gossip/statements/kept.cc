@@ -52,7 +52,9 @@ KeptMessage Kept::own_head(std::uint64_t seq, std::uint64_t lifetime_ms, Now now
 
 std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
                                      const PublishOptions& options, PublishTicket ticket, Now now) {
-    if (payload.size() > KeptMessage::kPayloadSizeMax) return refusals::kKeptTooLarge;
+    // With its headers, so that it stays within the size that every release fetches.
+    const std::size_t size = payload.size() + (options.letter ? options.letter->headers.size() : 0);
+    if (size > KeptMessage::kPayloadSizeMax) return refusals::kKeptTooLarge;
     // Which sweep() does not dare. Once a second is enough, as it goes through all that is held.
     const std::uint64_t second = now.wall.ms / 1000;
     if (links_.size() == 0 && std::exchange(dropped_second_, second) != second) drop_expired(now);
@@ -491,10 +493,10 @@ bool Kept::is_for_here(const KeptMessage& message) const {
            !unopened_.contains(message.uid);
 }
 
-std::optional<Bytes> Kept::open(const KeptMessage& message) const {
+std::optional<Bytes> Kept::open(const KeptMessage& message, Bytes* headers) const {
     if (!message.letter.is_sealed) return std::nullopt;
     return open_sealed({core_.network.id, message.publisher, message.topic, message.letter},
-                       message.payload, *core_.signer);
+                       message.payload, *core_.signer, headers);
 }
 
 bool Kept::is_allowed(const KeptMessage& message) const {

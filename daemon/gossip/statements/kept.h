@@ -78,7 +78,7 @@ public:
     // KeepingSnapshot::has_compared
     bool has_compared() const { return has_compared_; }
     // The text of a sealed one; nullopt: it is not sealed, or not for this host.
-    std::optional<Bytes> open(const KeptMessage& message) const;
+    std::optional<Bytes> open(const KeptMessage& message, Bytes* headers = nullptr) const;
     const Shelf& shelf() const { return shelf_; }
     KeptRecords take_new_records() { return shelf_.take_new_records(); }
 

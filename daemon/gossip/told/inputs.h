@@ -41,6 +41,8 @@ struct PublishOptions {
     std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
     static constexpr std::size_t kPrograms = 64;
     std::uint8_t program = 0;  // tells apart those that publish here: they take turns
+    // Encoded. Not for a sealed or kept message, a question or an answer: see Letter::headers.
+    ByteView headers{};
 };
 
 }  // namespace hearsay::gossip

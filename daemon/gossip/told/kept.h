@@ -35,6 +35,8 @@ struct ListedKept {
     bool is_withdrawn = false;  // topic, letter and payload are gone
     bool is_held_back = false;  // by a rule for its topic
     bool is_for_here = false;
+    // Of a sealed one with headers: those, or none if they do not open. Good as long as `message`.
+    std::function<Bytes()> open_headers{};
 };
 
 // Whether one host has said that it got a message. Good until the next input of the engine.

@@ -11,6 +11,8 @@ namespace {
 constexpr std::uint8_t kLetterFlagSealed = 1;
 constexpr std::uint8_t kLetterFlagMoreHosts = 2;
 constexpr std::uint8_t kLetterFlagNamed = 4;
+constexpr std::uint8_t kLetterFlagHeaders = 8;
+constexpr std::uint8_t kLetterFlagForOne = 16;
 
 void write_letter_hosts(ByteWriter& writer, const std::vector<std::uint64_t>& hosts) {
     writer.u16(static_cast<std::uint16_t>(hosts.size()));
@@ -26,32 +28,42 @@ bool read_letter_hosts(ByteReader& reader, std::size_t count_max,
     return true;
 }
 
-void write_letter_tail(ByteWriter& writer, const Letter& letter) {
-    const int flags = (letter.is_sealed ? kLetterFlagSealed : 0) |
-                      (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
-                      (letter.named.empty() ? 0 : kLetterFlagNamed);
-    if (flags == 0 && letter.user.empty()) return;
-    writer.u8(static_cast<std::uint8_t>(flags));
-    write_user_name(writer, letter.user);
-    if (letter.is_sealed) write_letter_hosts(writer, letter.recipients);
-    if (!letter.more_hosts.empty()) write_letter_hosts(writer, letter.more_hosts);
-    if (letter.named.empty()) return;
-    writer.u16(static_cast<std::uint16_t>(letter.named.size()));
-    for (const auto& [key, name] : letter.named) {
+void write_letter_names(ByteWriter& writer, const std::vector<Letter::Named>& named) {
+    writer.u16(static_cast<std::uint16_t>(named.size()));
+    for (const auto& [key, name] : named) {
         writer.bytes(key.view());
         writer.u8(static_cast<std::uint8_t>(name.size()));
         writer.bytes(bytes_of(name));
     }
 }
 
-void read_letter_names(ByteReader& reader, std::vector<Letter::Named>& named) {
+void write_letter_tail(ByteWriter& writer, const Letter& letter) {
+    const int flags = (letter.is_sealed ? kLetterFlagSealed : 0) |
+                      (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
+                      (letter.named.empty() ? 0 : kLetterFlagNamed) |
+                      (letter.headers.empty() ? 0 : kLetterFlagHeaders) |
+                      (letter.is_for_one ? kLetterFlagForOne : 0);
+    if (flags == 0 && letter.user.empty()) return;
+    writer.u8(static_cast<std::uint8_t>(flags));
+    write_user_name(writer, letter.user);
+    if (letter.is_sealed) write_letter_hosts(writer, letter.recipients);
+    if (!letter.more_hosts.empty()) write_letter_hosts(writer, letter.more_hosts);
+    if (!letter.named.empty()) write_letter_names(writer, letter.named);
+    if (letter.headers.empty()) return;
+    writer.u16(static_cast<std::uint16_t>(letter.headers.size()));
+    writer.bytes(letter.headers);
+}
+
+// False: it is not known where they end.
+bool read_letter_names(ByteReader& reader, std::vector<Letter::Named>& named) {
     const std::size_t count = reader.u16();
     for (std::size_t i = 0; i < std::min(count, Letter::kNamedMax); ++i) {
         const auto key = reader.fixed<crypto::NodeId>();
         const std::string_view name = text_of(reader.bytes(reader.u8()));
-        if (!reader.ok()) return;
+        if (!reader.ok()) return false;
         named.push_back({key, std::string(name)});
     }
+    return count <= Letter::kNamedMax;
 }
 
 // A damaged tail does not make a letter invalid, or this host would refuse kept messages that older
@@ -62,13 +74,21 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
     letter.user = read_user_name(reader);
     letter.is_sealed = has_flag && reader.ok() &&
                        (letter.kind == Letter::Kind::answer || letter.to == sealed_words());
-    if (letter.is_sealed) read_letter_hosts(reader, kSealedRecipientsMax, letter.recipients);
-    if (has_flag) return;
-    if ((flags & kLetterFlagMoreHosts) != 0 &&
-        !read_letter_hosts(reader, Letter::kMoreHostsMax, letter.more_hosts))
-        return;
-    std::ranges::sort(letter.more_hosts);
-    if ((flags & kLetterFlagNamed) != 0) read_letter_names(reader, letter.named);
+    letter.is_for_one = (flags & kLetterFlagForOne) != 0 && reader.ok();
+    if (has_flag) {
+        if (!letter.is_sealed ||
+            !read_letter_hosts(reader, kSealedRecipientsMax, letter.recipients))
+            return;
+    } else {
+        if ((flags & kLetterFlagMoreHosts) != 0 &&
+            !read_letter_hosts(reader, Letter::kMoreHostsMax, letter.more_hosts))
+            return;
+        std::ranges::sort(letter.more_hosts);
+        if ((flags & kLetterFlagNamed) != 0 && !read_letter_names(reader, letter.named)) return;
+    }
+    if ((flags & kLetterFlagHeaders) == 0) return;
+    const ByteView headers = reader.bytes(reader.u16());
+    if (reader.ok()) letter.headers.assign(headers.begin(), headers.end());
 }
 
 }  // namespace

@@ -27,6 +27,8 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 //     flags u8 | user_size u8 | user | bit 0, sealed: count u16 | count x recipient u64
 //                                    | bit 1: count u16 | count x more_hosts u64
 //                                    | bit 2: count u16 | count x (key[32] | name_size u8 | name)
+//                                    | bit 3: size u16 | headers
+//     bit 4: is_for_one
 //
 // The tail can only add recipients to those of the words, so a host that ignores it is never
 // selected by mistake.
@@ -74,6 +76,11 @@ struct Letter {
     std::vector<std::uint64_t> more_hosts;
     // Of a kept message: recipients that were given by name, which a reinstalled host keeps.
     std::vector<Named> named;
+    // Encoded (headers.h), and sealed if the payload is. Other messages than sealed and kept ones
+    // have theirs in the body instead, so that they share a batch: PublishOptions.
+    Bytes headers;
+    // Of a question: one answer is wanted, so it is handed to no second program.
+    bool is_for_one = false;
 
     // Of `named`; null: none has that name.
     const crypto::NodeId* key_named(std::string_view name) const;

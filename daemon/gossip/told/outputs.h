@@ -53,7 +53,14 @@ struct Delivery {
     std::string_view publisher_name{};
     std::uint64_t kept_epoch = 0;
     std::uint64_t kept_number = 0;
-    bool changes_topic = false;  // the message before it in its batch has another
+    bool changes_topic = false;  // the message before it in its batch has another, or other headers
+    ByteView body_headers{};
+
+    // Encoded: headers.h.
+    ByteView headers() const {
+        return letter != nullptr && !letter->headers.empty() ? ByteView(letter->headers)
+                                                             : body_headers;
+    }
 };
 
 enum class EventKind : std::uint8_t {

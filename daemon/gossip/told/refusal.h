@@ -44,10 +44,10 @@ inline constexpr Refusal kNoRole{
     "no_role", "a rule of the network keeps this topic for others: see `hearsay network rules`"};
 
 // ---- kept messages
-inline constexpr Refusal kKeptTooLarge{
-    "payload_too_large",
-    "a message that lives for more than an hour has at most 65536 bytes (64 KiB): give it a "
-    "shorter lifetime, or say in it where the rest is"};
+inline constexpr Refusal kKeptTooLarge{"payload_too_large",
+                                       "a message that lives for more than an hour has at most "
+                                       "65536 bytes (64 KiB) with its headers: give it a "
+                                       "shorter lifetime, or say in it where the rest is"};
 inline constexpr Refusal kKeptShareFull{
     "kept_share_full",
     "this host has its share of messages that live for more than an hour, 1024 or 8 MiB: give a "

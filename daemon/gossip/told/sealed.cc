@@ -21,15 +21,16 @@ Bytes SealedContext::encode() const {
 }
 
 std::optional<Bytes> open_sealed(const SealedContext& context, ByteView payload,
-                                 const crypto::Signer& host) {
+                                 const crypto::Signer& host, Bytes* headers) {
     const std::vector<std::uint64_t>& recipients = context.letter.recipients;
     const auto sealed = crypto::SealedText::parse(payload, recipients.size());
     if (!sealed) return std::nullopt;
     const std::uint64_t own = first_bytes_of(host.id());
+    if (headers != nullptr) *headers = context.letter.headers;
     std::size_t tries = 0;
     for (std::size_t slot = 0; slot < recipients.size() && tries < kSealedTriesMax; ++slot) {
         if (recipients[slot] != own) continue;
-        if (auto text = sealed->open(host, slot, context.encode())) return text;
+        if (auto text = sealed->open(host, slot, context.encode(), headers)) return text;
         ++tries;
     }
     return std::nullopt;

@@ -34,7 +34,8 @@ struct SealedContext {
 };
 
 // nullopt: it is not sealed for this host, or was changed.
+// `headers`, if given, become those of the letter, opened.
 std::optional<Bytes> open_sealed(const SealedContext& context, ByteView payload,
-                                 const crypto::Signer& host);
+                                 const crypto::Signer& host, Bytes* headers = nullptr);
 
 }  // namespace hearsay::gossip

@@ -31,6 +31,7 @@ struct MemberSnapshot {
     std::uint64_t version = 0;
     Duration age{};                    // since its state last changed
     Duration last_heard{};             // since its newest record or packet
+    bool reads_headers = false;        // 0.3.0 or later
     bool reads_letters = false;        // wire::Kind::letter; else it is of an older version
     std::optional<Duration> presence_age;         // since its newest presence came
     std::uint8_t presence_hops = 0;               // links that crossed; a hint

@@ -31,6 +31,7 @@ struct ValueOrder {
     std::string text;
     std::uint64_t until_ms = 0;
     bool is_held = false;
+    bool is_of_daemon = false;  // it takes none of the keys that programs may set
 };
 
 }  // namespace hearsay::gossip

@@ -1,0 +1,74 @@
+#include "daemon/gossip/told/headers.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/byte_io.h"
+#include "base/utf8.h"
+
+namespace hearsay::gossip {
+namespace {
+
+bool is_header_name(std::string_view name) {
+    return !name.empty() && name.size() <= kHeaderNameSizeMax &&
+           name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == name.npos;
+}
+
+// The C1 controls are C2 80 to C2 9F in UTF-8.
+bool is_header_value(std::string_view value) {
+    std::uint8_t before = 0;
+    for (const std::uint8_t byte : bytes_of(value)) {
+        if (byte < 0x20 || byte == 0x7f || (before == 0xc2 && byte < 0xa0)) return false;
+        before = byte;
+    }
+    return is_utf8(value);
+}
+
+std::optional<Refusal> broken_rule(const Headers& headers) {
+    const auto bad = [](const char* rule) { return Refusal{"bad_headers", rule}; };
+    if (headers.size() > kHeadersMax) return bad("there are more than 16 headers");
+    std::size_t size = 0;
+    for (const auto& [name, value] : headers) {
+        if (!is_header_name(name))
+            return bad("the name of a header has 1 to 64 letters, digits and - _ .");
+        if (!is_header_value(value))
+            return bad("the value of a header is UTF-8 text without control characters");
+        if (std::ranges::count(headers, name, &Headers::value_type::first) > 1)
+            return bad("a header is given twice; upper and lower case are the same in names");
+        size += name.size() + value.size();
+    }
+    if (size <= kHeadersSizeMax) return std::nullopt;
+    return bad("the names and values of all headers have at most 2048 bytes");
+}
+
+}  // namespace
+
+Result<Bytes, Refusal> encode_headers(Headers headers) {
+    for (auto& [name, value] : headers)
+        for (char& c : name)
+            if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    if (auto rule = broken_rule(headers)) return *rule;
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    for (const auto& [name, value] : headers) {
+        writer.u8(static_cast<std::uint8_t>(name.size()));
+        writer.bytes(bytes_of(name));
+        writer.u16(static_cast<std::uint16_t>(value.size()));
+        writer.bytes(bytes_of(value));
+    }
+    return bytes;
+}
+
+Headers decode_headers(ByteView bytes) {
+    Headers headers;
+    for (ByteReader reader(bytes); !reader.rest().empty();) {
+        const std::string_view name = text_of(reader.bytes(reader.u8()));
+        const std::string_view value = text_of(reader.bytes(reader.u16()));
+        if (!reader.ok() || headers.size() == kHeadersMax || value.size() > kHeadersSizeMax)
+            return {};
+        headers.emplace_back(name, value);
+    }
+    return broken_rule(headers) ? Headers() : headers;
+}
+
+}  // namespace hearsay::gossip
