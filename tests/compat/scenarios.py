@@ -13,6 +13,7 @@ from earlier_setups import earlier_setups
 from exit_codes import exit_codes
 from file_store import file_store
 from floods import floods_in_both_codecs
+from headers import headers
 from kept_messages import kept_messages
 from later_kinds import kept_network, later_kinds, questions
 from leaf_host import automatic_leaf, leaf_host, leaf_of_release
@@ -135,4 +136,4 @@ SCENARIOS = [one_network, later_kinds, kept_network, questions, run_command, ear
              changing_the_secret, commands,
              programs, upgrade, there_and_back, roles_and_rules, secret_over_the_network, kept_state,
              places_and_journal, kept_messages, services_and_duties, shared_files, exit_codes, leaf_host,
-             leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics]
+             leaf_of_release, automatic_leaf, sealed, selection, file_store, floods_in_both_codecs, many_topics, headers]

@@ -3,6 +3,7 @@
 #include "crypto/ids.h"
 #include "daemon/gossip/messages/draft.h"
 #include "daemon/gossip/statements/value_table.h"
+#include "daemon/gossip/told/headers.h"
 #include "daemon/gossip/told/letter.h"
 
 // What members write beside plain messages: letters, values, and mixed bodies. Their signature is
@@ -14,11 +15,18 @@ void require(bool holds) {
     if (!holds) std::abort();
 }
 
+void check_headers(ByteView bytes) {
+    const Headers headers = decode_headers(bytes);
+    const auto again = encode_headers(headers);
+    require(again && (headers.empty() || std::ranges::equal(*again, bytes)));
+}
+
 // What is read says the same when it is written again.
 void check_letter(ByteView bytes) {
     const auto letter = decode_letter(bytes);
     if (!letter) return;
     require(decode_letter(encode_letter(*letter)) == letter);
+    check_headers(letter->headers);
     const std::vector<std::string> roles{"ops"};
     is_meant({crypto::NodeId{}, {}, roles}, letter->to);
 }
@@ -33,8 +41,10 @@ void check_mixed_body(ByteView bytes) {
         for (const Section& section : sections) {
             require(section.begin == draft.sizes.size() && section.begin < section.end);
             Draft more{std::string(section.topic), 0, {}};
-            for (std::size_t i = section.begin; i < section.end; ++i) more.add(payloads[i]);
-            draft.add(std::move(more));
+            for (std::size_t i = section.begin; i < section.end; ++i)
+                more.add(payloads[i], section.headers);
+            check_headers(section.headers);
+            draft.add(more);
         }
         require(draft.sizes.size() == payloads.size());
         return draft.more_topics.empty() ? Bytes() : draft.build().body;

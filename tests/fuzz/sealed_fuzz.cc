@@ -4,6 +4,7 @@
 #include "base/byte_io.h"
 #include "crypto/ed25519.h"
 #include "crypto/random.h"
+#include "daemon/gossip/told/headers.h"
 #include "daemon/gossip/told/sealed.h"
 
 // A sealed message that a member has signed:  topic_size u8 | topic | letter_size u16 | letter |
@@ -34,10 +35,12 @@ void check_sealed(ByteView bytes) {
     if (!letter) return;
     require(decode_letter(encode_letter(*letter)) == letter);
     require(letter->recipients.size() <= (letter->is_sealed ? kSealedRecipientsMax : 0));
+    Bytes headers;
     const auto text =
-        open_sealed({kNetwork, kPublisher.id(), topic, *letter}, reader.rest(), kHost);
+        open_sealed({kNetwork, kPublisher.id(), topic, *letter}, reader.rest(), kHost, &headers);
     if (!text) return;
     require(text_of(*text) == "for your eyes");
+    require(headers.empty() || decode_headers(headers).size() == 2);
     require(letter->kind == Letter::Kind::answer || is_for({kHost.id(), {}, {}}, *letter));
 }
 

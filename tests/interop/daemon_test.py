@@ -8,6 +8,7 @@ from requirements import require
 
 require("nacl", "flatbuffers")
 
+from protocol import headers
 from protocol.names import Identity, Network, base32
 from protocol.peer import Peer
 from protocol.records import READS_MIXED
@@ -130,16 +131,20 @@ class Conversation(Case):
         time.sleep(1)  # until then the daemon does not mix
         sent = [(f"jobs/{number}", b"%3d" % number) for number in range(100)]
         with daemon.api() as api:
-            api.sock.sendall(b"".join(json.dumps({"op": "publish", "topic": topic, "size": 3}).encode()
+            api.sock.sendall(b"".join(json.dumps({"op": "publish", "topic": topic, "size": 3,
+                                                  "headers": {"of": topic}}).encode()
                                       + b"\n" + payload for topic, payload in sent))
             ids = [api.read()[0]["message"] for _ in sent]
             self.assertLess(len({each.split("/")[0] for each in ids}), 10)
             api.call("subscribe", topics=["news/*"])
-            made = peer.publish_mixed([(b"news/a", b"1"), (b"other", b"2" * 2000), (b"news/b", b"3")])
+            made = peer.publish_mixed([(b"news/a", b"1", headers.encoded({"a": "ü"})), (b"other", b"2" * 2000, b""),
+                                       (b"news/b", b"3", headers.encoded({"damaged": "\n"}))])
             self.until(peer, lambda: len(peer.messages) >= len(sent) and not api.is_silent(0.01), "both")
             got = [api.next_event("message") for _ in range(2)]
         self.assertEqual([(head["id"], head["topic"], payload) for head, payload in got],
                          [(f"{made.uid.hex()}/0", "news/a", b"1"), (f"{made.uid.hex()}/2", "news/b", b"3")])
+        self.assertEqual([head.get("headers") for head, _ in got], [{"a": "ü"}, None])
+        self.assertEqual([headers.decoded(m.headers) for m in peer.messages], [{"of": m.topic} for m in peer.messages])
         older = self.peer(network, name="older")
         self.joined(daemon, older)
         self.until(older, lambda: len(older.messages) >= len(sent), "the copies")

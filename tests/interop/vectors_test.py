@@ -10,7 +10,7 @@ require("nacl", "flatbuffers")
 
 import vector_file
 from protocol import batch, flatbuffers_codec, frames, handshake, names, packets, protobuf_reader
-from protocol import letters, records, sealed
+from protocol import headers, letters, records, sealed
 from protocol.errors import Refused
 from protocol.names import Identity, Network
 
@@ -149,7 +149,7 @@ class Mixed(unittest.TestCase):
                                 epoch=1700000000000, created_ms=1700000001234, lifetime_ms=60000, **fields).signed
 
     def test_a_batch_and_a_copy(self):
-        messages = [(b"jobs/1", b"one"), (b"jobs/1", b"two"), (b"logs", b"three")]
+        messages = [(b"jobs/1", b"one", b""), (b"jobs/1", b"two", b""), (b"logs", b"three", b"")]
         types, parts = batch.parts_of(messages)
         self.assertEqual(batch.body_of(parts, types), self.vectors["body"])
         self.assertEqual(batch.messages_in(self.vectors["body"]), messages)
@@ -431,6 +431,30 @@ class SealedMessages(unittest.TestCase):
         presence = records.Presence("db1", "x", [("10.0.0.1", 4327)], features=1)
         self.assertEqual(records.Presence.decoded(self.vectors["presence"]), presence)
         self.assertEqual(presence.encoded(), self.vectors["presence"])
+
+
+class Headers(unittest.TestCase):
+    def setUp(self):
+        self.vectors = vector_file.read("headers.txt")
+        self.headers = self.vectors["headers"]
+
+    def test_alone_in_a_body_and_in_a_letter(self):
+        self.assertEqual(headers.encoded({"content-type": "text/plain", "n": ""}), self.headers)
+        self.assertEqual(headers.decoded(self.headers), {"content-type": "text/plain", "n": ""})
+        messages = [(b"t", b"one", self.headers), (b"t", b"two", self.headers), (b"t", b"three", b"")]
+        types, parts = batch.parts_of(messages)
+        self.assertEqual(batch.body_of(parts, types), self.vectors["body"])
+        self.assertEqual(batch.messages_in(self.vectors["body"]), messages)
+        letter = letters.Letter(letters.QUESTION, 5000, ("@ops",), headers=self.headers, is_for_one=True)
+        self.assertEqual(letter.encoded(), self.vectors["question.letter"])
+        self.assertEqual(letters.Letter.decoded(self.vectors["question.letter"]), letter)
+
+    def test_sealed(self):
+        letter, sealed_vectors = letters.Letter.decoded(self.vectors["sealed.letter"]), vector_file.read("sealed.txt")
+        where = sealed_vectors["message.context"], letter, sealed_vectors["message.payload"]
+        self.assertEqual(letters.unseal(*where, Identity(s(0x40, 32)), wants_headers=True), self.headers)
+        self.assertEqual(letters.seal_headers(*where, s(0x80, 32), self.headers), letter.headers)
+        self.assertEqual(letter.encoded(), self.vectors["sealed.letter"])
 
 
 def load_tests(_loader, tests, _pattern):

@@ -15,7 +15,7 @@ LIFETIME_MS = range(1000, 3_600_000 + 1)
 CLOCK_SKEW_MAX_MS = 5 * 60 * 1000
 QUIET = 1  # bit 0 of a record's flags
 MIXED, COPY = 2, 4  # bits 1 and 2 of a message's or letter's
-PAYLOAD_PART, TOPIC_PART = 0, 1
+PAYLOAD_PART, TOPIC_PART, HEADERS_PART = range(3)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -194,19 +194,19 @@ def payloads_in(body):
 
 
 def parts_of(messages):
-    """The types and the parts of a mixed body with these (topic, payload)."""
+    """The types and the parts of a mixed body with these (topic, payload, encoded headers)."""
     parts, last = [], None
-    for topic, payload in messages:
-        if topic != last:
-            parts.append((TOPIC_PART, topic))
+    for topic, payload, headers in messages:
+        if (topic, headers) != last:
+            parts += [(TOPIC_PART, topic)] + ([(HEADERS_PART, headers)] if headers else [])
         parts.append((PAYLOAD_PART, payload))
-        last = topic
+        last = topic, headers
     return zip(*parts)
 
 
 def messages_in(body):
-    """The (topic, payload) of a mixed body."""
-    messages, topic, is_empty, at = [], None, False, 0
+    """The (topic, payload, encoded headers) of a mixed body."""
+    messages, topic, headers, is_empty, at = [], None, b"", False, 0
     while at < len(body):
         demand(at + 4 <= len(body), "a body that ends within a length")
         size, kind = int.from_bytes(body[at:at + 3], "little"), body[at + 3]
@@ -215,9 +215,12 @@ def messages_in(body):
         demand(topic or kind == TOPIC_PART, "a mixed body that begins with no topic")
         if kind == TOPIC_PART:
             demand(is_topic(part) and not is_empty, "a topic that is none, or follows another")
-            topic, is_empty = part, True
+            topic, headers, is_empty = part, b"", True
+        elif kind == HEADERS_PART:
+            demand(is_empty, "headers behind a payload")
+            headers = part
         elif kind == PAYLOAD_PART:
-            messages.append((topic, part))
+            messages.append((topic, part, headers))
             is_empty = False
     demand(messages and not is_empty, "a topic without a message")
     return messages

@@ -17,6 +17,8 @@ USER_MAX = 64
 TRIES_MAX = 8
 SLOT = 80
 NONCE = bytes(12)
+HEADERS_NONCE = b"\1" + bytes(11)
+HEADERS, FOR_ONE = 8, 16  # flags of the tail
 LABEL = label("hearsay/v1/sealed")
 
 
@@ -32,6 +34,8 @@ class Letter:
     is_again: bool = False
     user: str = ""
     recipients: tuple = ()  # the first 8 bytes of each; none: it is not sealed
+    headers: bytes = b""  # encoded, and sealed if it is
+    is_for_one: bool = False
 
     def encoded(self):
         out = bytes([self.kind])
@@ -40,9 +44,11 @@ class Letter:
         else:
             out += struct.pack("<IB", self.patience_ms, len(self.words))
             out += b"".join(short_text(word) for word in self.words)
-        if self.user or self.recipients:
-            out += bytes([bool(self.recipients)]) + short_text(self.user)
-        return out + (self.recipient_list() if self.recipients else b"")
+        flags = bool(self.recipients) | HEADERS * bool(self.headers) | FOR_ONE * self.is_for_one
+        if self.user or flags:
+            out += bytes([flags]) + short_text(self.user)
+        out += self.recipient_list() if self.recipients else b""
+        return out + (struct.pack("<H", len(self.headers)) + self.headers if self.headers else b"")
 
     def recipient_list(self):
         return struct.pack("<H", len(self.recipients)) + b"".join(self.recipients)
@@ -61,12 +67,22 @@ class Letter:
         if not cut.rest:
             return letter
         flags = cut.byte()
-        letter = dataclasses.replace(letter, user=cut.text(USER_MAX))
-        if not flags & 1 or (kind != ANSWER and letter.words != (SEALED_WORD,)):
-            return letter
-        count, = struct.unpack("<H", cut.take(2))
-        demand(1 <= count <= RECIPIENTS_MAX, "a sealed letter with a wrong count of recipients")
-        return dataclasses.replace(letter, recipients=tuple(cut.take(8) for _ in range(count)))
+        letter = dataclasses.replace(letter, user=cut.text(USER_MAX), is_for_one=bool(flags & FOR_ONE))
+
+        def number():
+            return int.from_bytes(cut.take(2), "little")
+        if flags & 1:
+            if kind != ANSWER and letter.words != (SEALED_WORD,):
+                return letter
+            count = number()
+            demand(1 <= count <= RECIPIENTS_MAX, "a sealed letter with a wrong count of recipients")
+            letter = dataclasses.replace(letter, recipients=tuple(cut.take(8) for _ in range(count)))
+        else:  # further hosts and names are skipped
+            cut.take(8 * number() if flags & 2 else 0)
+            for _ in range(number() if flags & 4 else 0):
+                cut.take(32)
+                cut.text(255)
+        return dataclasses.replace(letter, headers=cut.take(number())) if flags & HEADERS else letter
 
 
 def context_of(network_id, publisher, topic, letter):
@@ -96,11 +112,18 @@ def seal(context, node_ids, text, draw=os.urandom):
         text, LABEL + context + head, NONCE, key)
 
 
-def unseal(context, letter, payload, identity):
+def seal_headers(context, letter, payload, content_key, headers):
+    head = payload[:33 + SLOT * len(letter.recipients)]
+    return bindings.crypto_aead_chacha20poly1305_ietf_encrypt(
+        headers, LABEL + context + head, HEADERS_NONCE, keys_of(content_key)[0])
+
+
+def unseal(context, letter, payload, identity, wants_headers=False):
     head_size = 33 + SLOT * len(letter.recipients)
     demand(len(payload) >= head_size + 16, "a sealed payload that is too short")
     demand(payload[0] == 1, "a sealed payload of another version")
     head, ciphertext = payload[:head_size], payload[head_size:]
+    ciphertext, nonce = (letter.headers, HEADERS_NONCE) if wants_headers else (ciphertext, NONCE)
     public = bindings.crypto_sign_ed25519_pk_to_curve25519(identity.id)
     secret = bindings.crypto_sign_ed25519_sk_to_curve25519(identity.seed + identity.id)
     own = [33 + SLOT * i for i, each in enumerate(letter.recipients) if each == identity.id[:8]]
@@ -109,7 +132,7 @@ def unseal(context, letter, payload, identity):
             key, check = keys_of(bindings.crypto_box_seal_open(head[at:at + SLOT], public, secret))
             if check == head[1:33]:
                 return bindings.crypto_aead_chacha20poly1305_ietf_decrypt(
-                    ciphertext, LABEL + context + head, NONCE, key)
+                    ciphertext, LABEL + context + head, nonce, key)
         except exceptions.CryptoError:
             continue
     raise Refused("a sealed payload that does not open")

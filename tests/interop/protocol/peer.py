@@ -30,6 +30,7 @@ class Message:
     payload: bytes
     id: str  # as the local API writes it
     hops: int
+    headers: bytes = b""  # encoded
 
 
 class Link:
@@ -101,7 +102,7 @@ class Peer:
         return self.publish_parts(topic.encode(), payloads, None, lifetime_ms)
 
     def publish_mixed(self, messages):
-        """The same of (topic, payload); only for members that read it."""
+        """The same of (topic, payload, encoded headers); only for members that read it."""
         types, parts = batch.parts_of(messages)
         return self.publish_parts(parts[0], parts, types, 60_000)
 
@@ -379,10 +380,10 @@ class Peer:
         if header.flags & (batch.COPY if self.features & records.READS_MIXED else batch.MIXED):
             return
         messages = (batch.messages_in(body) if header.flags & batch.MIXED
-                    else [(header.topic, payload) for payload in batch.payloads_in(body)])
-        for index, (topic, payload) in enumerate(messages):
+                    else [(header.topic, payload, b"") for payload in batch.payloads_in(body)])
+        for index, (topic, payload, headers) in enumerate(messages):
             self.messages.append(Message(header.publisher, topic.decode(), payload,
-                                         f"{uid.hex()}/{index}", hops + 1))
+                                         f"{uid.hex()}/{index}", hops + 1, headers))
 
     def handle_record(self, uid, chunk):
         header = chunk.header

@@ -24,6 +24,7 @@ struct Pushed {
     Bytes letter;
     std::string payload;
     bool is_alone = false;
+    Bytes headers{};
 };
 
 // Checks each batch as its receiver would read it.
@@ -48,7 +49,8 @@ struct QueueAudit {
         const auto found = waiting.extract(ticket);
         REQUIRE(!found.empty());
         const Pushed& pushed = found.mapped();
-        const bool is_same = pushed.topic == section.topic && pushed.payload == text_of(payload) &&
+        const bool is_same = std::ranges::equal(pushed.headers, section.headers) &&
+                             pushed.topic == section.topic && pushed.payload == text_of(payload) &&
                              pushed.lifetime_ms == draft.lifetime_ms &&
                              pushed.letter == draft.letter;
         const bool is_in_group = pushed.topic == draft.topic ||
@@ -84,9 +86,10 @@ TEST_CASE("mixing loses nothing, doubles nothing, and keeps each topic's order",
                           std::to_string(ticket) + std::string(size, '.'), random() % 100 == 0};
             if (pushed.is_alone)
                 pushed.letter = Bytes(9);  // as a sealed one, which is told by that
+            if (seed % 3 == 0 && random() % 3 != 0) pushed.headers.resize(random() % 3 * 1000, 1);
             queue.push(pushed.topic, bytes_of(pushed.payload), pushed.lifetime_ms, ticket,
                        ground::after(elapsed), pushed.letter,
-                       static_cast<std::uint8_t>(random() % 3), pushed.is_alone);
+                       static_cast<std::uint8_t>(random() % 3), pushed.is_alone, pushed.headers);
             audit.waiting[ticket] = std::move(pushed);
             if (random() % (2 * seed) != 0) continue;
             elapsed += 1ms * (random() % 3);
@@ -180,6 +183,8 @@ TEST_CASE("a mixed body is read by sections, and refused if one is amiss", "[mix
     CHECK(read_parts({{1, "a"}, {200, "later"}, {0, "x"}, {255, ""}}) == "a:x,");
     CHECK_FALSE(read_parts({{0, "x"}, {1, "a"}, {0, "y"}}));
     CHECK_FALSE(read_parts({{200, "later"}, {1, "a"}, {0, "y"}}));
+    CHECK(read_parts({{1, "a"}, {2, "headers"}, {0, "x"}}) == "a:x,");
+    CHECK_FALSE(read_parts({{1, "a"}, {0, "x"}, {2, "headers"}, {0, "y"}}));
     CHECK_FALSE(read_parts({{1, "a"}}));
     CHECK_FALSE(read_parts({{1, "a"}, {1, "b"}, {0, "x"}}));
     CHECK_FALSE(read_parts({{1, "a"}, {0, "x"}, {1, "b"}}));

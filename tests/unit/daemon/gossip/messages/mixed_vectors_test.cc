@@ -3,15 +3,17 @@
 
 #include "crypto/ed25519.h"
 #include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/told/headers.h"
+#include "daemon/gossip/told/sealed.h"
 #include "tests/catch.h"
 #include "wire/signed_bytes.h"
 
-// tests/vectors/mixed.txt, which the second implementation has computed.
+// tests/vectors/mixed.txt and headers.txt, which the second implementation has computed.
 namespace hearsay::gossip {
 namespace {
 
-Bytes mixed_vector(const std::string& name) {
-    std::ifstream file(HEARSAY_VECTORS "/mixed.txt");
+Bytes mixed_vector(const std::string& name, const std::string& of = "mixed.txt") {
+    std::ifstream file(HEARSAY_VECTORS "/" + of);
     std::string line;
     while (std::getline(file, line) && !line.starts_with(name + " ")) {
     }
@@ -63,6 +65,40 @@ TEST_CASE("golden: the mixing notice and the feature", "[mixing]") {
     CHECK(encode_mixing_notice(decode_mixing_notice(mixed_vector("notice")).value()) ==
           mixed_vector("notice"));
     CHECK(decode_presence(mixed_vector("presence")).value().features == kFeatureReadsMixed);
+}
+
+TEST_CASE("golden: headers in a body and in a letter", "[headers]") {
+    const Bytes headers = *encode_headers({{"Content-Type", "text/plain"}, {"n", ""}});
+    CHECK(headers == mixed_vector("headers", "headers.txt"));
+    Draft draft{"t", 0, {}};
+    draft.add(bytes_of("one"), headers);
+    draft.add(bytes_of("two"), headers);
+    draft.add(bytes_of("three"));
+    CHECK(draft.build().body == mixed_vector("body", "headers.txt"));
+    const Bytes question = mixed_vector("question.letter", "headers.txt");
+    Letter letter = decode_letter(question).value();
+    CHECK(letter.headers == headers);
+    CHECK(letter.is_for_one);
+    CHECK(encode_letter(letter) == question);
+    letter.more_hosts = {1, 2};
+    letter.named = {{{}, "db1"}};
+    CHECK(decode_letter(encode_letter(letter)) == letter);
+}
+
+TEST_CASE("golden: sealed headers open with their payload, and not if changed", "[headers]") {
+    const auto network = crypto::NetworkId::from(counting_from(0x10));
+    const crypto::NodeId sender = crypto::Ed25519Signer(crypto::Secret(counting_from(0x20))).id();
+    const crypto::Ed25519Signer host{crypto::Secret(counting_from(0x40))};
+    const Bytes payload = mixed_vector("message.payload", "sealed.txt");
+    Letter letter = decode_letter(mixed_vector("sealed.letter", "headers.txt")).value();
+    const SealedContext context{network, sender, "news", letter};
+    Bytes headers;
+    CHECK(text_of(open_sealed(context, payload, host, &headers).value()) == "for your eyes");
+    CHECK(headers == mixed_vector("headers", "headers.txt"));
+    letter.headers[0] ^= 1;
+    CHECK_FALSE(open_sealed(context, payload, host, &headers));
+    letter.headers.resize(3);
+    CHECK_FALSE(open_sealed(context, payload, host, &headers));
 }
 
 }  // namespace

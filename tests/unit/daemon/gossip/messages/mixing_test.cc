@@ -131,6 +131,22 @@ TEST_CASE("a leaf gets its topics from a mixed batch, and then batches of its ow
     CHECK(lan.put(3).count(EventKind::messages_missed) == 0);
 }
 
+TEST_CASE("a leaf gets a large message with headers, and only on its topics", "[headers]") {
+    MixingLan lan([](EngineSetup& setup) {
+        setup.config.flood.leaf = true;
+        setup.config.flood.topics = {"alarm"};
+    });
+    PublishOptions options;
+    options.headers = bytes_of("any");
+    const std::string large(200'000, 'x');
+    for (const char* topic : {"logs", "alarm"}) REQUIRE(lan.try_publish(2, large, topic, options));
+    lan.run_for(3s);
+    CHECK(lan.payloads(1).size() == 2);
+    REQUIRE(lan.payloads(3).size() == 1);
+    CHECK(lan.put(3).deliveries[0].topic == "alarm");
+    CHECK(lan.signatures() == 2);
+}
+
 TEST_CASE("addressed messages mix with those for the same hosts, questions never", "[mixing]") {
     MixingLan lan;
     PublishOptions first;

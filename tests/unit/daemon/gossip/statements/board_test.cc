@@ -195,6 +195,9 @@ TEST_CASE("bounds on keys are kept, and told", "[board]") {
     CHECK_FALSE(set("1", "changed"));
     CHECK(lan.run_until([&] { return lan.engine(2).values(lan.now()).size() == Board::kOwnMax; },
                         10s));
+    CHECK_FALSE(lan.engine(1).set_value({"the daemon's", "x", 0, true, true}, lan.now()));
+    CHECK_FALSE(lan.engine(1).unset_value("1", lan.now()));
+    CHECK_FALSE(set("one more", "x"));
 }
 
 TEST_CASE("a value that its host did not sign is refused", "[board]") {
