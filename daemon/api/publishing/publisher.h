@@ -21,6 +21,7 @@ struct ApiPublish {
     std::string topic;
     gossip::Letter::Kind kind = gossip::Letter::Kind::message;
     std::optional<gossip::Letter> letter;    // to some hosts, a question or an answer
+    Bytes headers;                           // encoded; unless they are in the letter
     std::optional<Duration> timeout;         // of a question
     Instant until{};                         // of an answer
     std::vector<MeantHost> meant;            // of a message to some hosts and of a question
@@ -30,6 +31,7 @@ struct ApiPublish {
     std::optional<Refusal> seal_refusal;     // or why it cannot be
     std::vector<std::string> warnings;       // about the words of "to"
     std::optional<ApiError> refusal;         // of the whole request
+    std::optional<OneReplyQuestions::Request> for_one;
     std::vector<std::optional<gossip::MessageId>> ids;
     std::size_t unread = 0;      // payloads that have not come yet
     std::size_t unaccepted = 0;  // tickets whose event has not come yet
@@ -74,6 +76,8 @@ private:
     // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const ApiRequest& request);
     std::optional<ApiError> address(const ApiRequest& request);
+    std::optional<ApiError> begin_for_one(const ApiRequest& request);
+    void ask_one();
     // Whether this host has asked itself: then nobody else need hear the answer.
     bool answer_here(ApiPublish& publish);
     void seal_payload();
