@@ -3,6 +3,7 @@
 
 #include "cli/exec/exec.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "os/process/program.h"
@@ -13,6 +14,7 @@ namespace {
 struct AnswerOptions {
     std::vector<std::string> topics;
     std::vector<std::string> command;
+    std::vector<std::string> headers;
     std::size_t jobs = 4;
 };
 
@@ -34,6 +36,7 @@ void answer(const Globals& globals, const AnswerOptions& options) {
     std::vector<std::string> topics;
     for (const std::string& topic : options.topics) topics.push_back(typed_text(topic));
     Visit visit(globals);
+    set_headers(visit, options.headers);
     visit.client().set_reconnect();
     visit.use([&](Client& client) { client.answer(topics); });
     answer_each(visit, {words, options.jobs});
@@ -51,6 +54,7 @@ void add_answer(CLI::App& app, Globals& globals) {
     verb.add_option("--exec-jobs", options->jobs, "Maximum number of parallel commands (4)")
         ->check(CLI::Range(1, 256))
         ->type_name("N");
+    add_header_option(verb, options->headers);
     add_command(verb, "--exec", options->command,
                 "Run this for each request, without a shell; must come last")
         ->required();

@@ -18,7 +18,10 @@ struct AskOptions {
     std::string topic;
     std::string question;
     std::vector<std::string> to;
+    std::vector<std::string> headers;
     std::string timeout = "10s";
+    bool is_for_one = false;
+    bool may_retry = false;
     bool is_sealed = false;
     bool is_json = false;
     bool is_dry_run = false;
@@ -137,6 +140,12 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
     }
 }
 
+Stop nobody_answers(const std::string& topic) {
+    return {kExitRefused, "nobody answers " + printable(topic) +
+                              "; to do so, on a host: hearsay answer " + shell_word(topic) +
+                              " --exec COMMAND"};
+}
+
 void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
     check_recipients(options.is_sealed, options.to);
@@ -149,10 +158,22 @@ void ask(const Globals& globals, const AskOptions& options) {
     const std::string question = typed_payload(options.question);
     const std::string topic = typed_text(options.topic);
     Visit visit(globals);
-    visit.use([&](Client& client) {
-        return options.is_sealed ? client.ask_sealed(topic, question, options.to, timeout_ms)
-                                 : client.ask(topic, question, options.to, timeout_ms);
-    });
+    set_headers(visit, options.headers);
+    Client& client = visit.client();
+    try {
+        if (options.is_for_one)
+            client.ask_one(topic, question, options.to, timeout_ms,
+                           (options.may_retry ? HEARSAY_ASK_RETRY : 0) |
+                               (options.is_sealed ? HEARSAY_ASK_SEALED : 0));
+        else if (options.is_sealed)
+            client.ask_sealed(topic, question, options.to, timeout_ms);
+        else
+            client.ask(topic, question, options.to, timeout_ms);
+    } catch (const Error& error) {
+        // With a selection the daemon's words say more.
+        if (error.name() == "no_responders" && options.to.empty()) throw nobody_answers(topic);
+        throw visit.stop_for(error);
+    }
     const Reach reach = reach_of(visit.client());
     Others others;
     const std::size_t answered = collect(visit, globals, options, reach, others);
@@ -168,9 +189,7 @@ void ask(const Globals& globals, const AskOptions& options) {
             throw Stop{kExitRefused, reach.too_old.empty()
                                          ? "no living host is meant by " + all_of(options.to)
                                          : ""};
-        throw Stop{kExitRefused, "nobody answers " + printable(topic) +
-                                     "; to do so, on a host: hearsay answer " + shell_word(topic) +
-                                     " --exec COMMAND"};
+        throw nobody_answers(topic);
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
     const bool has_left_out = options.is_sealed && !reach.too_old.empty();
@@ -189,6 +208,12 @@ void add_ask(CLI::App& app, Globals& globals) {
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
+    CLI::Option* const one =
+        verb.add_flag("--one", options->is_for_one, "Ask one responder of many, chosen by load");
+    verb.add_flag("--retry", options->may_retry,
+                  "Try another responder even if the first may have started")
+        ->needs(one);
+    add_header_option(verb, options->headers);
     add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
     add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });

@@ -35,6 +35,7 @@ struct PublishOptions {
     std::string topic;
     std::optional<std::string> payload;
     std::vector<std::string> to;
+    std::vector<std::string> headers;
     std::string lifetime;
     bool is_sealed = false;
     bool is_lines = false;
@@ -130,6 +131,7 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
         std::fputs("hearsay: the payload is not UTF-8: programs get it in base64\n", stderr);
     Visit visit(globals);
+    set_headers(visit, options.headers);
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     Json sent{{"schema", 1}};
@@ -225,12 +227,13 @@ std::size_t publish_some(Visit& visit, const PublishOptions& options,
 bool ends_lines(const std::string& code) {
     return code == "no_network" || code == "no_such_member" || code == "kept_share_full" ||
            code == "kept_full" || code == "bad_recipient" || code == "unknown_op" ||
-           is_denial(code);
+           code == "bad_headers" || is_denial(code);
 }
 
 // Lines go out as they come, those that came together in one request.
 void publish_lines(const Globals& globals, PublishOptions options) {
     Visit visit(globals);
+    set_headers(visit, options.headers);
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     // A host that gets the role while the stream runs is no recipient.
@@ -295,6 +298,7 @@ void add_publish(CLI::App& app, Globals& globals) {
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
+    add_header_option(verb, options->headers);
     add_duration(verb, "--lifetime", options->lifetime,
                  "TTL, 1s to 30d; over 1h every host stores it on disk for offline hosts");
     verb.add_flag("--no-wait", options->is_no_wait, "Fail at once when the queue is full");

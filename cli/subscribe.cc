@@ -6,6 +6,7 @@
 #include "api/json/reader.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/once_events.h"
+#include "cli/exec/worker.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
@@ -40,6 +41,9 @@ struct SubscribeOptions {
     std::size_t exec_jobs = 4;
     std::string exec_timeout = "30s";
     std::string once;  // as `follow`
+    std::optional<std::string> group;
+    std::uint32_t attempts = 0;  // 0: the daemon's default
+    std::string confirm_timeout = "30s";
 };
 
 std::string_view payload_of(const hearsay_item& item) {
@@ -111,18 +115,33 @@ ExecOptions exec_options(const SubscribeOptions& options) {
             duration_argument("--exec-timeout", options.exec_timeout)};
 }
 
+Milliseconds confirm_timeout(const SubscribeOptions& options) {
+    const Milliseconds timeout = duration_argument("--confirm-timeout", options.confirm_timeout);
+    if (timeout < std::chrono::seconds(1) || timeout > std::chrono::hours(1))
+        throw CLI::ValidationError("--confirm-timeout", printable(options.confirm_timeout) +
+                                                            " is out of bounds; 1s to 1h");
+    return timeout;
+}
+
 // Prints what comes until there was enough or the time is over.
 void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
     std::optional<Clock::time_point> end;
     if (!options.timeout.empty())
         end = Clock::now() + duration_argument("--timeout", options.timeout);
+    const ListenLimits limits{options.count, end, options.timeout};
+    if (options.group && options.exec)
+        return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options));
+    if (options.group)
+        return show_jobs(visit, limits, [&](const hearsay_item& job) {
+            print_message(job, options, globals.paint);
+        });
     std::optional<OnceEvents> once;
     if (!options.once.empty())
         once.emplace(globals.socket, options.once == "true" ? "" : options.once,
                      exec_options(options).words);
     if (options.exec)
-        return run_for_each(visit, exec_options(options), {options.count, end, options.timeout},
-                            options.follows(), once ? &*once : nullptr);
+        return run_for_each(visit, exec_options(options), limits, options.follows(),
+                            once ? &*once : nullptr);
     std::uint64_t seen = 0;
     std::vector<std::string> printed;  // and not confirmed
     while (options.count == 0 || seen < options.count) {
@@ -211,10 +230,39 @@ hearsay_follow_options follow_options(const SubscribeOptions& options) {
             1};
 }
 
+// It takes as many jobs as it can work on at once.
+hearsay_group_options group_options(const SubscribeOptions& options) {
+    const hearsay_subscribe_options how = subscribe_options(options);
+    if (how.since_id != nullptr)
+        throw CLI::ValidationError("--group",
+                                   "remembers what is done; --since takes a time here, for where a "
+                                   "new group begins");
+    return {static_cast<std::uint32_t>(options.exec ? options.exec_jobs : 1),
+            static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
+            how.since_ms};
+}
+
+void add_group_options(CLI::App& verb, SubscribeOptions& options) {
+    CLI::Option* const group =
+        verb.add_option("--group", options.group,
+                        "Join this queue group: each message goes to one of its workers")
+            ->type_name("NAME")
+            ->excludes("--follow")
+            ->excludes("--ordered");
+    verb.add_option("--attempts", options.attempts, "Give a job up after so many attempts (5)")
+        ->check(CLI::Range(1, 1000))
+        ->type_name("N")
+        ->needs(group);
+    add_duration(verb, "--confirm-timeout", options.confirm_timeout,
+                 "The jobs of a worker that hangs go to others after this time (30s)")
+        ->needs(group);
+}
+
 void check(const SubscribeOptions& options) {
     if (!options.timeout.empty()) duration_argument("--timeout", options.timeout);
     if (!options.once.empty() && !duties::is_duty_name(options.once))
         throw CLI::ValidationError("--once", "a name has 1 to 64 letters a-z, digits and . _ - @");
+    if (options.group) group_options(options);
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())
@@ -247,6 +295,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
     verb.add_flag("--follow", options->follow,
                   "Resume after a daemon restart without loss or duplicates; with =NAME also after "
                   "a restart of this command");
+    add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);
         const hearsay_subscribe_options how = subscribe_options(chosen);
@@ -255,7 +304,9 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         std::vector<std::string> topics;
         for (const std::string& topic : chosen.topics) topics.push_back(typed_text(topic));
         visit.use([&](Client& client) {
-            if (chosen.follows())
+            if (chosen.group)
+                client.join_group(*chosen.group, topics, group_options(chosen));
+            else if (chosen.follows())
                 client.follow(topics, follow_options(chosen));
             else
                 client.subscribe(topics, how);

@@ -94,11 +94,12 @@ hearsay_code publish_letter(hearsay_client* handle, const char* const* to, std::
 
 hearsay_code put_question(hearsay_client* handle, const char* const* to, std::size_t count,
                           const char* topic, const void* payload, std::size_t size,
-                          std::uint32_t timeout_ms, char* question_id, Secrecy secrecy) {
+                          std::uint32_t timeout_ms, char* question_id, Secrecy secrecy,
+                          const char* more = "") {
     return guarded(handle, [&] {
         if (!is_safe_topic(topic)) return refuse_topic(handle);
         std::string request = secrecy == Secrecy::sealed ? R"("op":"ask.sealed")" : R"("op":"ask")";
-        request += text_member("topic", topic);
+        request += text_member("topic", topic) + more;
         if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
         const hearsay_code code =
             send_to(handle, std::move(request), to, count, payload, size, secrecy);
@@ -211,6 +212,17 @@ hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, s
                                 std::uint32_t timeout_ms, char* question_id) {
     return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id,
                         Secrecy::sealed);
+}
+
+hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, std::size_t count,
+                             const char* topic, const void* payload, std::size_t size,
+                             std::uint32_t timeout_ms, unsigned flags, char* question_id) {
+    if ((flags & ~(HEARSAY_ASK_RETRY | HEARSAY_ASK_SEALED)) != 0)
+        return guarded(handle, [&] { return handle->fail(HEARSAY_BAD_ARGUMENT, "unknown flags"); });
+    return put_question(
+        handle, to, count, topic, payload, size, timeout_ms, question_id,
+        (flags & HEARSAY_ASK_SEALED) != 0 ? Secrecy::sealed : Secrecy::plain,
+        (flags & HEARSAY_ASK_RETRY) != 0 ? R"(,"one":true,"retry":true)" : R"(,"one":true)");
 }
 
 hearsay_code hearsay_answer(hearsay_client* handle, const char* const* topics, std::size_t count) {

@@ -65,6 +65,7 @@ std::optional<std::string> recipients_member(hearsay_client* handle, const char*
 // ask() for an operation of sealing, which a daemon may be too old for.
 hearsay_code ask_sealing(hearsay_client* handle, std::string_view members,
                          std::string_view payload = {});
+hearsay_code confirm_job(hearsay_client* handle, const char* id);
 // Keeps what the reply says of the hosts that are meant, if it does.
 void note_reach(hearsay_client* handle);
 // The id that the reply has as `member`, for the program. `id` may be null.

@@ -21,6 +21,8 @@ namespace {
 // Far less than the daemon sends before it waits.
 constexpr std::size_t kFinishedToldAtOnce = 256;
 
+constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
+
 using Clock = std::chrono::steady_clock;
 
 // Events and changes of values are not kept for who was away.
@@ -35,6 +37,11 @@ bool is_publishing(std::string_view members) {
     return members.starts_with(R"("op":"publish")") ||
            members.starts_with(R"("op":"publish.sealed")") ||
            members.starts_with(R"("op":"reply")");
+}
+
+bool takes_headers(std::string_view members) {
+    return is_publishing(members) || members.starts_with(R"("op":"ask")") ||
+           members.starts_with(R"("op":"ask.sealed")");
 }
 
 // Of the last message in a line; "" when there is none in it.
@@ -73,6 +80,8 @@ void hearsay_client::forget() {
     run_left = 0;
     listening = {};
     following = {};
+    is_worker = false;
+    group_request.clear();
     listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
@@ -98,6 +107,12 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
     if (failure.code != HEARSAY_OK) return fail(std::move(failure));
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
+    if (!headers.empty() && takes_headers(members)) {
+        line.insert(line.size() - 2, headers);
+        // The daemon would read the payload of a longer line as requests.
+        if (line.size() > kRequestSizeMax)
+            return fail(HEARSAY_BAD_ARGUMENT, "the headers and the selection exceed 64 KiB");
+    }
     line += payload;
     Patience patience(deadline);
     if (is_publishing(members)) {
@@ -153,12 +168,10 @@ hearsay_code hearsay_client::ask_newer(std::string_view members, std::string_vie
     return code;
 }
 
-// What a daemon says that knows no readers with names, no messages to some, and no questions.
+// What a daemon says that does not know an operation or one of its keys.
 void hearsay_client::explain_age(hearsay_code code) {
-    const auto says = [&](const char* text) { return error_text.find(text) != std::string::npos; };
-    if (code == HEARSAY_REFUSED && (error_code == "unknown_op" || says("\"keep\" is not a key") ||
-                                    says("\"to\" is not a key") || says("\"where\" is not a key") ||
-                                    says("\"except\" is not a key")))
+    if (code == HEARSAY_REFUSED &&
+        (error_code == "unknown_op" || error_text.find("\" is not a key") != std::string::npos))
         error_text = "hearsayd is older than this program and cannot do that: restart it";
 }
 
@@ -193,8 +206,9 @@ hearsay_code hearsay_client::fail_refused(std::string_view answer) {
 
 void hearsay_client::keep(Frame&& frame) {
     const bool is_awaited = note_end_of_question(frame);
-    // The daemon itself bounds what it sends to who follows.
-    if (!is_awaited && !following.is_on() && inbox_size + frame.size() > kInboxSizeMax) {
+    // The daemon itself bounds what it sends to who follows or works.
+    if (!is_awaited && !following.is_on() && !is_worker &&
+        inbox_size + frame.size() > kInboxSizeMax) {
         dropped += std::max<std::size_t>(frame.payloads.size(), 1);
         return;
     }
@@ -301,7 +315,7 @@ bool hearsay_client::is_news() {
 }
 
 hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
-    if (listening.has_topics() || following.is_on())
+    if (listening.has_topics() || following.is_on() || is_worker)
         return fail(HEARSAY_BAD_ARGUMENT, "this handle listens to topics already");
     reconnects = true;
     finishes_by_hand = by_hand;
@@ -328,6 +342,20 @@ hearsay_code hearsay_client::confirm_all() {
     const hearsay_code code = ask(hearsay::client::confirm_request(finished->id, false));
     following.note_answer(std::to_string(last_id), code == HEARSAY_OK);
     return code;
+}
+
+std::vector<std::string> hearsay_client::drop_messages() {
+    std::vector<std::string> ids;
+    std::erase_if(inbox, [&](const Frame& frame) {
+        std::string id = last_id_in(frame.line);
+        if (id.empty()) return false;
+        inbox_size -= frame.size();
+        ids.push_back(std::move(id));
+        return true;
+    });
+    batch = Frame{};
+    batch_index = 0;
+    return ids;
 }
 
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
@@ -381,13 +409,15 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
     if (following.is_on()) {
         // It sends all again that is not confirmed.
         following.begin_anew();
-        std::erase_if(inbox, [](const Frame& frame) { return !last_id_in(frame.line).empty(); });
-        batch = Frame{};
-        batch_index = 0;
+        drop_messages();
         listening_request = ++last_id;
         requests = request_line(listening_request, following.request());
         for (const std::string& more : following.more_requests())
             requests += request_line(++last_id, more);
+    } else if (!group_request.empty()) {
+        drop_messages();  // they were jobs of the old connection
+        listening_request = ++last_id;
+        requests = request_line(listening_request, group_request);
     } else if (listening.has_topics()) {
         listening_request = ++last_id;
         requests = request_line(listening_request, listening.request_after(newest_id()));

@@ -32,6 +32,8 @@ struct Item {
     std::string created;
     std::string payload;
     std::string user;
+    std::string headers_json;  // empty: there are none
+    std::vector<std::pair<std::string, std::string>> headers;
     bool is_sealed = false;
     hearsay_item view{};
 
@@ -70,6 +72,9 @@ struct hearsay_client {
     hearsay::client::Following following;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
+    bool is_worker = false;     // of a queue group, also after it has left
+    std::string group_request;  // by which each connection joins; empty: none does
+    std::string headers;        // the member for all that is sent, with its comma; empty: none
     std::string path;
     int timeout_ms = 5000;
     bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
@@ -129,6 +134,9 @@ struct hearsay_client {
     hearsay_code follow(std::string request, bool by_hand);
     // All that was given out; the daemon has it on disk then.
     hearsay_code confirm_all();
+    // Of those that have come alone or in batches and were not given out. Returns the last id of
+    // each line.
+    std::vector<std::string> drop_messages();
     void forget();
 
 private:

@@ -34,6 +34,11 @@ std::string_view view_of(const hearsay_bytes& bytes) {
     return {static_cast<const char*>(bytes.data), bytes.size};
 }
 
+hearsay_code refuse_worker(hearsay_client* handle) {
+    return handle->fail(HEARSAY_BAD_ARGUMENT,
+                        "the topics of a worker are fixed; hearsay_leave_group() ends them");
+}
+
 // How many of the payloads go into one request.
 std::size_t request_size(const hearsay_bytes* payloads, std::size_t count) {
     std::size_t bytes = 0;
@@ -209,6 +214,7 @@ hearsay_code hearsay_subscribe_with(hearsay_client* handle, const char* const* t
     return guarded(handle, [&] {
         if (topics == nullptr || count == 0 || !std::all_of(topics, topics + count, is_safe_topic))
             return refuse_topic(handle);
+        if (handle->is_worker) return refuse_worker(handle);
         const std::string request = topics_request("subscribe", topics, count);
         std::string more;
         if (options != nullptr && !hearsay::client::add_subscribe_options(*options, more))
@@ -242,6 +248,7 @@ hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, s
 
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id) {
     return guarded(handle, [&] {
+        if (handle->is_worker) return hearsay::client::confirm_job(handle, message_id);
         if (!handle->following.is_on())
             return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_follow() comes before");
         if (message_id == nullptr) return handle->confirm_all();
@@ -255,6 +262,7 @@ hearsay_code hearsay_unsubscribe(hearsay_client* handle, const char* const* topi
     return guarded(handle, [&] {
         if (topics != nullptr && !std::all_of(topics, topics + count, is_safe_topic))
             return refuse_topic(handle);
+        if (handle->is_worker) return refuse_worker(handle);
         const hearsay_code code =
             handle->ask(topics == nullptr ? R"("op":"unsubscribe")"
                                           : topics_request("unsubscribe", topics, count));

@@ -147,6 +147,20 @@ hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, s
  * "web8, web9"; "": none. */
 size_t hearsay_reached(const hearsay_client* handle, const char** too_old);
 
+/* ---- headers ---------------------------------------------------------------------------- */
+
+/* From now on every message, question and reply of this handle has these headers, each
+ * "NAME=VALUE"; with `count` 0, and after an error, it has none. They are signed and sealed with
+ * the payload.
+ *
+ * A name has 1 to 64 of a-z 0-9 - _ . and is lowered; a value is text without control characters.
+ * There are at most 16, of 2,048 bytes together. Sending others is refused with "bad_headers". */
+hearsay_code hearsay_set_headers(hearsay_client* handle, const char* const* headers, size_t count);
+/* Of the message, question or answer that hearsay_next() gave last: the value of this header, or
+ * NULL; and all of them as a JSON object, "{}" if there are none. Good until the next item. */
+const char* hearsay_header(const hearsay_client* handle, const char* name);
+const char* hearsay_headers(const hearsay_client* handle);
+
 /* ---- kept messages ---------------------------------------------------------------------- */
 
 /* A message that lives longer has at most 64 KiB, and every host keeps it on disk for those that
@@ -178,6 +192,19 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
 hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t count,
                          const char* topic, const void* payload, size_t size, uint32_t timeout_ms,
                          char* question_id);
+
+/* Another responder may be tried although the first may have started: when that one ends, its host
+ * fails, or it is silent for half of the timeout. For requests that are safe to repeat. */
+#define HEARSAY_ASK_RETRY 1u
+/* As hearsay_ask_sealed(). */
+#define HEARSAY_ASK_SEALED 2u
+
+/* hearsay_ask() for one responder of many, chosen by load: one HEARSAY_ANSWER comes, then
+ * HEARSAY_ASKED. HEARSAY_REFUSED with "no_responders", and the answer "nobody", mean that no
+ * program has got it, so it is safe to ask again. `flags` is 0, or those above joined by |. */
+hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size_t count,
+                             const char* topic, const void* payload, size_t size,
+                             uint32_t timeout_ms, unsigned flags, char* question_id);
 
 /* From now on this handle answers questions of these topics, patterns as of hearsay_subscribe(),
  * and of no others; `count` 0 ends it. hearsay_next() gives a HEARSAY_QUESTION, and hearsay_reply()
@@ -372,8 +399,45 @@ typedef struct hearsay_follow_options {
 hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, size_t count,
                             const hearsay_follow_options* options);
 /* This message is finished, in any order; the daemon hears of it with the next hearsay_next().
- * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it. */
+ * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it.
+ * A worker of a group confirms each job by its id, and the daemon has noted it on return. */
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);
+
+typedef struct hearsay_group_options {
+    uint32_t limit;      /* of unconfirmed jobs, up to 8192; 0: one at a time */
+    uint32_t timeout_ms; /* to confirm a job, from when the daemon sends it; 0: 30 seconds */
+    uint32_t attempts;   /* then a job is given up; 0: five */
+    uint32_t since_ms;   /* a new group begins with what came in so many milliseconds; 0: now */
+} hearsay_group_options;
+
+/* Makes this handle a worker of a queue group: each message of these topics is a job for one of the
+ * group's workers, on any host. A job that is not confirmed goes to another, with `repeat`.
+ *
+ *     hearsay_join_group(client, "workers", topics, 1, NULL);
+ *     while (hearsay_next(client, &item, -1) == HEARSAY_OK && item.kind != HEARSAY_SIGNAL)
+ *         if (item.kind != HEARSAY_MESSAGE) fprintf(stderr, "%s\n", item.line);
+ *         else if (work(&item)) hearsay_confirm(client, item.id);
+ *         else hearsay_release(client, item.id, 1000, 1);
+ *     hearsay_leave_group(client);
+ *
+ * Log what is no message: HEARSAY_GAP, and the HEARSAY_EVENT "job_failed" or "job_expired", tell of
+ * work that was not done. The daemon is waited for as with hearsay_set_reconnect(). `options` may
+ * be NULL. For handles that listen to no topics; to join again, connect again. */
+hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
+                                const char* const* topics, size_t count,
+                                const hearsay_group_options* options);
+/* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt.
+ * This and the next are refused with "no_such_message" if the job is no longer this worker's. */
+hearsay_code hearsay_release(hearsay_client* handle, const char* job_id, uint32_t delay_ms,
+                             int failed);
+/* Its time to confirm starts again. */
+hearsay_code hearsay_extend(hearsay_client* handle, const char* job_id);
+/* No more jobs come, and those that hearsay_next() has not given out go back. Confirm or release
+ * the others, before or after this; then closing the handle repeats nothing. */
+hearsay_code hearsay_leave_group(hearsay_client* handle);
+/* Of the job that hearsay_next() gave last: 1 for its first attempt, then 2, ...; 0: it is no job.
+ */
+int hearsay_attempt(const hearsay_client* handle);
 
 /* Of the last subscribe or follow on a leaf: the patterns that flood.topics does not cover, as a
  * JSON array; "[]": none. Outside its filter a leaf receives only kept messages and those that
@@ -432,7 +496,8 @@ typedef struct hearsay_item {
 } hearsay_item;
 
 /* The next message, event or notice. Waits `wait_ms` at most (0: not at all, negative: for ever),
- * then HEARSAY_TIMEOUT. What arrived while another call waited for its answer comes first. */
+ * then HEARSAY_TIMEOUT. What arrived while another call waited for its answer comes first.
+ * HEARSAY_LAGGED and HEARSAY_GAP are the only word of lost messages: do not skip them. */
 hearsay_code hearsay_next(hearsay_client* handle, hearsay_item* item, int wait_ms);
 
 /* Ends the wait of the hearsay_next() that is under way, or else of the next one: it returns

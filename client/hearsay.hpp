@@ -95,6 +95,18 @@ public:
         return hosts;
     }
 
+    // "NAME=VALUE", for all that is sent from now on: see hearsay_set_headers().
+    void set_headers(const std::vector<std::string>& headers) {
+        const std::vector<const char*> views = views_of(headers);
+        check(hearsay_set_headers(get(), views.data(), views.size()));
+    }
+    // Of the item that next() gave last: one of its headers, and all as a JSON object.
+    std::optional<std::string> header(const std::string& name) const {
+        const char* const value = hearsay_header(handle_.get(), name.c_str());
+        return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+    }
+    std::string headers() const { return hearsay_headers(handle_.get()); }
+
     // Messages that live for more than an hour: see hearsay_away() and what follows it.
     std::string away() const { return hearsay_away(handle_.get()); }
     std::string kept(const std::vector<std::string>& topics = {}) {
@@ -119,6 +131,16 @@ public:
         char id[HEARSAY_MESSAGE_ID_SIZE] = "";
         check(hearsay_ask(get(), words.data(), words.size(), topic.c_str(), payload.data(),
                           payload.size(), timeout_ms, id));
+        return id;
+    }
+    // For one responder of many: see hearsay_ask_one().
+    std::string ask_one(const std::string& topic, std::string_view payload = {},
+                        const std::vector<std::string>& to = {}, std::uint32_t timeout_ms = 0,
+                        unsigned flags = 0) {
+        const std::vector<const char*> words = views_of(to);
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_ask_one(get(), words.data(), words.size(), topic.c_str(), payload.data(),
+                              payload.size(), timeout_ms, flags, id));
         return id;
     }
     // From now on next() gives questions of these topics, each for a reply(): see hearsay_answer().
@@ -245,6 +267,20 @@ public:
     void confirm(const std::string& message_id = {}) {
         check(hearsay_confirm(get(), message_id.empty() ? nullptr : message_id.c_str()));
     }
+    // next() gives jobs, each for a confirm() or release(): see hearsay_join_group().
+    void join_group(const std::string& group, const std::vector<std::string>& topics,
+                    const hearsay_group_options& options = {}) {
+        const std::vector<const char*> views = views_of(topics);
+        check(hearsay_join_group(get(), group.c_str(), views.data(), views.size(), &options));
+    }
+    // Both return false if the job is no longer this worker's.
+    bool release(const std::string& job, std::uint32_t delay_ms = 0, bool has_failed = false) {
+        return check_held(hearsay_release(get(), job.c_str(), delay_ms, has_failed ? 1 : 0));
+    }
+    bool extend(const std::string& job) { return check_held(hearsay_extend(get(), job.c_str())); }
+    void leave_group() { check(hearsay_leave_group(get())); }
+    int attempt() const { return hearsay_attempt(handle_.get()); }
+
     void events(bool on = true) { check(hearsay_events(get(), on ? 1 : 0)); }
     // nullopt: nothing came in time, or interrupt() was called. What the item points to is good
     // until the next call.
@@ -283,6 +319,12 @@ private:
         char id[HEARSAY_MESSAGE_ID_SIZE] = "";
         check(start(get(), words.data(), words.size(), &options, id));
         return id;
+    }
+
+    bool check_held(hearsay_code code) const {
+        if (code == HEARSAY_REFUSED && last_code() == "no_such_message") return false;
+        check(code);
+        return true;
     }
 
     void check(hearsay_code code) const {

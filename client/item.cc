@@ -141,6 +141,12 @@ bool Item::read_members(std::string_view object) {
         if (key == "repeat") view.repeat = value == "true" ? 1 : 0;
         if (key == "sealed") is_sealed = value == "true";
         if (key == "user") user = json_text(value).value_or("");
+        if (key == "headers") {
+            headers_json = value;
+            ObjectScanner each(value);
+            for (std::string_view header, text; each.next(header, text);)
+                headers.emplace_back(header, json_text(text).value_or(""));
+        }
         if (key == "count") is_good = read_number(value, run_size) && run_size > 0;
     }
     return is_good && scanner.is_whole();

@@ -1,9 +1,28 @@
 #include "platform/message_job.h"
 
+#include <algorithm>
+#include <cctype>
+
 #include "config/text/escape.h"
 #include "platform/fields.h"
 
 namespace hearsay::platform {
+namespace {
+
+// The daemon has checked the names: a-z 0-9 - _ .
+void add_headers(std::string_view object, os::Environment& environment) {
+    environment.emplace_back("HEARSAY_HEADERS", object.empty() ? "{}" : object);
+    ObjectScanner headers(object);
+    for (std::string_view name, value; headers.next(name, value);) {
+        std::string variable(kHeaderVariablePrefix);
+        for (const char letter : name)
+            variable +=
+                letter == '-' || letter == '.' ? '_' : static_cast<char>(std::toupper(letter));
+        environment.emplace_back(std::move(variable), json_text(value).value_or(""));
+    }
+}
+
+}  // namespace
 
 os::Job job_for_message(const hearsay_item& item) {
     using Clock = os::JobPool::Clock;
@@ -22,6 +41,10 @@ os::Job job_for_message(const hearsay_item& item) {
     // Always set, so that no value is inherited from the caller's environment.
     job.environment.emplace_back("HEARSAY_SEALED", flag_at(item.line, "sealed") ? "1" : "0");
     job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
+    job.environment.emplace_back("HEARSAY_GROUP", text_at(item.line, "group"));
+    const std::int64_t attempt = std::max<std::int64_t>(number_at(item.line, "attempt"), 1);
+    job.environment.emplace_back("HEARSAY_ATTEMPT", std::to_string(attempt));
+    add_headers(json_member(item.line, "headers"), job.environment);
     job.about = config::printable(item.topic) + " " + item.id;
     const std::chrono::duration<double> left(item.lifetime);
     if (is_question) job.until = Clock::now() + std::chrono::ceil<Clock::duration>(left);

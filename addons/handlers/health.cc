@@ -40,6 +40,7 @@ std::vector<platform::HealthReport::Problem> health_problems(const Runner& runne
     }
     for (const Rule& rule : runner.rules()) {
         if (rule.loop.is_loop()) problems.push_back({"loop", loop_text(rule)});
+        if (!rule.group_problem.empty()) problems.push_back({"group", rule.group_problem});
         if (rule.dropped_at && now < *rule.dropped_at + kDropShown)
             problems.push_back({"dropped", rule.handler.name +
                                                " is too slow and has dropped messages; make its "

@@ -15,6 +15,7 @@
 #include "client/hearsay.hpp"
 #include "config/handlers/handlers.h"
 #include "os/process/job_pool.h"
+#include "platform/held_jobs.h"
 
 namespace hearsay::handlers {
 
@@ -26,6 +27,7 @@ struct Event {
     explicit Event(const hearsay_item& item);
 
     bool is_kept() const { return !is_question && lifetime_ms > 3'600'000; }
+    bool is_journalled() const { return !is_question && held_by == nullptr; }
     // From now, for what must not run twice though this host's clock is days off.
     std::uint64_t remembered_ms() const;
     // The topic on which its sender has published it.
@@ -51,6 +53,10 @@ struct Event {
     bool is_open_order = false;      // likewise for an order, which may move between rules
     bool is_echo = false;            // see LoopWatch
     bool is_followed = false;  // the daemon sends it again unless it hears that it is finished
+    // Of a job of a queue group, which is for one handler. It has failed unless this says
+    // otherwise.
+    platform::HeldJobs* held_by = nullptr;
+    platform::HeldJobs::Outcome outcome = platform::HeldJobs::Outcome::failed;
 };
 
 // How the last run of a handler went, for people.
@@ -94,6 +100,7 @@ struct Rule {
     std::uint64_t denied = 0;
     std::string last_denial;
     std::string unavailable;  // why permission for the next one cannot be checked; empty: it can
+    std::string group_problem;  // why it is not in its group; empty: it is
     LastRun last;
     std::set<std::string> warned_words;  // of `from`, for being ambiguous
 

@@ -61,6 +61,7 @@ Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
       journal_(journal),
       system_(system),
       authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
+      workers_(socket),
       denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
       orders_(client, journal, pool_, system, state, run_folder, [this](const std::string& id) {
@@ -96,12 +97,13 @@ void Runner::update(Rule& rule, const Listed& listed) {
     const bool takes_others =
         std::exchange(rule.is_removed, false) || rule.handler.topic != listed.handler.topic ||
         rule.handler.file != listed.handler.file || rule.handler.from != listed.handler.from ||
-        rule.handler.sealed != listed.handler.sealed;
+        rule.handler.sealed != listed.handler.sealed || rule.handler.group != listed.handler.group;
     rule.handler = listed.handler;
     rule.is_held = listed.is_missing;
     if (!takes_others) return;
     rule.since_ms = listed.since_ms;
-    rule.has_missed = listed.since_ms != 0;
+    rule.has_missed = listed.since_ms != 0 && rule.handler.group.empty();
+    rule.group_problem.clear();
     rule.loop = {};
     next_word_check_ = {};
     weed(rule);
@@ -117,7 +119,8 @@ void Runner::weed(Rule& rule) {
         if (entry.rule != &rule || (!rule.is_removed && is_for(rule.handler, *entry.event))) {
             undecided_.add(std::move(entry));
         } else {
-            ++count;
+            if (entry.event->held_by == nullptr) ++count;
+            entry.event->outcome = platform::HeldJobs::Outcome::not_started;
             finish(*entry.event, &rule);
         }
     }
@@ -183,7 +186,7 @@ void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_m
     std::vector<Undecided::Entry> entries;
     for (Rule& rule : rules_) {
         if (rule.is_removed || (since_ms != 0 && since_ms != rule.since_ms) ||
-            !is_for(rule.handler, *event))
+            !rule.handler.group.empty() || !is_for(rule.handler, *event))
             continue;
         if (rule.handler.takes_orders) {
             if (!std::exchange(event->is_open_order, true)) entries.push_back({event});
@@ -384,7 +387,8 @@ std::shared_ptr<Event> Runner::take_next(Rule& rule) {
 bool Runner::drop_stale(Rule& rule) {
     while (!rule.waiting.empty()) {
         const std::shared_ptr<Event> event = rule.waiting.front();
-        if (event->is_kept() && event->file.empty()) {  // a file's notice is no kept message
+        // A file's notice is no kept message, and a job is its group's concern.
+        if (event->is_kept() && event->file.empty() && event->held_by == nullptr) {
             if (client_.fd() < 0) return false;
             try {
                 const std::string members = R"("message":)" + json_of(event->id);
@@ -471,9 +475,9 @@ void Runner::start(Rule& rule) {
         return orders_.begin_kept(*event, rule, [this, event] { finish_order(*event); });
     }
     rule.is_running = true;
-    if (event->is_kept())
+    if (event->is_journalled() && event->is_kept())
         journal_.begin_surely(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
-    else if (!event->is_question)
+    else if (event->is_journalled())
         journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
     const auto run = std::make_shared<Run>(rule, event);
     run->schedule_before = system_.schedule();
@@ -503,7 +507,8 @@ void Runner::end(Run& run, const os::JobEnd& how) {
     rule.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
     if (rule.last.killed_leftovers) os::log_warning(run.name + ": " + kLeftoversNote);
     has_news_ = true;
-    if (!run.event->is_question) journal_.end(run.event->id, run.name);
+    if (run.event->is_journalled()) journal_.end(run.event->id, run.name);
+    if (failure.empty()) run.event->outcome = platform::HeldJobs::Outcome::done;
     if (!failure.empty()) {
         ++rule.failed;
         os::log_warning(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
@@ -515,6 +520,7 @@ void Runner::end(Run& run, const os::JobEnd& how) {
 
 // One handler less.
 void Runner::finish(Event& event, const Rule* rule) {
+    if (event.held_by != nullptr) return event.held_by->end(event.id, event.outcome);
     event.owed.erase(rule);
     if (!event.owed.empty() || event.is_open_order) return;
     // It fails while the connection is made anew: then the message comes again, and is known.
@@ -560,6 +566,9 @@ void Runner::advance(bool may_start) {
     has_news_ |= std::exchange(shown_distrust_, distrust()) != distrust();
     denials_.advance(Clock::now());
     decide_undecided();
+    workers_.advance(rules_, may_start, [this](const std::shared_ptr<Event>& job, Rule& rule) {
+        offer({job, &rule});
+    });
     orders_.advance();
     has_news_ |= orders_.take_news();
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
@@ -572,6 +581,7 @@ void Runner::advance(bool may_start) {
 }
 
 void Runner::shut_down() {
+    workers_.leave_all();
     const bool is_stopping =
         !pool_.is_idle() && (system_.is_stopping_now() || system_.is_going_down(Clock::now()));
     if (is_stopping) {
@@ -607,6 +617,7 @@ void Runner::wait_for_commands(Clock::time_point until) try {
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
+    workers_.add_descriptors(descriptors);
     descriptors.push_back({authorizer_.fd(), POLLIN, 0});
     for (const Rule& rule : rules_)
         if (rule.bids) descriptors.push_back({rule.bids->lookout().fd(), POLLIN, 0});
@@ -616,8 +627,8 @@ int Runner::wait_ms() const {
     auto most = next_start_.value_or(std::chrono::milliseconds::max());
     for (const Rule& rule : rules_)
         if (rule.bids) most = std::min(most, std::chrono::milliseconds(rule.bids->wait_ms()));
-    if (const int pool_ms = pool_.wait_ms(); pool_ms >= 0)
-        most = std::min(most, std::chrono::milliseconds(pool_ms));
+    for (const int wanted_ms : {pool_.wait_ms(), workers_.wait_ms()})
+        if (wanted_ms >= 0) most = std::min(most, std::chrono::milliseconds(wanted_ms));
     if (orders_.has_waiting()) most = std::min(most, kRetryPause);
     if (authorizer_.fd() < 0)
         most = std::min(most, std::chrono::milliseconds(client::Reconnect::kPauseMs));

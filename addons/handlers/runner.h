@@ -10,6 +10,7 @@
 #include "addons/handlers/authorizer.h"
 #include "addons/handlers/clock.h"
 #include "addons/handlers/folder.h"
+#include "addons/handlers/group_workers.h"
 #include "addons/handlers/journal.h"
 #include "addons/handlers/output.h"
 #include "addons/handlers/rule.h"
@@ -133,6 +134,7 @@ private:
     std::list<Rule> rules_;
     // The messages that are not finished, by id: one may come twice, on two connections.
     std::map<std::string, std::shared_ptr<Event>> open_;
+    GroupWorkers workers_;
     Undecided undecided_;
     RefusalLog denials_;
     std::string shown_distrust_;

@@ -144,7 +144,8 @@ void Service::look_around() {
 void Service::listen_to_topics() {
     std::vector<std::string> added;
     for (const Listed& listed : folder_.handlers())
-        if (!topics_.contains(listed.handler.topic)) added.push_back(listed.handler.topic);
+        if (listed.handler.group.empty() && !topics_.contains(listed.handler.topic))
+            added.push_back(listed.handler.topic);
     if (added.empty()) return;
     try {
         if (topics_.empty())

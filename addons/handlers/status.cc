@@ -54,6 +54,7 @@ Json json_of(const Rule& rule, const Undecided& undecided) {
     std::size_t waiting = rule.waiting.size();
     for (const auto& [why, count] : counts) waiting += count;
     json["waiting"] = waiting;
+    json["group"] = rule.handler.group;
     if (!rule.unavailable.empty() && !rule.waiting.empty())
         counts[rule.unavailable] += rule.waiting.size();
     json["undecided"] = Json::array();

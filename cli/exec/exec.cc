@@ -33,26 +33,6 @@ os::Job job_for_event(const hearsay_item& item) {
     return job;
 }
 
-int earlier(int one_ms, int other_ms) {
-    if (one_ms < 0) return other_ms;
-    return other_ms < 0 ? one_ms : std::min(one_ms, other_ms);
-}
-
-// Until there is something to read, a command has ended or the time is over. Stops when nobody
-// reads what the commands print.
-void wait(Client& client, const ExecPool& pool, const ListenLimits& limits, bool has_room,
-          const OnceEvents* once = nullptr) {
-    std::vector<pollfd> descriptors{{has_room ? client.fd() : -1, POLLIN, 0}, output_reader()};
-    pool.add_descriptors(descriptors);
-    int until_next = earlier(wait_ms(limits.end), pool.wait_ms());
-    if (once != nullptr) {
-        descriptors.push_back({once->fd(), POLLIN, 0});
-        until_next = earlier(until_next, once->wait_ms());
-    }
-    poll(descriptors.data(), descriptors.size(), platform::bounded_wait(client, until_next));
-    if (has_gone(descriptors[1])) throw Stop{128 + SIGPIPE, ""};
-}
-
 // How many came.
 std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, bool follows,
                      OnceEvents* once) {
@@ -66,7 +46,7 @@ std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, b
         });
         if (!item) {
             if (limits.end && Clock::now() >= *limits.end) break;
-            wait(visit.client(), pool, limits, has_room, once);
+            wait_beside(pool, visit.client(), wait_ms(limits.end), has_room, once);
         } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
             platform::print_missing(*item);
         } else {
@@ -125,6 +105,24 @@ int wait_ms(const std::optional<Clock::time_point>& end) {
     if (!end) return -1;
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(*end - Clock::now()).count();
     return static_cast<int>(std::clamp<std::int64_t>(left, 0, 1'000'000'000));
+}
+
+int earlier(int one_ms, int other_ms) {
+    if (one_ms < 0) return other_ms;
+    return other_ms < 0 ? one_ms : std::min(one_ms, other_ms);
+}
+
+void wait_beside(const ExecPool& pool, Client& client, int most_ms, bool reads,
+                 const OnceEvents* once) {
+    std::vector<pollfd> descriptors{{reads ? client.fd() : -1, POLLIN, 0}, output_reader()};
+    pool.add_descriptors(descriptors);
+    int until_next = earlier(most_ms, pool.wait_ms());
+    if (once != nullptr) {
+        descriptors.push_back({once->fd(), POLLIN, 0});
+        until_next = earlier(until_next, once->wait_ms());
+    }
+    poll(descriptors.data(), descriptors.size(), platform::bounded_wait(client, until_next));
+    if (has_gone(descriptors[1])) throw Stop{128 + SIGPIPE, ""};
 }
 
 Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout) {

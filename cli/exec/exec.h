@@ -20,6 +20,12 @@ struct ListenLimits {
 
 // Milliseconds left, as the library waits: -1 is for ever.
 int wait_ms(const std::optional<std::chrono::steady_clock::time_point>& end);
+// The shorter of two such waits.
+int earlier(int one_ms, int other_ms);
+// Until there is something to read, the pool has work or `most_ms` are over. Stops when nobody
+// reads what the commands print. Without `reads` the daemon is not listened to.
+void wait_beside(const ExecPool& pool, Client& client, int most_ms, bool reads = true,
+                 const OnceEvents* once = nullptr);
 Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout);
 
 // Runs the command for each message or event that comes, see ExecPool; at the end waits for those

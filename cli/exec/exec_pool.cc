@@ -1,5 +1,7 @@
 #include "cli/exec/exec_pool.h"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cerrno>
@@ -8,6 +10,7 @@
 
 #include "cli/shared/visit.h"
 #include "os/process/program.h"
+#include "platform/message_job.h"
 
 namespace hearsay::client {
 namespace {
@@ -73,6 +76,15 @@ std::string shell_hint(const std::string& text) {
            "\"'";
 }
 
+// This program may itself run for a message, whose headers are not those of its own commands.
+ExecPool::ExecPool(ExecOptions options) : options_(std::move(options)), pool_(options_.jobs) {
+    std::vector<std::string> inherited;
+    for (char** variable = environ; *variable != nullptr; ++variable)
+        if (std::string_view(*variable).starts_with(platform::kHeaderVariablePrefix))
+            inherited.emplace_back(*variable, std::strcspn(*variable, "="));
+    for (const std::string& name : inherited) unsetenv(name.c_str());
+}
+
 bool ExecPool::add(os::Job job) {
     if (has_room()) {
         start(std::move(job));
@@ -125,6 +137,8 @@ void ExecPool::advance() {
         waiting_bytes_ -= job.input.size();
         if (Clock::now() < job.until) start(std::move(job));
     }
+    // The rest of a burst, which came too soon after the last line.
+    if (dropped_ > dropped_told_) tell("", waiting_.empty());
 }
 
 void ExecPool::finish() {

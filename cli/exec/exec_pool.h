@@ -32,7 +32,7 @@ public:
     static constexpr std::size_t kWaitingMax = 1024;
     static constexpr std::size_t kWaitingBytesMax = std::size_t{16} << 20;
 
-    explicit ExecPool(ExecOptions options) : options_(std::move(options)), pool_(options_.jobs) {}
+    explicit ExecPool(ExecOptions options);
 
     // False: it was dropped. One that still waits at its `until` is forgotten.
     bool add(os::Job job);

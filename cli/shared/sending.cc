@@ -59,6 +59,31 @@ void add_payload(Json& object, std::string_view payload) {
         object["payload_base64"] = base64(payload);
 }
 
+void add_header_option(CLI::App& verb, std::vector<std::string>& headers) {
+    verb.add_option("--header", headers, "Send this header with it; each --header adds one")
+        ->type_name("NAME=VALUE")
+        ->allow_extra_args(false);
+}
+
+void set_headers(Visit& visit, const std::vector<std::string>& typed) {
+    std::vector<std::string> headers;
+    for (const std::string& header : typed) {
+        // Also "Name: value" as curl takes it. No name has a colon.
+        const std::size_t end = header.find_first_of("=:");
+        if (end == header.npos)
+            throw CLI::ValidationError("--header", printable(header) + " is not NAME=VALUE");
+        const std::size_t value =
+            header[end] == ':' ? header.find_first_not_of(' ', end + 1) : end + 1;
+        headers.push_back(header.substr(0, end) + "=" +
+                          typed_text(header.substr(std::min(value, header.size()))));
+    }
+    try {
+        visit.client().set_headers(headers);
+    } catch (const Error& error) {
+        throw CLI::ValidationError("--header", error.what());
+    }
+}
+
 void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
     // Without a value, so that "--sealed=" or "--sealed=0" cannot send a secret in plain text.
     verb.add_flag("--sealed", is_sealed, "Encrypt end to end: only the hosts of --to can read it")

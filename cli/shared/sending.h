@@ -24,6 +24,10 @@ std::string typed_payload(const std::string& typed);
 // As "payload"; what is no text as "payload_base64", so that neither can be taken for the other.
 void add_payload(Json& object, std::string_view payload);
 
+void add_header_option(CLI::App& verb, std::vector<std::string>& headers);
+// For all that is sent on this connection.
+void set_headers(Visit& visit, const std::vector<std::string>& typed);
+
 void add_sealed_flag(CLI::App& verb, bool& is_sealed);
 // Stops with what to type if --sealed is given without --to.
 void check_recipients(bool is_sealed, const std::vector<std::string>& to);

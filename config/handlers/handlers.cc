@@ -21,8 +21,9 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 10> kHandlerKeys{
-    "topic", "from", "run", "user", "timeout", "answer", "again", "once", "file", "sealed"};
+constexpr std::array<std::string_view, 11> kHandlerKeys{"topic",   "from",   "run",   "user",
+                                                        "timeout", "answer", "again", "once",
+                                                        "file",    "sealed", "group"};
 constexpr std::size_t kTopicMax = 255;
 constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
@@ -44,6 +45,12 @@ bool can_be_publisher(std::string_view word) {
     const std::size_t sign = word.find('#');  // a label
     return word == "*" || (is_valid_node_name(word.substr(0, sign)) &&
                            (sign == word.npos || is_valid_node_name(word.substr(sign + 1))));
+}
+
+bool is_group_name(std::string_view name) {
+    constexpr std::size_t kNameMax = 64;
+    return name.size() <= kNameMax && small_letters(name).find_first_not_of(
+                                          "abcdefghijklmnopqrstuvwxyz0123456789._-@") == name.npos;
 }
 
 // What to write for a word of `from` that is no name, key or role.
@@ -161,6 +168,8 @@ private:
         const std::size_t before = result_.problems.size();
         Handler handler = begin_table(table, "on");
         for (const Value& value : table.items) take(value, handler);
+        if (!handler.group.empty() && (!handler.file.empty() || handler.answer || handler.once))
+            report(table.line, table.column, "on", "group goes without file, answer and once");
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
                 report(table.line, table.column, "on", "file goes without topic, answer and once");
@@ -199,6 +208,10 @@ private:
             take_text(value, handler.file);
             if (handler.file.find('/') != std::string::npos)
                 refuse(value, "this is the name that it is shared under, without a folder");
+        } else if (key == "group") {
+            take_text(value, handler.group);
+            if (!is_group_name(handler.group))
+                refuse(value, "a group's name has 1 to 64 letters, digits and . _ - @");
         } else if (key == "user") {
             take_text(value, handler.user);
         } else if (key == "from") {

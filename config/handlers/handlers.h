@@ -25,6 +25,7 @@ struct Handler {
     bool once = false;          // of all hosts that have this handler, one runs it for a message
     std::string file = {};      // a pattern: it runs for shared files of such names, when whole
     bool sealed = false;        // it refuses what was sent in plain text
+    std::string group = {};     // it is a worker of this queue group
 
     bool operator==(const Handler&) const = default;
 };

@@ -1,0 +1,106 @@
+#include "addons/handlers/group_workers.h"
+
+#include <algorithm>
+
+#include "os/service_log.h"
+#include "platform/connection.h"
+#include "platform/missing.h"
+
+namespace hearsay::handlers {
+namespace {
+
+constexpr std::chrono::milliseconds kConfirmTimeout{30'000};
+constexpr std::chrono::milliseconds kJoinPause{1000};
+constexpr int kWorkerTimeoutMs = 1000;  // other handlers wait meanwhile
+constexpr std::uint64_t kGroupSinceMaxMs = 3'600'000;
+
+}  // namespace
+
+GroupWorkers::Worker::Worker(Rule& its_rule)
+    : rule(&its_rule),
+      group(its_rule.handler.group),
+      topic(its_rule.handler.topic),
+      held(client, kConfirmTimeout, os::log_warning) {
+    client.set_timeout(kWorkerTimeoutMs);
+}
+
+void GroupWorkers::advance(std::list<Rule>& rules, bool may_take, const Take& take) {
+    const auto takes_jobs = [&](const Rule& rule) {
+        return may_take && !rule.handler.group.empty() && !rule.is_removed && !rule.is_held;
+    };
+    for (Worker& worker : workers_)
+        if (std::ranges::none_of(rules, [&](const Rule& rule) {
+                return &rule == worker.rule && takes_jobs(rule) &&
+                       rule.handler.group == worker.group && rule.handler.topic == worker.topic;
+            }))
+            leave(worker);
+    workers_.remove_if([](const Worker& worker) { return !worker.rule && worker.held.empty(); });
+    for (Rule& rule : rules)
+        if (takes_jobs(rule) && std::ranges::count(workers_, &rule, &Worker::rule) == 0)
+            workers_.emplace_back(rule);
+    for (Worker& worker : workers_) {
+        try {
+            if (worker.rule && worker.join_at && *worker.join_at <= Clock::now()) join(worker);
+            worker.held.advance();
+            if (!worker.join_at) read(worker, take);
+        } catch (const client::Error& error) {
+            worker.client.set_reconnect(false);
+            hearsay_close(worker.client.get());
+            worker.join_at = Clock::now() + kJoinPause;
+            if (worker.rule == nullptr) continue;
+            os::log_new_warning(worker.rule->group_problem, worker.rule->handler.name +
+                                                                ": cannot join the group " +
+                                                                worker.group + ": " + error.what());
+        }
+    }
+}
+
+// A new group begins with the messages since the handler's file was written, as any handler does.
+void GroupWorkers::join(Worker& worker) const {
+    hearsay_group_options options{1, static_cast<std::uint32_t>(kConfirmTimeout.count()), 0, 0};
+    if (const std::uint64_t since_ms = worker.rule->since_ms; since_ms != 0)
+        options.since_ms = static_cast<std::uint32_t>(
+            std::min(std::max(unix_ms(), since_ms) - since_ms + 1, kGroupSinceMaxMs));
+    worker.client.connect(socket_);
+    worker.client.join_group(worker.group, {worker.topic}, options);
+    worker.join_at.reset();
+    worker.rule->group_problem.clear();
+    if (const std::string text = platform::uncovered_text(worker.client); !text.empty())
+        os::log_warning(text);
+}
+
+void GroupWorkers::read(Worker& worker, const Take& take) {
+    while (const auto item = worker.client.next(0)) {
+        if (item->kind != HEARSAY_MESSAGE) {
+            os::log_warning(platform::job_report_text(*item));
+        } else if (worker.rule != nullptr && worker.held.add(*item)) {
+            const auto event = std::make_shared<Event>(*item);
+            event->held_by = &worker.held;
+            take(event, *worker.rule);
+        }
+    }
+}
+
+void GroupWorkers::leave(Worker& worker) {
+    if (std::exchange(worker.rule, nullptr) != nullptr && !worker.join_at)
+        hearsay_leave_group(worker.client.get());
+}
+
+void GroupWorkers::leave_all() {
+    for (Worker& worker : workers_) leave(worker);
+}
+
+void GroupWorkers::add_descriptors(std::vector<pollfd>& descriptors) const {
+    for (const Worker& worker : workers_) descriptors.push_back({worker.client.fd(), POLLIN, 0});
+}
+
+int GroupWorkers::wait_ms() const {
+    int most = -1;
+    for (const Worker& worker : workers_) {
+        const int own = platform::bounded_wait(worker.client, worker.held.wait_ms());
+        if (own >= 0 && (most < 0 || own < most)) most = own;
+    }
+    return most;
+}
+
+}  // namespace hearsay::handlers

@@ -1,0 +1,111 @@
+#include "cli/exec/worker.h"
+
+#include <csignal>
+#include <cstdio>
+
+#include "cli/shared/waiting.h"
+#include "os/process/program.h"
+#include "platform/connection.h"
+#include "platform/held_jobs.h"
+#include "platform/message_job.h"
+
+namespace hearsay::client {
+namespace {
+
+using platform::HeldJobs;
+
+// A signal that comes just before a wait is noticed after this long.
+constexpr int kSignalLookMs = 1000;
+volatile std::sig_atomic_t is_told_to_end = 0;
+
+void tell_of_job(const std::string& text) { std::fprintf(stderr, "hearsay: %s\n", text.c_str()); }
+
+bool is_reached(const ListenLimits& limits, std::uint64_t seen) {
+    return (limits.count != 0 && seen >= limits.count) || wait_ms(limits.end) == 0;
+}
+
+// The next job that is there. Reports before it are printed.
+std::optional<hearsay_item> next_job(Visit& visit) {
+    while (const auto item = visit.use([](Client& client) { return client.next(0); })) {
+        if (item->kind == HEARSAY_MESSAGE) return item;
+        tell_of_job(platform::job_report_text(*item));
+    }
+    return std::nullopt;
+}
+
+void leave_group(Visit& visit) {
+    visit.use([](Client& client) { client.leave_group(); });
+}
+
+}  // namespace
+
+void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
+                  std::chrono::milliseconds confirm_timeout) {
+    Client& client = visit.client();
+    HeldJobs held(client, confirm_timeout, tell_of_job);
+    ExecPool pool(std::move(options));
+    std::uint64_t seen = 0;
+    bool has_left = false;
+    bool is_signalled = false;
+    while (true) {
+        try {
+            pool.advance();
+        } catch (const Stop& stop) {
+            if (stop.exit_code <= os::kExitBySignal || std::exchange(is_signalled, true)) throw;
+            if (!pool.is_idle())
+                tell_of_job("finishing the jobs that run; a second signal stops them");
+            continue;
+        }
+        if ((is_signalled || is_reached(limits, seen)) && !std::exchange(has_left, true))
+            leave_group(visit);
+        if (has_left && pool.is_idle()) break;
+        held.advance();
+        if (const auto item = next_job(visit)) {
+            if (!held.add(*item)) continue;
+            ++seen;
+            const std::string id = item->id;
+            os::Job job = platform::job_for_message(*item);
+            job.on_end = [&held, id](const os::JobEnd& end) {
+                using enum HeldJobs::Outcome;
+                held.end(id, end.failure.empty() ? done : failed);
+            };
+            if (!pool.add(std::move(job))) held.end(id, HeldJobs::Outcome::not_started);
+            continue;
+        }
+        wait_beside(pool, client, earlier(held.wait_ms(), has_left ? -1 : wait_ms(limits.end)));
+    }
+    pool.finish();
+    if (is_signalled) return;
+    if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
+    if (pool.failed() > 0)
+        throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed"};
+}
+
+void show_jobs(Visit& visit, const ListenLimits& limits,
+               const std::function<void(const hearsay_item&)>& show) {
+    os::on_signals({SIGINT, SIGTERM}, [](int) { is_told_to_end = 1; });
+    std::uint64_t seen = 0;
+    std::optional<std::string> shown;  // and not confirmed
+    while (true) {
+        // It leaves first, or the last confirmation would bring one job more.
+        const bool is_over = is_told_to_end != 0 || is_reached(limits, seen);
+        if (is_over) leave_group(visit);
+        if (const auto id = std::exchange(shown, std::nullopt))
+            visit.use([&](Client& client) { client.confirm(*id); });
+        if (is_over) break;
+        const auto item = next_job(visit);
+        if (!item) {
+            wait_for_daemon(visit.client(), earlier(wait_ms(limits.end), kSignalLookMs));
+            continue;
+        }
+        show(*item);
+        if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
+            throw Stop{kExitRefused, "cannot write to standard output"};
+        shown = item->id;
+        ++seen;
+    }
+    if (is_told_to_end == 0 && seen < limits.count)
+        throw too_few(seen, limits.count, limits.timeout);
+}
+
+}  // namespace hearsay::client
