@@ -17,6 +17,9 @@ inline constexpr const char* kOffersTopic = "hearsay/files";
 inline constexpr const char* kWholeFileTopic = "hearsay/files/whole";
 // A question that every daemon answers itself, to whoever may read: whom it is linked with.
 inline constexpr const char* kLinksTopic = "hearsay/links";
+// Followed by the name of a queue group: the topic on which its hosts talk, and the key of the
+// value by which each belongs to it. So one ACL on this name says who may join.
+inline constexpr std::string_view kGroupPrefix = "hearsay/group/";
 inline constexpr const char* kOwnTopics = "hearsay/*";
 
 // Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.

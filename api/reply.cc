@@ -1,5 +1,6 @@
 #include "api/reply.h"
 
+#include "api/groups.h"
 #include "api/json/fields.h"
 #include "api/kept.h"
 #include "api/links.h"
@@ -36,6 +37,8 @@ void write_fields(JsonWriter& json, const Struct& from) {
 // NOLINTEND(bugprone-macro-parentheses)
 HEARSAY_API_STRUCT(CheckerRecord);
 HEARSAY_API_STRUCT(Finding);
+HEARSAY_API_STRUCT(GroupRecord);
+HEARSAY_API_STRUCT(Groups);
 HEARSAY_API_STRUCT(Health);
 HEARSAY_API_STRUCT(Keeper);
 HEARSAY_API_STRUCT(Kept);

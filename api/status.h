@@ -1,5 +1,6 @@
 #pragma once
 
+#include "api/groups.h"
 #include "api/members.h"
 #include "api/reply.h"
 
@@ -381,6 +382,7 @@ struct Status {
     bool needs_recovery_line = false;
     Texts kept_by;
     std::optional<std::vector<Component>> components;
+    std::vector<Group> groups;  // those that this host belongs to
     Health health;
 
     static void fields(auto& field, auto& self) {
@@ -400,6 +402,7 @@ struct Status {
         field.defaulted("needs_recovery_line", self.needs_recovery_line);
         field.defaulted("kept_by", self.kept_by);
         field.defaulted("components", self.components);
+        field.defaulted("groups", self.groups);
         Health::fields(field, self.health);
     }
 };

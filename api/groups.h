@@ -1,0 +1,82 @@
+#pragma once
+
+#include "api/reply.h"
+
+namespace hearsay::api {
+
+// A number that only the hosts of a group know.
+using GroupCount = std::optional<std::uint64_t>;
+
+struct GroupHost {
+    std::string id;
+    std::string label;
+    std::uint64_t workers = 0;
+    GroupCount held = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("id", self.id);
+        field.required("label", self.label);
+        field.required("workers", self.workers);
+        field.required("held", self.held);
+    }
+};
+
+struct Group {
+    std::string name;
+    Texts topics;
+    std::uint64_t workers = 0;
+    std::vector<GroupHost> hosts;
+    GroupCount waiting;
+    GroupCount held;
+    std::optional<Duration> oldest_age;  // of the jobs that wait or are held
+    // Of the whole group, since this host's daemon has joined it.
+    GroupCount confirmed;
+    GroupCount repeats;
+    GroupCount failed;
+    GroupCount expired;
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("name", self.name);
+        field.required("topics", self.topics);
+        field.required("workers", self.workers);
+        field.required("hosts", self.hosts);
+        field.required("waiting", self.waiting);
+        field.required("held", self.held);
+        field.required("oldest_age", self.oldest_age);
+        field.required("confirmed", self.confirmed);
+        field.required("repeats", self.repeats);
+        field.required("failed", self.failed);
+        field.required("expired", self.expired);
+        field.source(self.json);
+    }
+};
+
+struct Groups {
+    static constexpr const char* kOperation = "groups";
+
+    std::vector<Group> groups;  // by name
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("groups", self.groups);
+        field.source(self.json);
+    }
+};
+
+// The value under kGroupPrefix and a group's name, by which a host belongs to that group.
+struct GroupRecord {
+    std::uint64_t epoch = 0;  // of the daemon that has set it
+    std::uint64_t began = 0;  // when the group was created, in milliseconds since 1970
+    std::uint64_t workers = 0;
+    Texts topics;  // as many of its patterns as fit
+
+    static void fields(auto& field, auto& self) {
+        field.required("epoch", self.epoch);
+        field.required("began", self.began);
+        field.required("workers", self.workers);
+        field.required("topics", self.topics);
+    }
+};
+
+}  // namespace hearsay::api
