@@ -6,7 +6,7 @@ _hearsay()
     _init_completion -n := || return
 
     local verbs="status doctor members links ping tags connect disconnect forget publish subscribe events ask
-        kept withdraw share files run
+        groups kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     local selection="--to --to-file --where --except"
@@ -29,7 +29,7 @@ _hearsay()
             mapfile -t COMPREPLY < <(compgen -W "10s 1min 1h 1d 7d 30d" -- "$cur")
             return
             ;;
-        --timeout | --interval | --exec-timeout | --since | --for | --pause | --wait-timeout)
+        --timeout | --interval | --exec-timeout | --confirm-timeout | --since | --for | --pause | --wait-timeout)
             mapfile -t COMPREPLY < <(compgen -W "5s 10s 30s 1min 5min" -- "$cur")
             return
             ;;
@@ -51,7 +51,7 @@ _hearsay()
             ;;
         --create | --tag | --allow-run | --allow-files) return ;;
         --at-once | --max-failures | --wait-healthy | --chdir | --env | --results | --stop) return ;;
-        --count | --members | --exec-jobs)
+        --count | --members | --exec-jobs | --group | --attempts | --header)
             return
             ;;
     esac
@@ -114,15 +114,16 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="$selection --dry-run --sealed --lines --lifetime --no-wait --json"
+            choices="$selection --dry-run --sealed --header --lines --lifetime --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         subscribe)
-            choices="$streams --raw --lines --since --ordered --follow $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
+            choices="$streams --raw --lines --since --ordered --follow --group --attempts --confirm-timeout
+                $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         events) choices="$streams --once" ;;
         ask)
-            choices="$selection --dry-run --sealed --timeout --json"
+            choices="$selection --dry-run --sealed --one --retry --header --timeout --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         run)
@@ -136,12 +137,13 @@ _hearsay()
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;
-        answer) choices="--exec-jobs --exec" ;;
+        answer) choices="--exec-jobs --header --exec" ;;
         set)
             choices="--for --json --while-running"
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
         get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
+        groups) choices="--json" ;;
         kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
         withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;
         unset) choices="--json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;

@@ -54,6 +54,7 @@ complete -c hearsay -n __hearsay_verb_is -a connect -d 'Connect to a host by its
 complete -c hearsay -n __hearsay_verb_is -a disconnect -d 'Close the link to a member'
 complete -c hearsay -n __hearsay_verb_is -a forget -d 'Take a member that is gone out of the lists'
 complete -c hearsay -n __hearsay_verb_is -a publish -d 'Send a message to every member, or to some'
+complete -c hearsay -n __hearsay_verb_is -a groups -d 'List queue groups, their workers and their jobs'
 complete -c hearsay -n __hearsay_verb_is -a kept -d 'List durable messages that wait for offline hosts'
 complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'Cancel a kept message before it expires'
 complete -c hearsay -n __hearsay_verb_is -a subscribe -d 'Show messages as they come'
@@ -84,7 +85,7 @@ complete -c hearsay -n __hearsay_verb_is -a reload -d 'Reload the configuration 
 complete -c hearsay -n __hearsay_verb_is -a leave -d 'Say goodbye and stop the daemon'
 complete -c hearsay -n __hearsay_verb_is -a version -d 'Show the versions of this command and the daemon'
 
-for verb in setup status share files doctor handlers members links ping tags publish kept withdraw subscribe events ask set get unset top key reload version check
+for verb in setup status share files doctor handlers members links ping tags publish groups kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
 complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
@@ -123,6 +124,12 @@ complete -c hearsay -n '__hearsay_verb_is subscribe' -l lines -d 'Payloads, each
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l since -x -a '30s 5min 1h' -d 'First what came since'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l ordered -d 'Each publisher in its order'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l follow -d 'Outlive the daemon, miss and repeat nothing'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l group -x -d 'Each message goes to one worker of this queue group'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l attempts -x -d 'Give a job up after so many'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l confirm-timeout -x -a '5s 30s 5min' -d 'The jobs of a worker that hangs go to others then'
+for verb in publish ask answer
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l header -x -d 'Send this NAME=VALUE with it'
+end
 for verb in subscribe events
     complete -c hearsay -n "__hearsay_verb_is $verb" -l count -x -d 'Exit after N items'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l timeout -x -a '5s 10s 30s 1min'
@@ -150,6 +157,8 @@ complete -c hearsay -n '__hearsay_verb_is share' -l no-wait -d 'End when it is o
 complete -c hearsay -n '__hearsay_verb_is files' -l remove -x -d 'Delete it here'
 complete -c hearsay -n '__hearsay_verb_is files' -l everywhere -d 'Remove it on all hosts'
 complete -c hearsay -n '__hearsay_verb_is ask' -a '(__hearsay_ask topics)' -d Topic
+complete -c hearsay -n '__hearsay_verb_is ask' -l one -d 'One responder of many'
+complete -c hearsay -n '__hearsay_verb_is ask' -l retry -d 'Another one even if the first may have started'
 complete -c hearsay -n '__hearsay_verb_is ask' -l timeout -x -a '1s 5s 30s 1min' -d 'How long a host may be silent'
 complete -c hearsay -n '__hearsay_verb_is run' -l later -x -a '12h 1d 7d 30d' -d 'Also hosts that are back in this time'
 complete -c hearsay -n '__hearsay_verb_is run' -l at-once -x -d 'So many at a time, until one fails'

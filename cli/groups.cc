@@ -1,0 +1,51 @@
+// Queue groups, as this host knows them.
+#include <cstdio>
+
+#include "api/groups.h"
+#include "cli/shared/arguments.h"
+#include "cli/shared/sending.h"
+#include "cli/shared/visit.h"
+#include "cli/verbs.h"
+
+namespace hearsay::client {
+namespace {
+
+std::string group_count_text(const api::GroupCount& count) {
+    return count ? std::to_string(*count) : "-";
+}
+
+void list_groups(const Globals& globals, bool is_json) {
+    Visit visit(globals);
+    const std::vector<api::Group> groups = visit.ask<api::Groups>().groups;
+    if (is_json) return print_json({{"groups", sources_of(groups)}});
+    Table table({"GROUP", "TOPICS", "WORKERS", "WAITING", "HELD", "OLDEST", "CONFIRMED", "REPEATS",
+                 "FAILED", "EXPIRED", "HOSTS"});
+    for (std::size_t column = 2; column < 10; ++column) table.right_align(column);
+    for (const api::Group& group : groups) {
+        std::vector<std::string> hosts;
+        for (const api::GroupHost& host : group.hosts) hosts.push_back(host.label);
+        table.row({printable(group.name), some_of(group.topics), std::to_string(group.workers),
+                   group_count_text(group.waiting), group_count_text(group.held),
+                   group.oldest_age ? age_text(*group.oldest_age) : "-",
+                   group_count_text(group.confirmed), group_count_text(group.repeats),
+                   group_count_text(group.failed), group_count_text(group.expired),
+                   some_of(hosts)});
+    }
+    if (table.empty())
+        std::fputs("There is no queue group; `hearsay subscribe TOPIC --group NAME` joins one.\n",
+                   stderr);
+    else
+        std::fputs(table.text(globals.paint).c_str(), stdout);
+}
+
+}  // namespace
+
+void add_groups(CLI::App& app, Globals& globals) {
+    auto is_json = std::make_shared<bool>(false);
+    CLI::App& verb =
+        *app.add_subcommand("groups", "List queue groups, their workers and their jobs");
+    add_json_flag(verb, *is_json);
+    on_run(verb, is_json, [&globals](bool chosen) { list_groups(globals, chosen); });
+}
+
+}  // namespace hearsay::client

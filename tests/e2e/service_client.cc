@@ -1,0 +1,69 @@
+// A worker, a responder and an asker with the C++ header, for service_verbs_test.py.
+#include <hearsay.hpp>
+#include <iostream>
+
+using hearsay::client::Client;
+
+namespace {
+
+std::string text_of(const hearsay_item& item) {
+    return {static_cast<const char*>(item.payload), item.payload_size};
+}
+
+hearsay_item next_of(Client& client, hearsay_kind kind) {
+    while (true)
+        if (const hearsay_item item = client.next(10'000).value(); item.kind == kind) return item;
+}
+
+void talk(const char* path) {
+    Client asker, responder;
+    asker.connect(path);
+    responder.connect(path);
+    try {
+        asker.ask_one("price");
+    } catch (const hearsay::client::Error& error) {
+        std::cout << error.name() << '\n';
+    }
+    responder.answer({"price"});
+    asker.set_headers({"TraceParent=00-ab", "size=a=\"b\""});
+    asker.ask_one("price", "A-17", {}, 0, HEARSAY_ASK_RETRY);
+    const std::string question = next_of(responder, HEARSAY_QUESTION).id;
+    std::cout << *responder.header("TRACEPARENT") << ' ' << *responder.header("size") << ' '
+              << responder.header("other").has_value() << '\n';
+    responder.set_headers({"content-type=text/plain"});
+    responder.reply(question, "7");
+    const std::string answer = text_of(next_of(asker, HEARSAY_ANSWER));
+    std::cout << answer << ' ' << asker.headers() << '\n';
+    next_of(asker, HEARSAY_ASKED);
+    std::cout << asker.headers() << '\n';
+}
+
+void work(const char* path) {
+    Client publisher, first, second;
+    for (Client* client : {&publisher, &first, &second}) client->connect(path);
+    const auto take = [](Client& worker) {
+        const hearsay_item job = next_of(worker, HEARSAY_MESSAGE);
+        std::cout << text_of(job) << " attempt " << worker.attempt() << " repeat " << job.repeat
+                  << '\n';
+        return std::string(job.id);
+    };
+    first.join_group("workers", {"jobs"}, {3, 0, 0, 0});
+    publisher.publish("jobs", "a");
+    first.release(take(first), 0, true);
+    const std::string again = take(first);
+    publisher.publish("jobs", "b");
+    std::cout << first.extend(again) << '\n';
+    second.join_group("workers", {"jobs"});
+    first.leave_group();  // hands back b, which it has not given out
+    first.confirm(again);
+    std::cout << first.extend(again) << '\n';
+    second.confirm(take(second));
+    hearsay_close(first.get());
+    std::cout << second.next(300).has_value() << '\n';
+}
+
+}  // namespace
+
+int main(int, char** words) {
+    std::string_view(words[2]) == "talk" ? talk(words[1]) : work(words[1]);
+}
