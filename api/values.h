@@ -4,6 +4,9 @@
 
 namespace hearsay::api {
 
+// Held by the daemon itself: the patterns of the topics that its programs answer, one on each line.
+inline constexpr const char* kRespondersKey = "hearsay/answers";
+
 // What one host says about a key. The event "value" has the same keys.
 struct Value {
     std::string key;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "api/values.h"
 
 namespace hearsay::host {
 namespace {
@@ -36,7 +37,7 @@ bool announces(std::string_view announcement, std::string_view topic) {
 std::string announcement_of(const std::set<std::string>& patterns) {
     constexpr std::size_t kLinesMax = 128;
     const std::size_t room =
-        gossip::Value::kSizeMax - std::string_view(Responders::kKey).size() - kLinesMax;
+        gossip::Value::kSizeMax - std::string_view(api::kRespondersKey).size() - kLinesMax;
     std::string text;
     for (const std::string& line : config::covering_patterns(patterns, kLinesMax, room))
         text.append(text.empty() ? "" : "\n").append(line);
@@ -48,7 +49,7 @@ bool can_announce(const KnownHosts::Host& host, const gossip::KeepingSnapshot& k
     const std::string& software = host.member.software;
     if (software.starts_with("hearsay 0.1.") || software.starts_with("hearsay 0.2.")) return false;
     return std::ranges::all_of(keeping.rules, [&](const gossip::KeepingSnapshot::Rule& rule) {
-        return !glob_matches(rule.pattern, Responders::kKey) ||
+        return !glob_matches(rule.pattern, api::kRespondersKey) ||
                std::ranges::find_first_of(rule.roles, host.roles) != rule.roles.end();
     });
 }
@@ -76,9 +77,9 @@ void Responders::serve() {
     read_again_at_ = {};
     read_announcements();
     const auto stated = announced_.find(node_.status().id);
-    if (own_.empty() && stated != announced_.end()) node_.unset_value(kKey);
+    if (own_.empty() && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
     if (!own_.empty() && (stated == announced_.end() || stated->second != own_))
-        node_.set_value({kKey, own_, 0, true});
+        node_.set_value({api::kRespondersKey, own_, 0, true});
     due_ = own_.empty() ? std::nullopt : std::optional(now + kAnnouncePause);
 }
 
@@ -89,7 +90,7 @@ void Responders::read_announcements() {
     read_again_at_ = now + kReadPausePerValue * static_cast<int>(values.size());
     announced_.clear();
     for (const gossip::Value* value : values)
-        if (value->key == kKey) announced_.emplace(value->host, value->text);
+        if (value->key == api::kRespondersKey) announced_.emplace(value->host, value->text);
 }
 
 void Responders::note(const crypto::NodeId& host, const std::string& topic, bool has_responder) {

@@ -12,8 +12,6 @@ namespace hearsay::host {
 // line. That is only a hint: a host that is asked in vain says so, and the next one is tried.
 class Responders {
 public:
-    static constexpr const char* kKey = "hearsay/answers";
-
     // What is known of the hosts that a selection means.
     struct Candidates {
         // Live hosts that answer the topic; if there is none, those of which that cannot be known.

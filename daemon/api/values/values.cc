@@ -5,7 +5,6 @@
 
 #include "api/names.h"
 #include "api/service_record.h"
-#include "daemon/api/questions/responders.h"
 
 namespace hearsay::host {
 namespace {
@@ -38,7 +37,7 @@ const Output* Values::maintainer_of(const std::string& key) const {
 // Another run of the same program takes over by holding the key, as does any contender for a duty.
 std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Output& client) const {
     const std::string& key = *request.key;
-    if (key == Responders::kKey)
+    if (key == api::kRespondersKey)
         return ApiError{"reserved", key + " is maintained by the daemon; choose another key"};
     const Output* const other = maintainer_of(key);
     if (other == nullptr || other == &client) return std::nullopt;

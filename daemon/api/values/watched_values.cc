@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "api/json/writer.h"
-#include "daemon/api/questions/responders.h"
 
 namespace hearsay::host {
 
@@ -11,7 +10,7 @@ std::vector<const gossip::Value*> find_values(const NodeValues& target, const To
                                               const Caller& caller) {
     std::vector<const gossip::Value*> values = target.values();
     std::erase_if(values, [&](const gossip::Value* value) {
-        if (value->key == Responders::kKey && !wanted.names(value->key)) return true;
+        if (value->key == api::kRespondersKey && !wanted.names(value->key)) return true;
         return (!wanted.empty() && !wanted.match(value->key)) ||
                !caller.may(ApiRight::get, value->key);
     });
