@@ -67,7 +67,9 @@ MAY_INCLUDE = {
     "daemon/api/runs": connection_part("loop state"),
     "daemon/api/subscriptions": connection_part("api/runs loop state"),
     "daemon/api/publishing": connection_part("api/questions api/runs loop"),
-    "daemon/api": connection_part("api/questions api/values api/runs api/subscriptions api/publishing loop state"),
+    "daemon/api/groups": connection_part("api/subscriptions loop state"),
+    "daemon/api": connection_part("api/questions api/values api/runs api/subscriptions api/publishing api/groups "
+                                  "loop state"),
     "daemon": rooms("api node loop"),
     "client": {"base", "api", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},

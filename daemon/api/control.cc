@@ -14,6 +14,7 @@
 #include "daemon/api/access/user_names.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/conversation.h"
+#include "daemon/api/groups/groups_file.h"
 #include "daemon/api/places.h"
 #include "daemon/api/runs/runs_file.h"
 #include "daemon/api/subscriptions/readers_file.h"
@@ -157,6 +158,7 @@ struct Control::Parts {
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     RunsFile runs_file;
     ReadersFile readers_file;
+    GroupsFile groups_file;
     std::optional<Poll> listening;
     Timer file_timer;
     Timer rates_timer;
@@ -179,6 +181,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
       readers_file(loop, hub.feed(), config.node.state_dir + "/readers", warn),
+      groups_file(loop, hub.groups(), config.node.state_dir + "/groups", warn),
       file_timer(loop, [this] { keep_file(); }),
       rates_timer(loop,
                   [this] {
@@ -193,6 +196,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                       resume_all();
                   }),
       turn_end(loop, [this] { end_turn(); }) {
+    hub.groups().warn = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon
     for (const std::string& problem : hub.access().rights().problems())
         problems += (problems.empty() ? "" : "; ") + problem;
@@ -225,7 +229,9 @@ void Control::Parts::keep_file() {
 }
 
 std::string Control::Parts::disk_problem() const {
-    return runs_file.problem().empty() ? readers_file.problem() : runs_file.problem();
+    for (std::string problem : {runs_file.problem(), readers_file.problem(), groups_file.problem()})
+        if (!problem.empty()) return problem;
+    return "";
 }
 
 void Control::Parts::warn_once(const std::string& problem) {
@@ -299,6 +305,7 @@ void Control::Parts::refuse(const os::FileDescriptor& refused, const Peer& peer)
 
 void Control::Parts::end_turn() {
     readers_file.save_if_due();
+    groups_file.save_if_due();
     serve_letters_soon();
     hub.tell_patterns();
     hub.wake_followers();
@@ -320,6 +327,7 @@ void Control::Parts::end_turn() {
         if (conversation.is_waiting_for_room() && !retry_timer.due())
             retry_timer.start_in(kRetryInterval);
     }
+    serve_letters_soon();  // a worker may have room again, or have gone
     if (is_leave_wanted) leave_soon();
 }
 
@@ -354,7 +362,9 @@ void Control::Parts::resume_all() {
 void Control::Parts::leave_soon() {
     is_leave_wanted = false;
     loop.post([this, alive = std::weak_ptr(is_alive)] {
-        if (!alive.expired()) node.stop();
+        if (alive.expired()) return;
+        hub.groups().leave();
+        node.stop();
     });
 }
 
@@ -391,6 +401,7 @@ std::size_t Control::client_count() const { return parts_ ? parts_->connections.
 
 void Control::take_no_more() {
     if (!parts_) return;
+    parts_->hub.groups().leave();
     parts_->file_timer.stop();
     parts_->listening.reset();
     parts_->socket.reset();
@@ -405,6 +416,7 @@ void Control::stop() {
     if (!parts_) return;
     parts_->hub.access().audit().end_interval();
     parts_->readers_file.save_now();
+    parts_->groups_file.save_now();
     for (const auto& connection : parts_->connections) connection->write_some();
     parts_.reset();
 }

@@ -78,18 +78,24 @@ void Conversation::receive_end() {
 void Conversation::stop_listening() {
     subscriber_.stop();
     hub_.questions().stop_listening(output_);
+    hub_.groups().stop_listening(output_);
     output_.wake();  // to see whether it is finished
 }
 
 void Conversation::check_rights() {
     publisher_.check_rights();
+    const WorkerConnection* const worker = hub_.groups().worker_of(output_);
+    const api::Texts jobs = worker == nullptr ? api::Texts() : worker->topics.texts();
     const std::pair<ApiRight, std::vector<std::string>> awaited[] = {
+        {ApiRight::read, jobs},
+        {ApiRight::answer, jobs.empty() ? jobs : api::Texts{group_key(worker->group())}},
         {ApiRight::read, subscriber_.patterns()},
         {ApiRight::answer, hub_.questions().answering().patterns_of(output_)},
         {ApiRight::get, hub_.values().watched_by(output_)}};
+    const bool is_barred = hub_.groups().is_barred(output_);
     for (const auto& [right, subjects] : awaited)
         for (const std::string& subject : subjects) {
-            if (caller_.may(right, subject)) continue;
+            if (caller_.may(right, subject) && !is_barred) continue;
             AuditEntry entry("connection.close");
             entry.add("topic", subject).set_result("forbidden");
             caller_.record(entry);
@@ -107,8 +113,10 @@ void Conversation::resume() {
 }
 
 bool Conversation::is_blocked() const {
-    return publisher_.is_blocked() || is_out_of_turn_ || output_.is_full() ||
-           subscriber_.follower().is_unsaved() || (parked_ && saving_count_ > 0);
+    const WorkerConnection* const worker = hub_.groups().worker_of(output_);
+    return (worker != nullptr && worker->is_unsaved) || publisher_.is_blocked() ||
+           is_out_of_turn_ || output_.is_full() || subscriber_.follower().is_unsaved() ||
+           (parked_ && saving_count_ > 0);
 }
 
 bool Conversation::has_requests_to_serve() const {

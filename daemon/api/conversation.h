@@ -54,8 +54,9 @@ public:
     Follower& follower() { return subscriber_.follower(); }
 
 private:
-    // After a reload. It ends if it waits for what it may not have any more: its program would
-    // wait for ever, and a reader with a name would skip messages. Asked again, it is refused.
+    // After a reload or a new ACL. It ends if it waits for what it may not have any more: its
+    // program would wait for ever, and a reader with a name would skip messages. Asked again, it
+    // is refused.
     void check_rights();
     bool is_blocked() const;
     void advance();

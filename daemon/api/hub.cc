@@ -39,10 +39,19 @@ ApiHub::ApiHub(NodeCommands& target, Environment environment)
                    ? "stopped"
                    : "no_run_table";
     };
+    groups_.on_report = [this](const std::string& group, std::string_view line) {
+        for (const Client& client : clients_) {
+            const WorkerConnection* const worker = groups_.worker_of(client.subscriber->output());
+            if (worker != nullptr && worker->group() == group && !worker->is_unsaved)
+                worker->output().add_event(line);
+            else
+                client.subscriber->tell(line);
+        }
+    };
 }
 
-void ApiHub::add(Subscriber& subscriber, std::function<void()> on_reload) {
-    clients_.push_back({&subscriber, std::move(on_reload)});
+void ApiHub::add(Subscriber& subscriber, std::function<void()> check_rights) {
+    clients_.push_back({&subscriber, std::move(check_rights)});
 }
 
 void ApiHub::remove(Subscriber& subscriber) {
@@ -51,6 +60,7 @@ void ApiHub::remove(Subscriber& subscriber) {
     questions_.remove(output);
     runs_.remove(output);
     values_.remove(output);
+    groups_.remove(output);
     std::erase_if(clients_, [&](const Client& client) { return client.subscriber == &subscriber; });
     lagged_before_ += output.backlog().missed_total();
     missed_before_ += subscriber.follower().missed();
@@ -68,26 +78,31 @@ void ApiHub::tell_patterns() {
     for (const Client& client : clients_)
         for (std::string& pattern : client.subscriber->patterns())
             patterns.insert(std::move(pattern));
+    groups_.add_patterns_to(patterns);
     target_.set_readers(std::move(patterns));
 }
 
 void ApiHub::handle_reload() {
     access_.renew();
-    for (const Client& client : clients_) client.on_reload();
+    for (const Client& client : clients_) client.check_rights();
+    groups_.handle_reload();
 }
 
 void ApiHub::sample_rates() {
     rates_.sample(target_.snapshot().counters, now().monotonic);
     feed_.note_patterns_changed();  // the place of a named reader may have expired
+    groups_.forget_unused();
 }
 
 ApiContext ApiHub::context() {
     ApiUse use{{clients_.size(), 0, lagged_before_, missed_before_}};
     if (environment_.disk_problem) use.disk_problem = environment_.disk_problem();
+    use.groups = [this](bool only_own) { return groups_.list(only_own); };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {
         Subscriber& subscriber = *client.subscriber;
-        use.counts.subscribers += subscriber.is_subscribed() ? 1 : 0;
+        const bool is_worker = groups_.worker_of(subscriber.output()) != nullptr;
+        use.counts.subscribers += subscriber.is_subscribed() || is_worker ? 1 : 0;
         use.counts.lagged += subscriber.output().backlog().missed_total();
         use.counts.missed += subscriber.follower().missed();
         for (const std::string& pattern : subscriber.uncovered())
@@ -100,6 +115,7 @@ ApiContext ApiHub::context() {
 
 void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
     if (delivery.letter != nullptr && questions_.take(delivery)) return;
+    if (groups_.take(delivery)) return;
     // Messages signed together come together: one look at the clock does for all of them.
     if (delivery.id.index == 0 || delivery.id.uid != last_batch_) {
         last_batch_ = delivery.id.uid;
@@ -114,6 +130,8 @@ void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
 void ApiHub::handle_event(const gossip::Event& event) {
     if (event.kind == gossip::EventKind::accepted) return publishing_.handle_accepted(event);
     if (event.kind == gossip::EventKind::pinged) return pings_.handle_pinged(event);
+    groups_.handle_event(event);
+    have_rules_changed_ |= event.kind == gossip::EventKind::decided;
     if (changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed) return;
     if (is_end_of_member(event.kind)) questions_.asked().handle_gone(event.member, now().monotonic);
@@ -129,12 +147,17 @@ void ApiHub::handle_event(const gossip::Event& event) {
 void ApiHub::serve_letters() {
     questions_.serve();
     values_.serve();
+    if (std::exchange(have_rules_changed_, false))
+        for (const Client& client : clients_) client.check_rights();
+    groups_.serve();
 }
 
 std::optional<Instant> ApiHub::next_deadline() const {
-    const std::optional<Instant> first = questions_.next_deadline();
-    const std::optional<Instant> second = values_.next_deadline();
-    return first && second ? std::min(first, second) : first ? first : second;
+    std::optional<Instant> next;
+    for (const auto& due :
+         {questions_.next_deadline(), values_.next_deadline(), groups_.next_deadline()})
+        if (due) next = next ? std::min(*next, *due) : *due;
+    return next;
 }
 
 }  // namespace hearsay::host

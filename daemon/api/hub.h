@@ -5,6 +5,7 @@
 
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
+#include "daemon/api/groups/groups.h"
 #include "daemon/api/publishing/publishing.h"
 #include "daemon/api/subscriptions/subscriber.h"
 #include "daemon/api/values/values.h"
@@ -40,7 +41,8 @@ public:
     // To be called every 10 seconds.
     void sample_rates();
 
-    void add(Subscriber& subscriber, std::function<void()> on_reload);
+    // `check_rights` is called when the configuration or the ACLs of the network have changed.
+    void add(Subscriber& subscriber, std::function<void()> check_rights);
     void remove(Subscriber& subscriber);
 
     NodeCommands& target() { return target_; }
@@ -50,13 +52,16 @@ public:
     Publishing& publishing() { return publishing_; }
     Questions& questions() { return questions_; }
     Values& values() { return values_; }
+    Groups& groups() { return groups_; }
     RunRecorder& runs() { return runs_; }
     MemberPings& pings() { return pings_; }
     ApiContext context();
 
-    // Questions and answers that have come, and values that have changed: a turn of their own
+    // Questions and answers that have come, values that have changed, and jobs: a turn of their own
     // serves them, as what is asked of the node then could not be asked while it delivers.
-    bool has_letters() const { return questions_.has_work() || values_.has_work(); }
+    bool has_letters() const {
+        return questions_.has_work() || values_.has_work() || groups_.has_work();
+    }
     void serve_letters();
     std::optional<Instant> next_deadline() const;
     // At the end of a turn: those for whom there is more get to it.
@@ -67,7 +72,7 @@ public:
 private:
     struct Client {
         Subscriber* subscriber;
-        std::function<void()> on_reload;
+        std::function<void()> check_rights;
     };
 
     Now now() const { return environment_.now(); }
@@ -83,6 +88,7 @@ private:
     Questions questions_{target_, names_, environment_.now};
     Values values_{target_, names_, environment_.now};
     Feed feed_{target_, names_, sealed_, environment_.now};
+    Groups groups_{target_, feed_, names_};
     Publishing publishing_{
         {target_, questions_, runs_, sealed_, environment_.now, environment_.run_aside}};
     std::vector<Client> clients_;
@@ -90,6 +96,7 @@ private:
     ApiRates rates_;
     std::uint64_t lagged_before_ = 0;  // of connections that have gone
     std::uint64_t missed_before_ = 0;  // likewise
+    bool have_rules_changed_ = false;
     crypto::Uid last_batch_;
     Instant delivered_at_{};
 };

@@ -22,7 +22,39 @@ void by_values(Conversation& from, const ApiRequest& request) {
     (from.hub().values().*Method)(request, from.output());
 }
 
-void confirm(Conversation& from, const ApiRequest& request) { from.follower().confirm(request); }
+template <auto Method>
+void by_groups(Conversation& from, const ApiRequest& request) {
+    (from.hub().groups().*Method)(request, from.output());
+}
+
+bool is_worker(Conversation& from) {
+    return from.hub().groups().worker_of(from.output()) != nullptr;
+}
+
+// A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
+void subscribe(Conversation& from, const ApiRequest& request) {
+    if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
+        return from.output().reply_error(
+            request, {"bad_request",
+                      "a connection either works in a group or has other subscriptions: use two"});
+    if (!request.group && (request.limit || request.attempts))
+        return from.output().reply_error(
+            request, {"bad_request", R"("limit" and "attempts" need a "group")"});
+    request.group ? by_groups<&Groups::subscribe>(from, request)
+                  : from.subscriber().subscribe(request);
+}
+
+void unsubscribe(Conversation& from, const ApiRequest& request) {
+    is_worker(from) ? by_groups<&Groups::unsubscribe>(from, request)
+                    : from.subscriber().unsubscribe(request);
+}
+
+void confirm(Conversation& from, const ApiRequest& request) {
+    is_worker(from) && !request.name ? by_groups<&Groups::confirm>(from, request)
+                                     : from.follower().confirm(request);
+}
+
+void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
 void answer_questions(Conversation& from, const ApiRequest& request) {
     from.hub().questions().listen(request, from.output());
@@ -66,9 +98,12 @@ ApiOperations api_operations() {
         // Only who was handed the question can reply.
         {"reply", inspect, {"question"}, by_publisher<&Publisher::reply_to_question>, "", one},
         {"answer", answer, {"topics"}, answer_questions},
-        {"subscribe", read, {"topics"}, by_subscriber<&Subscriber::subscribe>},
-        {"unsubscribe", inspect, {}, by_subscriber<&Subscriber::unsubscribe>},
-        {"confirm", inspect, {"message"}, confirm},
+        {"subscribe", read, {"topics"}, subscribe},
+        {"unsubscribe", inspect, {}, unsubscribe},
+        {"confirm", inspect, {}, confirm},
+        {"extend", inspect, {}, by_groups<&Groups::extend>},
+        {"release", inspect, {}, by_groups<&Groups::release>},
+        {"groups", inspect, {}, list_groups},
         {"events", inspect, {}, by_subscriber<&Subscriber::switch_events>},
         {"set", set, {"value", "key"}, by_values<&Values::set>, "values"},
         {"unset", set, {"key"}, by_values<&Values::unset>, "values"},

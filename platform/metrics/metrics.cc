@@ -179,6 +179,33 @@ void write_delivery(Page& page, const api::Delivery& delivery) {
         page.sample(rate, {{"member", host.first}, {"state", host.second}});
 }
 
+// Each host of a group counts for the whole group, so the series of several hosts must not be
+// added.
+void write_groups(Page& page, const std::vector<api::Group>& groups) {
+    if (groups.empty()) return;
+    const auto sample_all = [&](api::GroupCount api::Group::*figure) {
+        for (const api::Group& group : groups)
+            page.sample((group.*figure).value_or(0), {{"group", group.name}});
+    };
+    page.gauge("group_workers", "Workers of a queue group, on all hosts.");
+    for (const api::Group& group : groups) page.sample(group.workers, {{"group", group.name}});
+    page.gauge("group_waiting_jobs", "Jobs that no worker has.");
+    sample_all(&api::Group::waiting);
+    page.gauge("group_held_jobs", "Jobs that a worker has and has not confirmed.");
+    sample_all(&api::Group::held);
+    page.gauge("group_oldest_job_seconds", "Age of the oldest job that waits or is held; else 0.");
+    for (const api::Group& group : groups)
+        page.sample(seconds_json(group.oldest_age.value_or(Duration{})), {{"group", group.name}});
+    page.counter("group_confirmed_jobs", "Jobs that were confirmed.");
+    sample_all(&api::Group::confirmed);
+    page.counter("group_repeated_jobs", "Times that a job was handed out after a failed attempt.");
+    sample_all(&api::Group::repeats);
+    page.counter("group_failed_jobs", "Jobs that were given up after their last attempt.");
+    sample_all(&api::Group::failed);
+    page.counter("group_expired_jobs", "Jobs that expired undone.");
+    sample_all(&api::Group::expired);
+}
+
 void write_counters(Page& page, const api::Entries<std::uint64_t>& counters) {
     page.counter("refused", "What was refused, by cause: counters refused_* of `hearsay status`.");
     for (const auto& [name, count] : counters)
@@ -220,6 +247,7 @@ std::string metrics_text(const api::Status& status, const api::Links& links) {
     write_components(page, status.components.value_or(std::vector<api::Component>()));
     write_tables(page, status);
     if (status.delivery) write_delivery(page, *status.delivery);
+    write_groups(page, status.groups);
     write_links(page, links.links);
     write_counters(page, status.counters);
     return std::move(page).finish();

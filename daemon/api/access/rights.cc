@@ -107,6 +107,10 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
 Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view topic) const {
     if (is_privileged(peer) || right == ApiRight::inspect) return std::nullopt;
     if (peer.uid == files_user_.id()) return unless(is_needed_by_files(right, topic), kByService);
+    // Joining a group needs the right to answer on its name. The rest is the daemon's business.
+    if ((right == ApiRight::publish || right == ApiRight::set) &&
+        topic.starts_with(api::kGroupPrefix))
+        return "that is for the daemon's own use";
     if (is_for_services(right, topic) && !runs_service(peer, topic))
         return "that is for hearsay's own services";
     switch (right) {

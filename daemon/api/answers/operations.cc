@@ -80,6 +80,7 @@ void answer_status(const ApiCall& to) {
     api::Status status = status_of(facts, context.target.config().flood, context.now);
     status.rates = context.rates.until(facts.snapshot.counters, context.now);
     status.local_use = context.use.counts;
+    status.groups = context.use.groups(true);
     status.components = listed_components(components);
     status.health = health_of(all_findings(context, facts, components));
     to.send(status);

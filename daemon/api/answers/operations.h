@@ -18,6 +18,8 @@ struct ApiUse {
     std::optional<Finding> crowd{};        // who takes all connections, if somebody does
     std::vector<std::string> uncovered{};  // subscribed to, and outside this leaf's filter
     std::string disk_problem{};
+    // All queue groups, or those of this host. That takes time in the number of their jobs.
+    std::function<std::vector<api::Group>(bool only_own)> groups{};
 };
 
 // What an answer is made from.

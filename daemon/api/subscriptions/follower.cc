@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/names.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -99,6 +101,10 @@ void Follower::stop() {
 
 // Also for one whose connection has ended: then it says its name.
 void Follower::confirm(const ApiRequest& request) {
+    if (!request.message || request.messages)
+        return output_.reply_error(
+            request, {"bad_request", request.messages ? "\"messages\" is for the workers of a group"
+                                                      : "confirm needs \"message\""});
     const auto message = message_id_from(*request.message);
     NamedReader* const reader =
         request.name ? feed_.readers().find(output_.caller().peer().uid, *request.name) : named_;
@@ -144,7 +150,8 @@ void Follower::follow() {
     const std::size_t enough = output_.queued() + kBytesPerTurn / feed_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
     const auto reads = [this](std::string_view topic) {
-        return topics_.match(topic) && output_.caller().may(ApiRight::read, topic);
+        return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
+               output_.caller().may(ApiRight::read, topic);
     };
     const auto wants = [&](const gossip::ReplayBatch& batch) {
         const bool is_topic_wanted = batch.topics.empty()

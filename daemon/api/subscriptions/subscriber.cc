@@ -4,6 +4,17 @@
 
 namespace hearsay::host {
 
+std::string subscribed_reply(const ApiRequest& request, const Feed& feed, Output& output) {
+    output.set_batching(request.batch, request.runs);
+    std::string line;
+    ApiReply reply(line, request.id, true);
+    const auto outside = uncovered_patterns(feed.node().config().flood, *request.topics);
+    if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
+    write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, *request.topics));
+    reply.end();
+    return line;
+}
+
 void Subscriber::subscribe(const ApiRequest& request) {
     TopicPatterns wanted = topics_;
     auto error = request.topics->empty() ? ApiError{"bad_topic", "a pattern of topics is needed"}
@@ -11,15 +22,8 @@ void Subscriber::subscribe(const ApiRequest& request) {
     if (!error) error = follower_.begin(request);
     if (error) return output_.reply_error(request, *error);
     topics_ = std::move(wanted);
-    output_.set_batching(request.batch, request.runs);
     note_patterns_changed();
-    std::string line;
-    ApiReply reply(line, request.id, true);
-    const auto outside = uncovered_patterns(feed_.node().config().flood, *request.topics);
-    if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
-    write_warnings(reply.json(), output_.caller().warn_of_missed(ApiRight::read, *request.topics));
-    reply.end();
-    follower_.reply_when_placed(std::move(line));
+    follower_.reply_when_placed(subscribed_reply(request, feed_, output_));
 }
 
 const std::vector<std::string>& Subscriber::uncovered() {

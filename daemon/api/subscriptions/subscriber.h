@@ -4,6 +4,9 @@
 
 namespace hearsay::host {
 
+// Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.
+std::string subscribed_reply(const ApiRequest& request, const Feed& feed, Output& output);
+
 // The subscriptions of one connection, to messages and to events. Messages are handed to it as they
 // are delivered, unless its Follower reads them from the store.
 class Subscriber {

@@ -1,0 +1,52 @@
+#include "daemon/api/groups/finished_jobs.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+
+std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now) {
+    if (batches_.size() >= 2 * kBatchesMax) forget_expired(now);
+    Batch& batch = batches_[jobs.first.uid];
+    const bool is_news = jobs.state.status != JobStatus::finished;
+    batch.ends_ms = std::max({batch.ends_ms, jobs.ends_ms, is_news ? now.ms : 0});
+    batch.has_own |= is_own;
+    const NumberRanges::Range added{jobs.first.index, jobs.first.index + jobs.count - 1};
+    const auto& known = batch.indexes.all();
+    std::uint64_t count = jobs.count;
+    for (auto range = std::ranges::lower_bound(known, added.first, {}, &NumberRanges::Range::last);
+         range != known.end() && range->first <= added.last; ++range)
+        count -= std::min(range->last, added.last) - std::max(range->first, added.first) + 1;
+    batch.indexes.add(added);
+    return count;
+}
+
+bool FinishedJobs::contains(const JobId& job) const {
+    const auto found = batches_.find(job.uid);
+    return found != batches_.end() && found->second.indexes.contains(job.index);
+}
+
+void FinishedJobs::append_to(JobRanges& ranges, bool only_own) const {
+    for (const auto& [uid, batch] : batches_) {
+        if (only_own && !batch.has_own) continue;
+        for (const NumberRanges::Range& range : batch.indexes.all())
+            ranges.push_back({{uid, static_cast<std::uint32_t>(range.first)},
+                              static_cast<std::uint32_t>(range.last - range.first + 1),
+                              batch.ends_ms,
+                              {.status = JobStatus::finished}});
+    }
+}
+
+void FinishedJobs::forget_expired(WallTime now) {
+    std::uint64_t until_ms = now.ms - std::min(now.ms, kMarginMs);
+    if (batches_.size() > kBatchesMax) {
+        std::vector<std::uint64_t> ends;
+        ends.reserve(batches_.size());
+        for (const auto& [uid, batch] : batches_) ends.push_back(batch.ends_ms);
+        const auto last_forgotten = ends.end() - kBatchesMax - 1;
+        std::ranges::nth_element(ends, last_forgotten);
+        until_ms = std::max(until_ms, *last_forgotten);
+    }
+    std::erase_if(batches_, [&](const auto& entry) { return entry.second.ends_ms <= until_ms; });
+}
+
+}  // namespace hearsay::host

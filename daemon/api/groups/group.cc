@@ -1,0 +1,325 @@
+#include "daemon/api/groups/group.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace hearsay::host {
+namespace {
+
+constexpr Duration kSendAgainAfter = std::chrono::milliseconds(20);
+constexpr std::uint64_t kSpareMax = 8192;
+constexpr std::size_t kClaimsMax = 255;  // the count of an update has one byte
+// Of a claim that gets nothing, so many candidates are told again, in case it has missed their
+// state.
+constexpr std::size_t kRetoldMax = 16;
+
+}  // namespace
+
+void Group::set_members(MemberId self, const std::vector<GroupMember>& members, Now now) {
+    view_.set_members(self, members, now.monotonic);
+    jobs_.set_self(self);
+    workers_.set_self(self);
+}
+
+void Group::handle_update(ByteView bytes, Now now) {
+    std::optional<GroupUpdate> update = decode_update(bytes);
+    if (!update || update->sender == view_.self()) return;
+    view_.note_update(*update, now.monotonic);
+    for (const JobRange& jobs : update->jobs) {
+        jobs_.merge(jobs, now);
+        may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
+    }
+    if (std::ranges::count(update->asked, view_.self()) > 0) is_snapshot_due_ = true;
+    for (const GroupUpdate::Answer& answer : update->answers) {
+        if (answer.member != view_.self()) continue;
+        unanswered_since_.reset();
+        if (answer.serial == claim_serial_) handle_answer(now);
+    }
+    // A claim may arrive before the value of its host, and then waits for that.
+    if (!update->claims.empty() &&
+        pending_.size() < view_.members().size() + GroupView::kUnlistedMax &&
+        update->serial > pending_[update->sender].serial)
+        pending_[update->sender] = {update->serial, std::move(update->claims)};
+}
+
+void Group::serve(Now now) {
+    deadline_.reset();
+    follow_view(now);
+    if (view_.contains(view_.self())) {
+        workers_.handle_timeout(view_.other_workers() > 0, now);
+        jobs_.handle_timeout(now);
+        if (view_.may_grant()) free_orphans(now);
+        if (view_.may_grant()) answer_claims(now);
+        workers_.hand_out(doubt_until_, now);
+        claim_jobs(now);
+        tell(now);
+        wake_at(workers_.next_deadline(now.monotonic));
+        wake_at(jobs_.next_deadline(now));
+    }
+    wake_at(view_.next_deadline());
+}
+
+void Group::wake_at(std::optional<Instant> at) {
+    if (at && (!deadline_ || *at < *deadline_)) deadline_ = at;
+}
+
+void Group::follow_view(Now now) {
+    const Duration unserved = now.monotonic - std::exchange(served_at_, now.monotonic);
+    if (view_.members().size() > 1 && unserved > kPausedAfter) {
+        view_.note_loss(nullptr);
+        doubt_until_ = now.wall;
+        unanswered_since_.reset();
+    }
+    if (unanswered_since_ && now.monotonic - *unanswered_since_ > kSilenceMax)
+        view_.exclude(view_.coordinator());
+    const GroupView::Change change = view_.refresh(now.monotonic);
+    if (view_.members().size() > 1) wake_at(now.monotonic + kTick);
+    if (change.has_failure) doubt_until_ = now.wall;
+    if (!change.has_changed) return;
+    is_snapshot_due_ |= change.has_newcomer;
+    is_marker_due_ = may_have_orphans_ = true;
+    std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
+    claim_serial_ = 0;
+    claim_at_ = {};
+    unanswered_since_.reset();
+    if (last_stop_ && view_.contains(view_.self())) resume_after_restart(now);
+}
+
+void Group::resume_after_restart(Now now) {
+    const bool is_alone = view_.members().size() == 1;
+    const Stop stop = *std::exchange(last_stop_, std::nullopt);
+    if (stop == Stop::crash || (stop == Stop::among_others && is_alone)) doubt_until_ = now.wall;
+    // The others have done or reported what has ended meanwhile, and no longer say which.
+    if (!is_alone && stop != Stop::alone)
+        jobs_.forget_if([&](const Job& job) {
+            return job.ends_ms + FinishedJobs::kMarginMs / 2 <= now.wall.ms &&
+                   !job.message.is_addressed;
+        });
+}
+
+// ---- as the coordinator -------------------------------------------------------------------------
+
+void Group::free_orphans(Now now) {
+    if (!std::exchange(may_have_orphans_, false)) return;
+    for (auto& [id, job] : jobs_.open())
+        if (job.state.status == JobStatus::held && !view_.contains(job.state.holder))
+            jobs_.decide(job, {.attempts = job.state.attempts, .is_repeat = true}, now);
+}
+
+void Group::answer_claims(Now now) {
+    for (auto& [member, pending] : std::exchange(pending_, {})) {
+        if (!view_.contains(member)) {
+            pending_[member] = std::move(pending);
+            continue;
+        }
+        next_.answers.push_back({member, pending.serial});
+        for (const JobClaim& claim : pending.claims) {
+            if (grant(claim, member, now) > 0) continue;
+            for (std::size_t i = 0; i < std::min(claim.candidates.size(), kRetoldMax); ++i) {
+                const JobRange& first = claim.candidates[i];
+                const Job* const job = jobs_.find(first.first);
+                if (job != nullptr)
+                    jobs_.untold.push_back(job->range());
+                else if (jobs_.is_finished(first.first))
+                    jobs_.untold.push_back(
+                        {first.first, 1, first.ends_ms, {.status = JobStatus::finished}});
+            }
+        }
+    }
+}
+
+// Returns how many jobs it has granted.
+std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
+    std::uint32_t count = 0;
+    for (const JobRange& range : claim.candidates)
+        for (std::uint32_t i = 0; i < range.count && count < claim.wanted; ++i) {
+            Job* const job = jobs_.find_or_make(range.at(i), range.ends_ms);
+            if (job == nullptr || job->state.status != JobStatus::waiting ||
+                job->state.due_ms > now.wall.ms)
+                continue;
+            jobs_.decide(*job,
+                         {.status = JobStatus::held,
+                          .holder = member,
+                          .attempts = job->state.attempts + 1,
+                          .is_repeat = job->state.is_repeat},
+                         now);
+            ++count;
+        }
+    return count;
+}
+
+// ---- as a claimant ------------------------------------------------------------------------------
+
+void Group::claim_jobs(Now now) {
+    if (view_.coordinator() == view_.self()) {
+        if (!view_.may_grant() || !jobs_.granted.empty()) return;
+        for (const JobClaim& claim : make_claims(0, now)) grant(claim, view_.self(), now);
+        // What could not be handed out has gone back, and makes room for the next.
+        if (!jobs_.granted.empty()) wake_at(now.monotonic);
+        return workers_.hand_out(doubt_until_, now);
+    }
+    if (now.monotonic >= claim_at_ && jobs_.granted.empty()) {
+        next_.claims = make_claims(spare_, now);
+        if (next_.claims.empty()) return unanswered_since_.reset();
+        claim_at_ = now.monotonic + kClaimAgainAfter;
+        unanswered_since_ = unanswered_since_.value_or(now.monotonic);
+    }
+    if (claim_at_ > now.monotonic) wake_at(claim_at_);
+}
+
+// One for each queue whose workers have room, with the oldest jobs that this host may take now.
+std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
+    std::vector<JobClaim> claims;
+    claimed_ = 0;
+    for (const auto& [key, queue] : jobs_.queues()) {
+        const Workers::Demand demand = workers_.demand(key, now.monotonic);
+        if (demand.jobs == 0 || claims.size() == kClaimsMax) continue;
+        const Duration if_busy =
+            demand.is_idle || view_.other_workers() == 0 ? Duration{} : 2 * kHeadStart;
+        JobClaim claim;
+        std::uint64_t count = 0;
+        // Jobs that have to wait are at the end, so a long search would find nothing more.
+        std::uint64_t looks = (demand.jobs + spare) * (2 + view_.other_workers());
+        for (const auto& [order, job] : queue.ready) {
+            if (count == demand.jobs + spare || claim.candidates.size() == kCandidateRangesMax)
+                break;
+            if (job->ends_ms <= now.wall.ms) continue;
+            if (looks-- == 0) break;
+            const Instant due = job->changed_at + if_busy +
+                                (view_.is_preferred_for(job->id) ? Duration{} : kHeadStart);
+            if (due > now.monotonic) {
+                wake_at(due);
+                continue;
+            }
+            append_jobs(claim.candidates, {job->id, 1, job->ends_ms});
+            ++count;
+        }
+        if (count == 0) continue;
+        claim.wanted = static_cast<std::uint32_t>(std::min(count, demand.jobs));
+        claimed_ += claim.wanted;
+        claims.push_back(std::move(claim));
+    }
+    return claims;
+}
+
+// Other hosts take the oldest jobs while a claim is on its way, the more the longer that takes. So
+// the number of spare candidates doubles when a claim falls short, and shrinks slowly otherwise.
+void Group::handle_answer(Now now) {
+    const bool fell_short = jobs_.granted.size() < claimed_;
+    spare_ = fell_short ? std::min(2 * spare_ + claimed_, kSpareMax) : spare_ - spare_ / 16;
+    claim_serial_ = 0;
+    claim_at_ = now.monotonic + (jobs_.granted.empty() ? kTellAfter : Duration{});
+}
+
+// ---- telling the others -------------------------------------------------------------------------
+
+void Group::tell(Now now) {
+    if (is_snapshot_due_) {
+        jobs_.finished().append_to(jobs_.untold, !view_.is_spokesman());
+        base_ = serial_ + 1;
+    }
+    if (is_marker_due_ || is_snapshot_due_) {
+        for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
+        next_.marker = {view_.id(), base_};
+        next_.asked = view_.take_asked();
+    }
+    is_marker_due_ = is_snapshot_due_ = false;
+    if (!jobs_.untold.empty() && !tell_at_) tell_at_ = now.monotonic + kTellAfter;
+    const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty();
+    if (view_.members().size() == 1) {
+        jobs_.untold.clear();
+        next_ = {};
+        tell_at_.reset();
+    } else if (is_awaited || (tell_at_ && *tell_at_ <= now.monotonic)) {
+        queue_update(view_.other_hosts());
+    }
+    send_unsent();
+    wake_at(tell_at_);
+    if (!unsent_.empty()) wake_at(now.monotonic + kSendAgainAfter);
+}
+
+// If the jobs need several updates, all else is in the last of them.
+void Group::queue_update(const std::vector<crypto::NodeId>& to) {
+    const JobRanges jobs = std::exchange(jobs_.untold, {});
+    const bool has_claims = !next_.claims.empty();
+    for (auto begin = jobs.begin();;) {
+        const auto end = begin + std::min<std::ptrdiff_t>(jobs.end() - begin, kRangesPerUpdate);
+        GroupUpdate update = end == jobs.end() ? std::exchange(next_, {}) : GroupUpdate{};
+        update.sender = view_.self();
+        update.serial = ++serial_;
+        update.jobs.assign(begin, end);
+        unsent_.push_back({to, encode_update(update)});
+        begin = end;
+        if (begin == jobs.end()) break;
+    }
+    if (has_claims) claim_serial_ = serial_;
+    tell_at_.reset();
+}
+
+void Group::send_unsent() {
+    while (!unsent_.empty() && send_(unsent_.front().to, unsent_.front().update))
+        unsent_.pop_front();
+    if (unsent_.size() <= kUnsentMax) return;
+    unsent_.clear();
+    is_snapshot_due_ = true;
+}
+
+// If no other host has workers, the group may go on with hosts that are not in it yet. The snapshot
+// is then for everybody, so that they find it in their stores.
+void Group::leave(Now now) {
+    const bool is_alone = view_.members().size() == 1;
+    workers_.remove_all(now);
+    if (!view_.contains(view_.self())) {
+        stop_ = last_stop_.value_or(Stop::among_others);
+        return;
+    }
+    stop_ = is_alone ? Stop::alone : Stop::among_others;
+    const bool is_last = view_.other_workers() == 0;
+    if (is_last) {
+        jobs_.finished().append_to(jobs_.untold, false);
+        for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
+    }
+    if (is_alone && jobs_.untold.empty() && jobs_.open().empty()) return;
+    next_.is_farewell = true;
+    queue_update(is_last ? std::vector<crypto::NodeId>() : view_.other_hosts());
+    send_unsent();
+}
+
+// ---- over a restart -----------------------------------------------------------------------------
+
+// The open jobs are saved so that they are reported if their messages never come back.
+void Group::save(ByteWriter& writer) const {
+    writer.u8(static_cast<std::uint8_t>(stop_));
+    writer.u64(doubt_until_.ms);
+    JobRanges ranges = jobs_.open_states();
+    jobs_.finished().append_to(ranges, false);
+    write_jobs(writer, ranges);
+    writer.u32(static_cast<std::uint32_t>(jobs_.open().size()));
+    for (const auto& [id, job] : jobs_.open()) {
+        writer.bytes(id.uid.view());
+        writer.u32(id.index);
+        writer.u64(job.ends_ms);
+        writer.u8(job.message.is_addressed ? 1 : 0);
+        writer.u8(static_cast<std::uint8_t>(job.message.topic.size()));
+        writer.bytes(bytes_of(job.message.topic));
+    }
+}
+
+bool Group::restore(ByteReader& reader, Now now) {
+    last_stop_ = std::min(static_cast<Stop>(reader.u8()), Stop::alone);
+    doubt_until_.ms = reader.u64();
+    JobRanges ranges;
+    if (!read_jobs(reader, ranges)) return false;
+    for (const JobRange& range : ranges) jobs_.merge(range, now);
+    for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left) {
+        const JobId id{reader.fixed<crypto::Uid>(), reader.u32()};
+        const std::uint64_t ends_ms = reader.u64();
+        JobMessage message;
+        message.is_addressed = reader.u8() != 0;
+        message.topic = text_of(reader.bytes(reader.u8()));
+        jobs_.add(id, std::move(message), ends_ms, now);
+    }
+    return reader.ok();
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,116 @@
+#pragma once
+
+#include <deque>
+
+#include "daemon/api/groups/view.h"
+#include "daemon/api/groups/workers.h"
+
+namespace hearsay::host {
+
+// One host's part in a queue group (docs/decisions/0075). It has no socket and reads no clock.
+//
+// Each host finds the jobs in its own store, and claims as many as its workers have room for. One
+// host, the coordinator, grants each job to the first that claims it. It needs only the ids for
+// that, so it also serves jobs that it cannot read. Every host tells all others what it decides, so
+// any of them can take over. An idle group sends nothing.
+class Group {
+public:
+    // A new job is left to its preferred host for so long, and to idle workers for twice as long.
+    // That spreads jobs, and spares claims that would only be refused.
+    static constexpr Duration kHeadStart = std::chrono::milliseconds(25);
+    // Decisions that nobody waits for are collected for so long, to share a signature.
+    static constexpr Duration kTellAfter = std::chrono::milliseconds(5);
+    static constexpr Duration kClaimAgainAfter = std::chrono::seconds(1);
+    // A coordinator that lives and does not answer, as with a wrong clock, is then passed over.
+    static constexpr Duration kSilenceMax = std::chrono::seconds(15);
+    // Among other hosts, serve() is due every kTick. If it comes after kPausedAfter, this process
+    // was stopped, and the others may have taken over.
+    static constexpr Duration kTick = std::chrono::milliseconds(500);
+    static constexpr Duration kPausedAfter = std::chrono::milliseconds(1500);
+    // These keep an update among the messages that are flooded whole.
+    static constexpr std::size_t kRangesPerUpdate = 512;
+    static constexpr std::size_t kCandidateRangesMax = 1024;
+    // Updates that could not be sent. Beyond it a snapshot replaces them.
+    static constexpr std::size_t kUnsentMax = 4096;
+
+    // Publishes an update for these hosts, or for all if there are none. False: try again later.
+    using Send = std::function<bool(const std::vector<crypto::NodeId>& to, ByteView update)>;
+
+    explicit Group(Send send) : send_(std::move(send)) {}
+    Group(const Group&) = delete;
+    Group& operator=(const Group&) = delete;
+
+    void set_members(MemberId self, const std::vector<GroupMember>& members, Now now);
+    void handle_update(ByteView bytes, Now now);
+    void note_loss(const crypto::NodeId& host) { view_.note_loss(&host); }
+    // Acts on all that has happened since the last call, and on the time.
+    void serve(Now now);
+    // As of the last serve().
+    std::optional<Instant> next_deadline() const { return deadline_; }
+    // The daemon stops: all jobs go back, and the others are told. serve() must not follow.
+    void leave(Now now);
+
+    // What outlasts the daemon. restore() returns false if that is damaged.
+    void save(ByteWriter& writer) const;
+    bool restore(ByteReader& reader, Now now);
+
+    JobTable& jobs() { return jobs_; }
+    const JobTable& jobs() const { return jobs_; }
+    Workers& workers() { return workers_; }
+    const GroupView& view() const { return view_; }
+
+private:
+    enum class Stop : std::uint8_t { crash, among_others, alone };
+    struct PendingClaims {
+        std::uint64_t serial = 0;
+        std::vector<JobClaim> claims;
+    };
+    struct Unsent {
+        std::vector<crypto::NodeId> to;
+        Bytes update;
+    };
+
+    void follow_view(Now now);
+    void resume_after_restart(Now now);
+    void free_orphans(Now now);
+    void answer_claims(Now now);
+    std::uint32_t grant(const JobClaim& claim, MemberId member, Now now);
+    void claim_jobs(Now now);
+    std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
+    void handle_answer(Now now);
+    void tell(Now now);
+    void queue_update(const std::vector<crypto::NodeId>& to);
+    void send_unsent();
+    void wake_at(std::optional<Instant> at);
+
+    Send send_;
+    GroupView view_;
+    JobTable jobs_;
+    Workers workers_{jobs_};
+    WallTime doubt_until_;  // jobs that are older may have been started without this host knowing
+    std::optional<Stop> last_stop_;  // until the first view after a restart
+    Stop stop_ = Stop::crash;        // what save() says
+    Instant served_at_{};
+    std::optional<Instant> deadline_;
+
+    // As the coordinator.
+    std::map<MemberId, PendingClaims> pending_;
+    bool may_have_orphans_ = false;
+
+    // As a claimant, with one update of claims under way at a time.
+    std::uint64_t claim_serial_ = 0;  // 0: none is
+    std::uint64_t claimed_ = 0;       // jobs that it could have got
+    std::uint64_t spare_ = 0;         // candidates beyond those that are wanted
+    Instant claim_at_{};
+    std::optional<Instant> unanswered_since_;
+
+    GroupUpdate next_;  // is being filled
+    std::uint64_t serial_ = 0;
+    std::uint64_t base_ = 1;  // the serial with which the last snapshot began
+    bool is_marker_due_ = false;
+    bool is_snapshot_due_ = false;
+    std::optional<Instant> tell_at_;
+    std::deque<Unsent> unsent_;
+};
+
+}  // namespace hearsay::host

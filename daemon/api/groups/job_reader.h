@@ -1,0 +1,44 @@
+#pragma once
+
+#include <span>
+
+#include "daemon/api/groups/group.h"
+#include "daemon/api/lines/glob.h"
+#include "daemon/node/commands.h"
+
+namespace hearsay::host {
+
+// Finds a group's jobs in the message store of this host, and reads them again for its workers.
+class JobReader {
+public:
+    struct Gap {
+        gossip::ReplayGap reason = gossip::ReplayGap::none;
+        std::uint64_t missed = 0;
+    };
+
+    JobReader(NodeMessages& node, JobTable& jobs) : node_(node), jobs_(jobs) {}
+
+    // Reads from the group's beginning again, as it has more patterns or began earlier.
+    void rewind(WallTime began, Now now);
+    bool has_more() const { return jobs_.open().size() < JobTable::kOpenMax && has_unread(); }
+    bool has_unread() const { return node_.has_more(place_); }
+    // Reads on, as far as one turn may take. Returns what was missing on the way.
+    Gap read(const std::vector<std::string>& patterns, Now now);
+    // Hands over every stored message on this topic that was published for all hosts.
+    void read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take) const;
+
+    // Null: the message has left the store. The result is valid until the next call.
+    const gossip::Delivery* find(const Job& job);
+    // To be called before find() whenever anything else may have used the node.
+    void forget_found() { found_ = {}; }
+
+private:
+    NodeMessages& node_;
+    JobTable& jobs_;
+    gossip::ReplayPlace place_;
+    std::uint64_t gaps_from_ = 0;  // gaps before this place are not news
+    WallTime created_from_;
+    std::span<const gossip::Delivery> found_;  // the batch that find() has read last
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,188 @@
+#include "daemon/api/groups/local_group.h"
+
+#include <algorithm>
+
+namespace hearsay::host {
+
+LocalGroup::LocalGroup(NodeCommands& node, std::string name, WallTime began, Now now)
+    : node_(node),
+      name_(std::move(name)),
+      began_(began),
+      group_([this](const auto& to, ByteView update) { return send(to, update); }),
+      announced_at_(now.monotonic - kAnnouncePause) {}
+
+bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now) {
+    const std::size_t count = patterns_.size();
+    for (const std::string& pattern : patterns)
+        if (used_at_.insert_or_assign(pattern, now.wall).second) patterns_.push_back(pattern);
+    if (patterns_.size() == count) return false;
+    reader_.rewind(began_, now);
+    return true;
+}
+
+bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now) {
+    const Duration keep = in_use.empty() ? kKeep : kKeepBesideOthers;
+    for (const std::string& pattern : in_use) used_at_[pattern] = now;
+    return std::erase_if(patterns_, [&](const std::string& pattern) {
+               const std::chrono::milliseconds unused(now.ms - std::min(used_at_[pattern], now).ms);
+               return unused > keep && used_at_.erase(pattern) > 0;
+           }) > 0;
+}
+
+// ---- the value and the members ------------------------------------------------------------------
+
+std::optional<Refusal> LocalGroup::announce(Now now) {
+    announce_at_.reset();
+    api::GroupRecord record{epoch_, began_.ms, group_.workers().count(), patterns_};
+    const std::string key = group_key(name_);
+    std::string text = api::to_json(record);
+    for (; key.size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
+        record.topics.pop_back();
+    if (text == announced_) return std::nullopt;
+    if (now.monotonic < announced_at_ + kAnnouncePause) {
+        announce_at_ = announced_at_ + kAnnouncePause;
+        return std::nullopt;
+    }
+    announced_at_ = now.monotonic;
+    const auto refusal = node_.set_value({key, text, 0, false});
+    if (refusal)
+        announce_at_ = now.monotonic + kAnnounceAgainAfter;
+    else
+        announced_ = std::move(text);
+    return refusal;
+}
+
+void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now) {
+    self_ = rosters.self;
+    epoch_ = rosters.epoch;
+    const auto found = rosters.by_group.find(name_);
+    const Roster roster = found == rosters.by_group.end() ? Roster{} : found->second;
+    if (roster.began < began_) {
+        began_ = roster.began;
+        reader_.rewind(began_, now);
+    }
+    members_ = roster.members;
+    if (std::ranges::count(members_, self_, &GroupMember::id) == 0) {
+        // This host has no network or no role, or somebody has unset its value.
+        members_.clear();
+        announced_.clear();
+        listed_since_.reset();
+        active_at_.reset();
+    } else if (!is_active_) {
+        listed_since_ = listed_since_.value_or(now.monotonic);
+        const bool has_company = std::ranges::count_if(members_, &GroupMember::is_alive) > 1;
+        active_at_ = has_company || !others_known_at
+                         ? now.monotonic
+                         : std::max(*listed_since_ + kSettleTime, *others_known_at);
+    }
+    if (is_active_) group_.set_members(self_, members_, now);
+}
+
+// ---- one turn -----------------------------------------------------------------------------------
+
+JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
+    if (active_at_ && *active_at_ <= now.monotonic && !has_left_) {
+        active_at_.reset();
+        is_active_ = true;
+        reader_.read_broadcasts(group_key(name_),
+                                [&](ByteView update) { group_.handle_update(update, now); });
+        group_.set_members(self_, members_, now);
+    }
+    const JobReader::Gap gap = may_read ? reader_.read(patterns_, now) : JobReader::Gap{};
+    has_unread_ = reader_.has_unread();
+    if (has_left_) return gap;
+    announce(now);
+    reader_.forget_found();
+    group_.serve(now);
+    return gap;
+}
+
+std::optional<Instant> LocalGroup::next_deadline() const {
+    std::optional<Instant> next;
+    for (const auto& due : {group_.next_deadline(), announce_at_, active_at_})
+        if (due && !has_left_) next = next ? std::min(*next, *due) : *due;
+    return next;
+}
+
+bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
+    gossip::PublishOptions options{to.empty() ? farewell_lifetime_ : kUpdateLifetime};
+    if (!to.empty()) {
+        gossip::Letter& letter = options.letter.emplace();
+        letter.to = {crypto::to_text(to.front())};
+        for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
+            letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
+        std::ranges::sort(letter.more_hosts);
+    } else if (node_.snapshot().links.empty()) {
+        return true;  // there is nobody to keep it
+    }
+    gossip::PublishTicket ticket = 0;
+    return !node_.publish(group_key(name_), update, options, ticket);
+}
+
+void LocalGroup::leave(Now now) {
+    if (std::exchange(has_left_, true)) return;
+    // A snapshot for everybody is needed for as long as the jobs in it live.
+    JobRanges jobs = group_.jobs().open_states();
+    group_.jobs().finished().append_to(jobs, false);
+    std::uint64_t ends_ms = now.wall.ms;
+    for (const JobRange& range : jobs) ends_ms = std::max(ends_ms, range.ends_ms);
+    const std::uint64_t left_ms =
+        std::min<std::uint64_t>(ends_ms - now.wall.ms, wire::kLifetimeMsMax);
+    farewell_lifetime_ = std::max<Duration>(std::chrono::milliseconds(left_ms), kUpdateLifetime);
+    group_.leave(now);
+}
+
+// ---- on disk, and for people --------------------------------------------------------------------
+
+void LocalGroup::save(ByteWriter& writer) const {
+    writer.u64(began_.ms);
+    writer.u8(has_left_ && !has_unread_ && untold_gap.reason == gossip::ReplayGap::none ? 0 : 1);
+    writer.u16(static_cast<std::uint16_t>(used_at_.size()));
+    for (const auto& [pattern, used_at] : used_at_) {
+        writer.u8(static_cast<std::uint8_t>(pattern.size()));
+        writer.bytes(bytes_of(pattern));
+        writer.u64(used_at.ms);
+    }
+    group_.save(writer);
+}
+
+bool LocalGroup::restore(ByteReader& reader, Now now) {
+    // However long the daemon was away, its workers have an hour to come back.
+    const auto kept_ms =
+        static_cast<std::uint64_t>((kKeep - kKeepBesideOthers) / std::chrono::milliseconds(1));
+    const WallTime used_since{now.wall.ms - std::min(now.wall.ms, kept_ms)};
+    began_.ms = reader.u64();
+    if (reader.u8() != 0) untold_gap.reason = gossip::ReplayGap::restarted;
+    for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left) {
+        patterns_.emplace_back(text_of(reader.bytes(reader.u8())));
+        used_at_[patterns_.back()] = std::max(WallTime{reader.u64()}, used_since);
+    }
+    reader_.rewind(began_, now);
+    return group_.restore(reader, now);
+}
+
+void LocalGroup::describe(api::Group& listed, WallTime now) const {
+    std::map<MemberId, std::uint64_t> held;
+    std::uint64_t waiting = 0;
+    std::optional<std::uint64_t> oldest_ms;
+    for (const auto& [id, job] : group_.jobs().open()) {
+        ++(job.state.status == JobStatus::held ? held[job.state.holder] : waiting);
+        if (job.message.created_ms != 0)
+            oldest_ms = std::min(job.message.created_ms, oldest_ms.value_or(now.ms));
+    }
+    listed.waiting = waiting;
+    listed.held = group_.jobs().open().size() - waiting;
+    if (oldest_ms) listed.oldest_age = std::chrono::milliseconds(now.ms - *oldest_ms);
+    for (api::GroupHost& host : listed.hosts) {
+        host.held = 0;
+        for (const GroupMember& member : members_)
+            if (crypto::to_text(member.host) == host.id) host.held = held[member.id];
+    }
+    const JobTable::Counts& counts = group_.jobs().counts();
+    listed.confirmed = counts.confirmed;
+    listed.repeats = counts.repeats;
+    listed.failed = counts.failed;
+    listed.expired = counts.expired;
+}
+
+}  // namespace hearsay::host

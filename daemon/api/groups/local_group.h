@@ -1,0 +1,80 @@
+#pragma once
+
+#include "daemon/api/groups/job_reader.h"
+#include "daemon/api/groups/roster.h"
+#include "daemon/api/subscriptions/readers.h"
+
+namespace hearsay::host {
+
+// A group that this host belongs to: it connects a Group with the store, the values and the
+// network. The host stays in the group without workers, so that jobs wait and those that expire are
+// reported.
+class LocalGroup {
+public:
+    // A pattern that no worker here uses is kept for so long, and the group ends with its last one.
+    static constexpr Duration kKeep = NamedReaders::kKeep;
+    // That time is shorter while workers use other patterns, as it was probably replaced.
+    static constexpr Duration kKeepBesideOthers = std::chrono::hours(1);
+    // A host that seems to be the only one waits so long for the value of another that has joined
+    // at the same moment, or both would coordinate.
+    static constexpr Duration kSettleTime = std::chrono::milliseconds(250);
+    // Other hosts take only 50 values a second of one host.
+    static constexpr Duration kAnnouncePause = std::chrono::milliseconds(100);
+    static constexpr Duration kAnnounceAgainAfter = std::chrono::seconds(1);
+    // An update that is lost for longer is replaced by a snapshot.
+    static constexpr Duration kUpdateLifetime = std::chrono::seconds(10);
+
+    LocalGroup(NodeCommands& node, std::string name, WallTime began, Now now);
+
+    // Returns whether any is new here.
+    bool add_patterns(const std::vector<std::string>& patterns, Now now);
+    // Forgets patterns that have not been among these for too long. Returns whether it has.
+    bool keep_patterns(const std::set<std::string>& in_use, WallTime now);
+    const std::vector<std::string>& patterns() const { return patterns_; }
+
+    // Sets the value, if it has changed.
+    std::optional<Refusal> announce(Now now);
+    // `others_known_at`: by then this host has the values of the others, if there are any.
+    void follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now);
+    // Returns what was missing from the store. `may_read`: it may look for new jobs.
+    JobReader::Gap serve(bool may_read, Now now);
+    std::optional<Instant> next_deadline() const;
+    void leave(Now now);
+
+    void save(ByteWriter& writer) const;
+    bool restore(ByteReader& reader, Now now);
+    // Adds what only a host of the group knows.
+    void describe(api::Group& listed, WallTime now) const;
+
+    Group& group() { return group_; }
+    const Group& group() const { return group_; }
+    JobReader& reader() { return reader_; }
+    const JobReader& reader() const { return reader_; }
+
+    JobReader::Gap untold_gap;  // waits for a worker
+
+private:
+    bool send(const std::vector<crypto::NodeId>& to, ByteView update);
+
+    NodeCommands& node_;
+    std::string name_;
+    WallTime began_;
+    Group group_;
+    JobReader reader_{node_, group_.jobs()};
+    std::vector<std::string> patterns_;
+    std::map<std::string, WallTime> used_at_;  // of each of them
+    MemberId self_ = 0;
+    std::uint64_t epoch_ = 0;
+    std::vector<GroupMember> members_;
+    std::string announced_;  // empty: the value has to be set
+    Instant announced_at_{};
+    std::optional<Instant> announce_at_;
+    std::optional<Instant> listed_since_;  // its own value stands
+    std::optional<Instant> active_at_;     // until it takes part
+    bool is_active_ = false;
+    bool has_left_ = false;
+    bool has_unread_ = false;
+    Duration farewell_lifetime_{};
+};
+
+}  // namespace hearsay::host

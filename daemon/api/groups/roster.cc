@@ -1,0 +1,59 @@
+#include "daemon/api/groups/roster.h"
+
+#include <algorithm>
+
+#include "api/names.h"
+#include "daemon/api/lines/glob.h"
+
+namespace hearsay::host {
+namespace {
+
+MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch) {
+    return std::max<MemberId>(gossip::first_bytes_of(host) + epoch, 1);
+}
+
+}  // namespace
+
+std::string group_key(std::string_view group) {
+    return std::string(api::kGroupPrefix).append(group);
+}
+
+bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
+              const std::string& group) {
+    const auto listed = std::ranges::find(keeping.hosts, host, &gossip::KeepingSnapshot::Host::id);
+    return std::ranges::all_of(keeping.rules, [&](const gossip::KeepingSnapshot::Rule& rule) {
+        return !glob_matches(rule.pattern, group_key(group)) ||
+               (listed != keeping.hosts.end() &&
+                std::ranges::find_first_of(listed->roles, rule.roles) != listed->roles.end());
+    });
+}
+
+Rosters read_rosters(const NodeValues& node) {
+    const gossip::Snapshot snapshot = node.snapshot();
+    // A value that was set before its host lost a role still stands.
+    const gossip::KeepingSnapshot keeping = node.keeping();
+    Rosters rosters{
+        {}, member_id(snapshot.self, snapshot.epoch), snapshot.epoch, snapshot.members.size() <= 1};
+    for (const gossip::Value* const value : node.values()) {
+        if (!value->key.starts_with(api::kGroupPrefix)) continue;
+        const std::string name = value->key.substr(api::kGroupPrefix.size());
+        const auto host =
+            std::ranges::find(snapshot.members, value->host, &gossip::MemberSnapshot::id);
+        api::GroupRecord record;
+        if (host == snapshot.members.end() || !api::read_fields(value->text, record).empty() ||
+            !may_join(keeping, value->host, name))
+            continue;
+        Roster& roster = rosters.by_group[name];
+        roster.members.push_back({.host = value->host,
+                                  .id = member_id(value->host, record.epoch),
+                                  .stamp = value->since_ms,
+                                  .workers = std::min<std::uint64_t>(record.workers, UINT16_MAX),
+                                  .is_leaf = host->is_leaf && !host->is_auto_leaf,
+                                  .is_alive = !host->is_gone() && record.epoch >= host->epoch});
+        roster.began = std::min(roster.began, WallTime{record.began});
+        roster.topics.insert(record.topics.begin(), record.topics.end());
+    }
+    return rosters;
+}
+
+}  // namespace hearsay::host

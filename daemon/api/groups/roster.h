@@ -1,0 +1,31 @@
+#pragma once
+
+#include "api/groups.h"
+#include "daemon/api/groups/view.h"
+#include "daemon/node/commands.h"
+
+namespace hearsay::host {
+
+// What the values of the network say about one group.
+struct Roster {
+    std::vector<GroupMember> members;  // of hosts that the ACLs admit, alive or not
+    WallTime began{UINT64_MAX};        // the earliest that any of them names
+    std::set<std::string> topics;
+};
+
+struct Rosters {
+    std::map<std::string, Roster> by_group;
+    MemberId self = 0;
+    std::uint64_t epoch = 0;
+    bool is_alone = true;  // no other host is known, alive or not
+};
+
+// Takes time in the number of values and members.
+Rosters read_rosters(const NodeValues& node);
+// Whether the ACLs of the network let that host into that group.
+bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
+              const std::string& group);
+// The key of the group's values, which is also the topic of its updates.
+std::string group_key(std::string_view group);
+
+}  // namespace hearsay::host

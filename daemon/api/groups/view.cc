@@ -1,0 +1,168 @@
+#include "daemon/api/groups/view.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "crypto/hash.h"
+
+namespace hearsay::host {
+namespace {
+
+// Holes in a sender's serials that are remembered. Only the newest matter for its marker.
+constexpr std::size_t kSerialRangesMax = 1024;
+
+// A host with workers coordinates, so that a group that works on one host needs no network.
+auto rank_of(const GroupMember& member) {
+    return std::tuple(member.workers == 0, member.is_leaf, member.id);
+}
+
+std::uint64_t id_of_view(const std::vector<GroupMember>& members) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    for (const GroupMember& member : members) {
+        writer.u64(member.id);
+        writer.u64(member.stamp);
+    }
+    return ByteReader(crypto::blake2b({bytes}).view()).u64();
+}
+
+}  // namespace
+
+void GroupView::set_members(MemberId self, const std::vector<GroupMember>& members, Instant now) {
+    self_ = self;
+    for (auto& [id, peer] : peers_) {
+        if (peer.is_listed && peer.member.is_alive && id != self)
+            peer.lingers_until = now + kLinger;
+        peer.is_listed = false;
+    }
+    for (const GroupMember& member : members) {
+        Peer& peer = peers_[member.id];
+        peer.member = member;
+        peer.is_listed = true;
+        peer.heard_at = now;
+    }
+}
+
+void GroupView::note_update(const GroupUpdate& update, Instant now) {
+    Peer& peer = peers_[update.sender];
+    peer.heard_at = now;
+    peer.is_excluded = false;
+    peer.has_said_farewell |= update.is_farewell;
+    peer.serials.add({update.serial, update.serial, update.serial});
+    if (peer.serials.all().size() > kSerialRangesMax) peer.serials.forget(kSerialRangesMax / 2);
+    if (update.marker && update.serial > peer.marker_serial) {
+        peer.marker = update.marker;
+        peer.marker_serial = update.serial;
+    }
+    const auto age = [](const auto& entry) {
+        return std::pair(entry.second.is_listed, entry.second.heard_at);
+    };
+    if (peers_.size() <= members_.size() + kUnlistedMax) return;
+    const auto oldest = std::ranges::min_element(peers_, {}, age);
+    if (!oldest->second.is_listed && !contains(oldest->first)) peers_.erase(oldest);
+}
+
+void GroupView::exclude(MemberId member) { peers_.at(member).is_excluded = true; }
+
+void GroupView::note_loss(const crypto::NodeId* host) {
+    for (const GroupMember& member : members_) {
+        if (member.id == self_ || (host != nullptr && member.host != *host)) continue;
+        peers_.at(member.id).marker.reset();
+        asked_.insert(member.id);
+        has_loss_ = true;
+    }
+}
+
+GroupView::Change GroupView::refresh(Instant now) {
+    deadline_.reset();
+    std::vector<GroupMember> members;
+    for (const auto& [id, peer] : peers_) {
+        const bool is_alive = peer.is_listed && peer.member.is_alive;
+        if (peer.is_excluded || (!is_alive && now >= peer.lingers_until)) continue;
+        if (!is_alive) deadline_ = std::min(deadline_.value_or(Instant::max()), peer.lingers_until);
+        members.push_back(peer.member);
+        members.back().is_alive = true;
+    }
+    std::ranges::sort(members, {}, rank_of);
+    Change change = members == members_ ? Change{} : adopt(std::move(members));
+    change.has_changed |= std::exchange(has_loss_, false);
+    if (change.has_changed) agree_until_ = now + kAgreeMax;
+    if (agree_until_ && std::ranges::all_of(members_, [&](const auto& one) { return agrees(one); }))
+        agree_until_.reset();
+    if (agree_until_ && now >= *agree_until_) {
+        agree_until_.reset();
+        change.has_failure = true;
+    }
+    if (agree_until_) deadline_ = std::min(deadline_.value_or(Instant::max()), *agree_until_);
+    return change;
+}
+
+GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
+    Change change{.has_changed = true};
+    const std::vector<GroupMember> before = std::exchange(members_, std::move(members));
+    id_ = id_of_view(members_);
+    is_spokesman_ = true;
+    for (const GroupMember& member : before) {
+        Peer& peer = peers_.at(member.id);
+        if (contains(member.id)) {
+            is_spokesman_ &= member.id >= self_;
+        } else {
+            peer.marker.reset();
+            change.has_failure |= !peer.has_said_farewell;
+        }
+    }
+    shares_ = own_shares_ = 0;
+    for (const GroupMember& member : members_) {
+        if (member.id == self_) {
+            first_share_ = shares_;
+            own_shares_ = member.workers;
+        }
+        shares_ += member.workers;
+        if (std::ranges::count(before, member.id, &GroupMember::id) > 0) continue;
+        change.has_newcomer = true;
+        // One that was only paused or cut off may not have noticed that it was missed.
+        if (std::exchange(peers_.at(member.id).has_been_in_view, true)) asked_.insert(member.id);
+    }
+    // Nobody is left to say what a host did that has failed before this one came.
+    if (before.empty() && members_.size() == 1)
+        for (const auto& [id, peer] : peers_)
+            change.has_failure |= id != self_ && peer.is_listed && !peer.has_said_farewell;
+    return change;
+}
+
+bool GroupView::agrees(const GroupMember& member) const {
+    if (member.id == self_) return true;
+    const Peer& peer = peers_.at(member.id);
+    return peer.marker && peer.marker->view == id_ &&
+           std::ranges::any_of(peer.serials.all(), [&](const NumberRanges::Range& range) {
+               return range.first <= peer.marker->base && range.last >= peer.marker_serial;
+           });
+}
+
+bool GroupView::contains(MemberId member) const {
+    return std::ranges::find(members_, member, &GroupMember::id) != members_.end();
+}
+
+std::vector<crypto::NodeId> GroupView::other_hosts() const {
+    std::vector<crypto::NodeId> hosts;
+    for (const GroupMember& member : members_)
+        if (member.id != self_) hosts.push_back(member.host);
+    return hosts;
+}
+
+std::uint64_t GroupView::other_workers() const { return shares_ - own_shares_; }
+
+bool GroupView::is_preferred_for(const JobId& job) const {
+    if (other_workers() == 0 || shares_ == 0) return true;
+    const std::uint64_t share =
+        (std::uint64_t{ByteReader(job.uid.view()).u32()} + job.index) % shares_;
+    return share >= first_share_ && share < first_share_ + own_shares_;
+}
+
+std::vector<MemberId> GroupView::take_asked() {
+    const std::set<MemberId> asked = std::exchange(asked_, {});
+    return {asked.begin(), asked.end()};
+}
+
+}  // namespace hearsay::host

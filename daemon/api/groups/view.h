@@ -1,0 +1,105 @@
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "base/time.h"
+#include "daemon/api/groups/update.h"
+#include "daemon/api/subscriptions/reader.h"
+
+namespace hearsay::host {
+
+// A host of a group, as its value describes it.
+struct GroupMember {
+    crypto::NodeId host;
+    MemberId id = 0;
+    std::uint64_t stamp = 0;  // changes whenever the value does
+    std::uint64_t workers = 0;
+    bool is_leaf = false;
+    bool is_alive = true;  // false: only the value is left
+
+    bool operator==(const GroupMember&) const = default;
+};
+
+// Which hosts a group has, which of them coordinates, and whether they agree on that.
+//
+// The coordinator follows from the view, so hosts with the same view have the same one. After each
+// change every host sends a marker, and the coordinator grants nothing until it has all of them and
+// what came before them. So it knows all that its predecessor granted. This is the view change of
+// virtual synchrony (Birman and Joseph, 1987), but without a quorum: it waits only for kAgreeMax.
+class GroupView {
+public:
+    // The last update of a host that stops may arrive after the news that it has gone.
+    static constexpr Duration kLinger = std::chrono::milliseconds(200);
+    // This is longer than it takes to detect a failure, which changes the view again.
+    static constexpr Duration kAgreeMax = std::chrono::seconds(4);
+    // Senders that no value lists, of which the oldest are forgotten.
+    static constexpr std::size_t kUnlistedMax = 256;
+
+    // What a change of the view asks of this host.
+    struct Change {
+        bool has_changed = false;
+        bool has_newcomer = false;  // who needs a snapshot
+        bool has_failure = false;   // a host may have started jobs that this one does not know of
+    };
+
+    // `members` includes this host, unless it is not in the group for now.
+    void set_members(MemberId self, const std::vector<GroupMember>& members, Instant now);
+    void note_update(const GroupUpdate& update, Instant now);
+    // Leaves a member that does not answer out of the view, until it is heard again.
+    void exclude(MemberId member);
+    // Updates of that host, or of all if it is null, may have been lost.
+    void note_loss(const crypto::NodeId* host);
+    // Acts on all of the above, and on the time.
+    Change refresh(Instant now);
+    std::optional<Instant> next_deadline() const { return deadline_; }
+
+    MemberId self() const { return self_; }
+    std::uint64_t id() const { return id_; }
+    const std::vector<GroupMember>& members() const { return members_; }
+    bool contains(MemberId member) const;
+    std::vector<crypto::NodeId> other_hosts() const;
+    std::uint64_t other_workers() const;
+    MemberId coordinator() const { return members_.empty() ? 0 : members_.front().id; }
+    bool may_grant() const { return coordinator() == self_ && !agree_until_; }
+    // Of the hosts that were together before the last change, one speaks for those that have gone.
+    bool is_spokesman() const { return is_spokesman_; }
+    // Spreads new jobs over the hosts, in proportion to their workers.
+    bool is_preferred_for(const JobId& job) const;
+    // Those whose snapshot this host needs, although they may not know that.
+    std::vector<MemberId> take_asked();
+
+private:
+    struct Peer {
+        GroupMember member;
+        bool is_listed = false;
+        bool is_excluded = false;
+        bool has_been_in_view = false;
+        bool has_said_farewell = false;
+        Instant lingers_until = Instant::min();
+        Instant heard_at{};
+        NumberRanges serials;  // of the updates that have come
+        std::optional<GroupUpdate::Marker> marker;
+        std::uint64_t marker_serial = 0;
+    };
+
+    Change adopt(std::vector<GroupMember> members);
+    bool agrees(const GroupMember& member) const;
+
+    MemberId self_ = 0;
+    std::map<MemberId, Peer> peers_;    // with this host
+    std::vector<GroupMember> members_;  // the coordinator is the first
+    std::uint64_t id_ = 0;
+    std::set<MemberId> asked_;
+    std::optional<Instant> agree_until_;
+    std::optional<Instant> deadline_;
+    // A job's share is a number below `shares_`. This host has `own_shares_` from `first_share_`
+    // on.
+    std::uint64_t shares_ = 0;
+    std::uint64_t first_share_ = 0;
+    std::uint64_t own_shares_ = 0;
+    bool is_spokesman_ = true;
+    bool has_loss_ = false;
+};
+
+}  // namespace hearsay::host
