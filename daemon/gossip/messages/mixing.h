@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <unordered_map>
 
 #include "daemon/gossip/messages/delivery_frames.h"
 #include "daemon/gossip/messages/draft.h"
@@ -17,7 +18,8 @@ namespace hearsay::gossip {
 //
 // Hosts before 0.3.0 cannot read a mixed batch. So nothing is mixed while one is listed, alive or
 // not. When one appears, the messages of mixed batches that still live are signed again topic by
-// topic, as copies that only such hosts deliver.
+// topic, as copies that only such hosts deliver. Headers need a mixed body even while one is
+// listed, so such a batch is copied at once, without them.
 //
 // Bounds: kPatternsMax patterns, of which the oldest makes room. Copies are made of the newest
 // kCopiedMessagesMax messages or kCopiedBytesMax bytes.
@@ -30,6 +32,7 @@ public:
     // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
     static constexpr Duration kPatternLifetime = std::chrono::minutes(10);
     static constexpr std::size_t kPatternsMax = 1024;
+    static constexpr std::size_t kMatchedMax = 4096;
     static constexpr std::uint8_t kHopsMax = 16;
     static constexpr double kForwardRate = 1000;
     // About what the default store holds of messages that are signed one by one.
@@ -51,7 +54,7 @@ public:
     void note_mixed(const Draft& draft);
 
     bool has_copies() const { return !copies_.empty(); }
-    // The oldest that still lives.
+    // Those that were made last come first, the oldest message ahead. Expired ones are dropped.
     std::optional<Draft> take_copy(Instant now);
 
     void handle_notice(MixingNotice notice, Instant now);
@@ -65,6 +68,7 @@ private:
     };
 
     bool has_older_member() const;
+    std::uint64_t hash_of_patterns(const std::string& topic);
     std::vector<const StoredBatch*> take_uncopied();
     void make_copies();
 
@@ -77,6 +81,7 @@ private:
     bool has_older_ = false;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
+    std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic
     TokenBucket forwards_{kForwardRate, kForwardRate};
     Instant mixed_until_{};                             // a batch that has no copies may live
     std::map<std::uint64_t, std::uint64_t> copied_to_;  // the highest seq, by epoch
