@@ -76,6 +76,9 @@ class OneReply(Case):
         self.assertEqual(a.call("get")["values"] + b.call("get", keys=["*"])["values"], [])
         with self.assertRaisesRegex(Refused, "reserved"):
             b.call("set", key=KEY, value="*")
+        with b.api() as user:
+            for n in range(256):
+                user.call("set", key=f"k{n}", value="", while_connected=True)
         responder.close()
         eventually(lambda: not self.announcers(a), "the announcement to end")
         began = time.monotonic()

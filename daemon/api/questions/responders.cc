@@ -46,8 +46,7 @@ std::string announcement_of(const std::set<std::string>& patterns) {
 
 // Older releases announce nothing, and neither does a host that an ACL denies the key.
 bool can_announce(const KnownHosts::Host& host, const gossip::KeepingSnapshot& keeping) {
-    const std::string& software = host.member.software;
-    if (software.starts_with("hearsay 0.1.") || software.starts_with("hearsay 0.2.")) return false;
+    if (!host.member.reads_headers) return false;  // both came with 0.3.0
     return std::ranges::all_of(keeping.rules, [&](const gossip::KeepingSnapshot::Rule& rule) {
         return !glob_matches(rule.pattern, api::kRespondersKey) ||
                std::ranges::find_first_of(rule.roles, host.roles) != rule.roles.end();
@@ -79,7 +78,7 @@ void Responders::serve() {
     const auto stated = announced_.find(node_.status().id);
     if (own_.empty() && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
     if (!own_.empty() && (stated == announced_.end() || stated->second != own_))
-        node_.set_value({api::kRespondersKey, own_, 0, true});
+        node_.set_value({api::kRespondersKey, own_, 0, true, true});
     due_ = own_.empty() ? std::nullopt : std::optional(now + kAnnouncePause);
 }
 
