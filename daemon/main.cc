@@ -1,5 +1,6 @@
 #include <signal.h>
 #include <sys/resource.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -12,9 +13,11 @@
 #include "config/for_user.h"
 #include "config/keys.h"
 #include "config/load.h"
+#include "config/validate.h"
 #include "crypto/identity.h"
 #include "crypto/random.h"
 #include "daemon/api/control.h"
+#include "daemon/dev_host.h"
 #include "daemon/heap.h"
 #include "daemon/loop/confinement.h"
 #include "daemon/loop/loop.h"
@@ -31,26 +34,55 @@ namespace {
 
 constexpr const char* kUsage =
     "Usage: hearsayd [--user] [--config FILE] [--check]\n"
+    "       hearsayd --dev [--name NAME] [--join SOCKET] [--dir DIR] [--watch-stdin]\n"
     "The gossip daemon. See hearsayd(8); to talk to it: hearsay(1).\n"
     "  --user         for this user alone, without root: ~/.config/hearsay/hearsay.toml,\n"
     "                 ~/.local/state/hearsay, and a socket that `hearsay` finds by itself\n"
     "  --config FILE  read this instead of /etc/hearsay/hearsay.toml; FILE's directory may\n"
     "                 have a conf.d with more\n"
     "  --check        check the configuration and exit: 0, or 78 with every problem\n"
+    "  --dev          for tests, without root or configuration: loopback only, temporary state\n"
+    "                 and a network of its own; prints the path of its socket when it is ready\n"
+    "    --name NAME    the host's name\n"
+    "    --join SOCKET  join the network of the dev daemon that printed this path\n"
+    "    --dir DIR      keep the socket and the state in DIR, to start the same host again\n"
+    "    --watch-stdin  stop when standard input ends, as when the test has been killed\n"
     "  --version, --help\n";
 
 struct Arguments {
     std::optional<std::string> config_file;
     bool is_for_user = false;
     bool is_check = false;
+    bool is_dev = false;
+    DevOptions dev;
 };
+
+// Empty: the options fit together.
+std::string conflict_in(const Arguments& arguments) {
+    if (!arguments.is_dev)
+        return arguments.dev.has_any() ? "--name, --join, --dir and --watch-stdin need --dev" : "";
+    if (arguments.config_file || arguments.is_for_user || arguments.is_check)
+        return "--dev takes no --config, --user or --check; settings go into DIR/conf.d of --dir";
+    if (arguments.dev.name && !config::is_valid_node_name(*arguments.dev.name))
+        return "--name: that is no host name; see node.name in hearsay.toml(5)";
+    return "";
+}
 
 // The exit code when there is nothing more to do.
 std::optional<int> parse(int count, char** words, Arguments& arguments) {
     const std::vector options{os::text_option("config", arguments.config_file),
                               os::flag_option("user", arguments.is_for_user),
-                              os::flag_option("check", arguments.is_check)};
-    return os::parse_arguments({"hearsayd", kUsage, options}, count, words);
+                              os::flag_option("check", arguments.is_check),
+                              os::flag_option("dev", arguments.is_dev),
+                              os::text_option("name", arguments.dev.name),
+                              os::text_option("join", arguments.dev.join),
+                              os::text_option("dir", arguments.dev.folder),
+                              os::flag_option("watch-stdin", arguments.dev.watches_stdin)};
+    const auto done = os::parse_arguments({"hearsayd", kUsage, options}, count, words);
+    const std::string conflict = conflict_in(arguments);
+    if (done || conflict.empty()) return done;
+    std::fprintf(stderr, "hearsayd: %s\n%s", conflict.c_str(), kUsage);
+    return EX_USAGE;
 }
 
 // Nothing can go on without, and nobody up the stack could do more than this.
@@ -74,7 +106,8 @@ void raise_descriptor_limit() {
 // the daemon's own user: core(5). Without /proc the unit's LimitCORE= has to do.
 void keep_memory_out_of_core_dumps() { std::ofstream("/proc/self/coredump_filter") << "0"; }
 
-void run(const config::Config& config, const std::string& config_file) {
+void run(const config::Config& config, const std::string& config_file,
+         const std::optional<DevHost>& dev) {
     keep_memory_out_of_core_dumps();
     if (!crypto::initialise())
         throw StartupError(kExitOsError, "the system gives no random numbers");
@@ -94,6 +127,10 @@ void run(const config::Config& config, const std::string& config_file) {
         heap.note_message(delivery.payload.size());
         to_programs(delivery);
     };
+    if (dev) {
+        dev->enter_network(node);
+        dev->announce(node);
+    }
     service.ready();
     loop.run();
 }
@@ -137,7 +174,10 @@ int start(int count, char** words) {
     try {
         if (arguments.is_for_user) choose_installation_of_user();
         const std::string usual_file = Installation::current().config_file();
-        const std::string file = arguments.config_file.value_or(usual_file);
+        std::optional<DevHost> dev;
+        if (arguments.is_dev) dev.emplace(arguments.dev);
+        const std::string file =
+            dev ? dev->config_file() : arguments.config_file.value_or(usual_file);
         const bool is_default = file == usual_file;
         config::Loaded loaded = config::load_files(
             file, is_default ? config::MainFile::optional : config::MainFile::required);
@@ -147,7 +187,7 @@ int start(int count, char** words) {
         if (arguments.is_check) return 0;
         respect_memory_limit(loaded.config, log);
         if (arguments.is_for_user) make_folders_of_user(loaded.config);
-        run(loaded.config, file);
+        run(loaded.config, file, dev);
         return 0;
     } catch (const StartupError& error) {
         log.error("", with_confinement(error.what()));
