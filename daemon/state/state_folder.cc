@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <filesystem>
 
 #include "base/installation.h"
 #include "config/text/endpoint.h"
@@ -136,6 +137,7 @@ StateFolder::StateFolder(Loop& loop, const config::Config& config, os::Log& log)
     if (const std::error_code error = os::make_folder(folder_, 0700))
         refuse("cannot make the state folder " + folder_, error.value());
     lock();
+    undo_fs_group();
     refuse_newer_state(folder_, network_file_);
     was_in_use_ = exists(path("epoch")) || exists(path("members")) || exists(path("settled"));
 }
@@ -147,6 +149,30 @@ void StateFolder::lock() {
     if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         throw StartupError(kExitUnavailable, "another hearsayd uses the state folder " + folder_ +
                                                  "; stop it, or set node.state_dir");
+}
+
+// At each mount of a volume with `fsGroup`, Kubernetes gives everything to that group of the pod,
+// makes files 0660 and sets the folder's setgid bit. Exactly that is undone. Any other access to
+// the identity still stops the start.
+void StateFolder::undo_fs_group() {
+    constexpr mode_t kShared = S_ISGID | S_IRWXG;
+    struct stat folder {};
+    if (fstat(lock_.get(), &folder) != 0 || (folder.st_mode & kShared) != kShared) return;
+    if (folder.st_gid != getegid() && group_member(folder.st_gid) == 0) return;
+    bool has_changed = false;
+    std::error_code ignored;
+    for (const auto& entry : std::filesystem::directory_iterator(folder_, ignored)) {
+        const os::FileDescriptor file(
+            open(entry.path().c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC));
+        struct stat status {};
+        if (file.is_open() && fstat(file.get(), &status) == 0 &&
+            status.st_mode == (S_IFREG | 0660) && status.st_uid == geteuid() &&
+            status.st_gid == folder.st_gid)
+            has_changed |= fchmod(file.get(), 0600) == 0;
+    }
+    if (has_changed)
+        log_.info("", "the files in " + folder_ + " were open to the group " +
+                          std::to_string(folder.st_gid) + ", as with fsGroup; they are 0600 again");
 }
 
 crypto::Secret StateFolder::identity() {

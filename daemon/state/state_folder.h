@@ -131,6 +131,7 @@ private:
     std::optional<Bytes> read(std::string_view name, std::size_t size_max);
     void tell_loss(std::string_view name, std::string_view what_is_wrong);
     void lock();
+    void undo_fs_group();
 
     std::string folder_;
     std::string network_file_;

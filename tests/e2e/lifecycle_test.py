@@ -218,6 +218,21 @@ class Refusals(Case):
         self.refused(a, 78, "identity", "sudo chmod 0600")
         self.assertTrue((a.state / "identity").exists())
 
+    def test_a_volume_with_fs_group_starts_again(self):
+        a = self.daemon("alpha").start()
+        a.call("network.create", name="office")
+        key = a.call("key")["node"]
+        for _ in range(2):
+            a.stop()
+            for path in [a.state, *a.state.rglob("*")]:  # what Kubernetes does at each mount
+                path.chmod(path.stat().st_mode | (0o2770 if path.is_dir() else 0o660))
+            a.start()
+            self.assertEqual((a.call("key")["node"], a.call("network.show")["network"]["name"]), (key, "office"))
+            self.assertEqual({path.stat().st_mode & 0o777 for path in a.state.iterdir() if path.is_file()}, {0o600})
+        a.stop()
+        (a.state / "identity").chmod(0o664)  # no fsGroup gives that
+        self.refused(a, 78, "identity")
+
     def test_a_damaged_identity_is_never_replaced(self):
         a = self.daemon("alpha").start()
         a.stop()
