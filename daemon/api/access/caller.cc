@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "crypto/hash.h"
+#include "daemon/api/lines/glob.h"
 
 namespace hearsay::host {
 
@@ -36,7 +37,7 @@ std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight ri
     return sentence.append(": ").append(*denial);
 }
 
-std::vector<std::string> Caller::warn_of_hidden(ApiRight right,
+std::vector<std::string> Caller::warn_of_missed(ApiRight right,
                                                 const std::vector<std::string>& patterns) const {
     std::set<std::string> hidden;
     for (const std::string& pattern : patterns)
@@ -47,6 +48,10 @@ std::vector<std::string> Caller::warn_of_hidden(ApiRight right,
     for (const std::string& match : hidden)
         warnings.push_back(match + " is left out: an [[api.topic]] table of the configuration " +
                            "reserves it for others");
+    for (const std::string& pattern : patterns)
+        if (const std::string own = with_own_wildcards(pattern); own != pattern)
+            warnings.push_back("in '" + pattern + "', >, # and + match only themselves: the " +
+                               "wildcard is *, as in '" + own + "'");
     return warnings;
 }
 

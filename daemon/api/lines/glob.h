@@ -13,6 +13,10 @@ using config::glob_matches;
 // Whether some text matches both patterns. Takes one size x other size steps.
 bool globs_overlap(std::string_view one, std::string_view other);
 
+// `pattern` with `*` for each level that is a wildcard in NATS (a last `>`) or in MQTT (`+`, a last
+// `#`). Here those match only themselves.
+std::string with_own_wildcards(std::string_view pattern);
+
 // The topics one connection listens to.
 class TopicPatterns {
 public:

@@ -51,7 +51,7 @@ void Questions::listen(const ApiRequest& request, Output& program) {
     TopicPatterns topics;
     if (const auto error = add_patterns(topics, *request.topics))
         return program.reply_error(request, *error);
-    auto warnings = program.caller().warn_of_hidden(ApiRight::answer, *request.topics);
+    auto warnings = program.caller().warn_of_missed(ApiRight::answer, *request.topics);
     const bool aims_inside = std::ranges::any_of(
         *request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
     for (const std::string_view topic : {api::kRunTopic, api::kOffersTopic})

@@ -17,7 +17,7 @@ void Subscriber::subscribe(const ApiRequest& request) {
     ApiReply reply(line, request.id, true);
     const auto outside = uncovered_patterns(feed_.node().config().flood, *request.topics);
     if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
-    write_warnings(reply.json(), output_.caller().warn_of_hidden(ApiRight::read, *request.topics));
+    write_warnings(reply.json(), output_.caller().warn_of_missed(ApiRight::read, *request.topics));
     reply.end();
     follower_.reply_when_placed(std::move(line));
 }

@@ -85,7 +85,7 @@ void Values::get(const ApiRequest& request, Output& client) {
     if (found.is_clock_skewed && values.empty() && !request.watch)
         return client.reply_result(request, refusals::kClockSkewedForReading);
     found.warnings =
-        client.caller().warn_of_hidden(ApiRight::get, request.keys.value_or(api::Texts{"*"}));
+        client.caller().warn_of_missed(ApiRight::get, request.keys.value_or(api::Texts{"*"}));
     for (const gossip::Value* value : values) found.values.push_back(listed_value(*value, names_));
     if (request.watch) watchers_[&client].watch(std::move(wanted), values);
     std::string line;
