@@ -10,8 +10,8 @@
 #include <vector>
 
 // hearsay is the system's, in /etc, /var/lib and /run, or one user's (`--user`), in the folders
-// that the XDG Base Directory Specification gives for these. client/python/hearsay.py looks for the
-// socket in the same way. docs/decisions/0047 has the reasons.
+// that the XDG Base Directory Specification gives for these. The libraries of other languages look
+// for the socket in the same way. docs/decisions/0047 has the reasons.
 namespace hearsay {
 
 struct Installation {

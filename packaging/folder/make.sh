@@ -67,7 +67,7 @@ bundle_for "$top/lib/codec-protobuf.so"
 # The system's NSS modules ask for these, and the parts of two C libraries do not work together.
 for part in libpthread.so.0 libdl.so.2 librt.so.1 libresolv.so.2 libnss_compat.so.2; do bundle "$part"; done
 
-cp "$ours/lib/python3/dist-packages/hearsay.py" "$top/python/"
+cp -r "$ours/lib/python3/dist-packages/hearsay" "$top/python/"
 cp -r "$ours"/share/{hearsay,man,bash-completion,zsh,fish} "$top/share/"
 cp -r "$ours/share/doc/hearsay" "$top/share/doc/"
 cp "$work/ours/etc/hearsay/hearsay.toml" "$top/share/hearsay/"

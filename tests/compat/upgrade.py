@@ -21,7 +21,9 @@ OLD_DAEMON_LOSES = 0.25
 
 def module_of(build: Build) -> ModuleType:
     """The Python module as the release has it: a program is not changed by an upgrade."""
-    spec = importlib.util.spec_from_file_location("released_hearsay", build.python / "hearsay.py")
+    file = build.python / "hearsay.py"  # a package from 0.3.0 on
+    spec = importlib.util.spec_from_file_location(
+        "released_hearsay", file if file.exists() else build.python / "hearsay/__init__.py")
     assert spec and spec.loader
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)

@@ -31,7 +31,7 @@ class Denied(SharedNetwork):
         os.chmod(cls.folder, 0o750)
         # The build may lie in a home directory that is closed to others.
         cls.program = shutil.copy(HEARSAY, cls.folder)
-        shutil.copy(ROOT / "client/python/hearsay.py", cls.folder)
+        shutil.copytree(ROOT / "client/python/hearsay", f"{cls.folder}/python/hearsay")
         cls.restart_with("")
         cls.allow_runs("alpha")
 
@@ -60,7 +60,8 @@ class Denied(SharedNetwork):
 
     def python(self, text):
         script = pathlib.Path(self.folder) / f"{self._testMethodName}.py"
-        script.write_text(f"import hearsay\npath = {self.path!r}\n{text}\n")
+        script.write_text(f"import sys\nsys.path.insert(0, '{self.folder}/python')\n"
+                          f"import hearsay\npath = {self.path!r}\n{text}\n")
         python = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable
         return Background(self, *AS_USER, python, "-B", script)
 

@@ -34,12 +34,14 @@ class Packing(Case):
 
     @unittest.skipUnless(all(map(importlib.util.find_spec, ("setuptools", "wheel"))), "needs setuptools and wheel")
     def test_the_wheel_has_the_module_and_its_licence(self):
-        tree = self.copy("pyproject.toml", "LICENSE", "config/version.txt", "client/python/hearsay.py")
+        tree = self.copy("pyproject.toml", "LICENSE", "config/version.txt",
+                         "client/python/hearsay/__init__.py", "client/python/hearsay/py.typed")
         built = self.succeed(sys.executable, "-c", "from setuptools import build_meta; build_meta.build_wheel('.')")
         self.assertNotIn("project.license", built.stderr)
         version = (ROOT / "config/version.txt").read_text().strip()
         with zipfile.ZipFile(tree / f"hearsay-{version}-py3-none-any.whl") as wheel:
-            self.assertLessEqual({"hearsay.py", "LICENSE"}, set(map(os.path.basename, wheel.namelist())))
+            self.assertLessEqual({"__init__.py", "py.typed", "LICENSE"},
+                                 set(map(os.path.basename, wheel.namelist())))
 
     @unittest.skipUnless(shutil.which("podman") and os.geteuid() == 0, "needs podman and root")
     def test_the_image_is_made_twice(self):

@@ -39,6 +39,15 @@ class PythonClient(Case):
             self.assertLess(abs(age.total_seconds()), 20)
             self.assertIsNone(messages.receive(timeout=0.2))
 
+    def test_the_wildcards_of_nats_and_mqtt_give_a_warning(self):
+        path = self.path(self.daemon("alpha").start())
+        for pattern, own in ("orders.>", "orders.*"), ("orders/#", "orders/*"), ("a/+/b", "a/*/b"):
+            with self.assertLogs("hearsay") as log:
+                hearsay.subscribe(pattern, path=path).close()
+            self.assertIn(own, log.output[0])
+        with self.assertNoLogs("hearsay"):
+            hearsay.subscribe("c++", "issue#", "a->b", path=path).close()
+
     def test_many_at_once_come_in_whole(self):
         a, b = self.network_of("alpha", "beta")
         payloads = [b"%d" % number * 40 for number in range(2500)]
@@ -143,7 +152,7 @@ class PythonClient(Case):
                 connection, _ = listener.accept()
                 with connection:
                     connection.recv(1000)
-                    for byte in b'{"ok":true}\n{"event":"lagged","messages":7,"events":0}\n' + line:
+                    for byte in b'{"ok":true}\n{"event":"gap","reason":"x","messages":7}\n' + line:
                         connection.send(bytes([byte]))
 
             server = threading.Thread(target=serve)
@@ -151,7 +160,7 @@ class PythonClient(Case):
             with hearsay.subscribe("t", path=path) as messages:
                 message = messages.receive(timeout=5)
             server.join()
-        self.assertEqual((message.payload, message.seq, messages.lagged), (b"a\nb", 2, 7))
+        self.assertEqual((message.payload, message.seq, messages.gaps), (b"a\nb", 2, 1))
 
 
 if __name__ == "__main__":

@@ -91,6 +91,12 @@ _PUBLISH_OPS = ("publish", "publish.sealed")
 _SEALING_OPS = ("publish.sealed", "ask.sealed", "recipients")
 _DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
 
+_GAP_TEXTS = {
+    "never_came": "messages may be missing here: some of unknown topic never reached this host",
+    "sealed": "a sealed message is left out here: only root, the user of hearsayd and those whom an [[api.topic]] "
+              "table names in `read` may read it; to allow it, add such a table for its topic",
+}
+
 _log = logging.getLogger("hearsay")
 
 # Which process this is; to ask the system for every message would take longer.
@@ -538,6 +544,7 @@ class _Missing:
     lagged: int = 0
     gaps: int = 0
     reason: str = ""
+    messages: int = 0  # in the gap: at least so many, of any topic
 
 
 class _Followed:
@@ -675,6 +682,7 @@ class _Feed(Generic[_Item]):
         self._lost = ""  # how the daemon ended it
         self._began: float | None = None  # when the daemon first said yes
         self._last_id: str | None = None
+        self._has_overflowed = False  # then it reads from the daemon's store
         self._followed = _Followed(request["name"]) if "name" in request else None
 
     def confirm(self) -> None:
@@ -758,19 +766,29 @@ class _Feed(Generic[_Item]):
     def _has_noted(self, item: _Missing | dict[str, Any]) -> bool:
         """Whether it was the reply."""
         if isinstance(item, _Missing):
-            self.lagged += item.lagged
-            self.gaps += item.gaps
-            if item.reason == "never_came":
-                _log.warning("messages may be missing here: some of unknown topic never reached this host")
-            if item.reason == "sealed":
-                _log.warning("a sealed message is left out here: only root, the user of hearsayd and those whom an "
-                             "[[api.topic]] table names in `read` may read it; to allow it, add such a table for "
-                             "its topic")
+            self._note_missing(item)
             return False
         if self._followed is not None and self._followed.note_reply(item):
             return False
         self._note_reply(item)
         return True
+
+    def _note_missing(self, missing: _Missing) -> None:
+        if missing.gaps:
+            self.gaps += missing.gaps
+            if self._has_overflowed and missing.reason in ("dropped", "unknown_id"):
+                self.lagged += max(1, missing.messages)
+            _log.warning("%s", _GAP_TEXTS.get(missing.reason) or
+                         f"messages may be missing here: the daemon no longer has all of them ({missing.reason})")
+        elif self._request["op"] == "subscribe":
+            # The daemon's queue has overflowed. Its store has the messages: resume as after a restart.
+            self._has_overflowed = True
+            connection, self._connection = self._connection, None
+            if connection is not None:
+                connection.end()
+        elif missing.lagged:
+            self.lagged += missing.lagged
+            _log.warning("%d events are missing here: this program has read too slowly", missing.lagged)
 
     def _put_back(self, taken: list[Any]) -> None:
         """A signal handler of the program has raised before it could have the item."""
@@ -1006,10 +1024,11 @@ class _AsyncListener(_Feed[_Item], AsyncIterator[_Item]):
 class Subscription(_Listener[Message]):
     """The messages of some topics, as they come; subscribe() tells the options.
 
-    `lagged` counts the messages that were lost because this program read too slowly, `gaps` the
-    times when messages never reached this host (the log says so too), or the daemon no longer had
-    all that was asked for with `since` or `ordered`, or that came while it was restarted, or a sealed
-    message is left out because this user may not read it.
+    A program that falls behind catches up from the daemon's store. Every loss goes to the log of
+    `hearsay`. `gaps` counts the times when messages never reached this host, or the daemon no longer
+    had all of them, or a sealed message is left out because this user may not read it. `lagged` is
+    above 0 once messages have left the store because this program read too slowly: it is a lower
+    bound that counts all topics.
     On a leaf, `uncovered` lists the patterns that flood.topics does not cover.
     """
 
@@ -2916,7 +2935,7 @@ def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":
-        return [_Missing(gaps=1, reason=line.get("reason", ""))]
+        return [_Missing(gaps=1, reason=line.get("reason", ""), messages=line.get("messages", 0))]
     return [line] if "ok" in line else []
 
 
