@@ -1,0 +1,3 @@
+module hearsay.invalid/hearsay.git/client/go
+
+go 1.19

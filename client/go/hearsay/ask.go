@@ -1,0 +1,171 @@
+package hearsay
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+const (
+	// Each open question has a connection, and the daemon allows 256 to all programs together.
+	asksMax   = 32
+	answerMax = 1 << 20
+)
+
+// AskOptions configures Ask.
+type AskOptions struct {
+	// To selects hosts, as in PublishOptions.
+	To []string
+	// Timeout is how long a host may be silent. The default is 10 seconds.
+	Timeout time.Duration
+}
+
+// Answer is the result of a question on one host.
+type Answer struct {
+	// Status is "ok", "error" (the payload says why), "nobody" (no program answers there),
+	// "gone" or "silent".
+	Status  string
+	Payload []byte `json:"-"`
+	HostID  string `json:"host"`
+	Host
+}
+
+// Answers is the result of Ask.
+type Answers struct {
+	Answers []Answer `json:"-"` // in the order of their arrival
+	Missing []string // labels of hosts that were silent, gone or had an error
+	TooOld  []string `json:"too_old"` // labels of hosts whose daemon cannot be asked
+}
+
+// Ask puts a question to all hosts, or the selected ones, and returns when each has answered or
+// timed out. With an error it returns the answers so far. Beyond 32 concurrent calls, Ask waits
+// for its turn.
+func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answers, error) {
+	o := orZero(options)
+	r := request{"op": "ask", "topic": topic, "size": len(payload)}
+	r.setSeconds("timeout", o.Timeout)
+	r.setRecipients(o.To)
+	var answers Answers
+	if err := c.collect(ctx, r, payload, &answers); err != nil {
+		return answers, c.explain(ctx, err)
+	}
+	return answers, nil
+}
+
+func (c *Client) collect(ctx context.Context, r request, payload []byte, answers *Answers) error {
+	select {
+	case c.asking <- struct{}{}:
+		defer func() { <-c.asking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	on, err := c.dial(ctx, c.ctx, c.options.RestartWait)
+	if err != nil {
+		return err
+	}
+	defer on.close()
+	go func() {
+		select {
+		case <-ctx.Done():
+			on.close() // which cancels the question
+		case <-on.ctx.Done():
+		}
+	}()
+	for f, err := c.begin(on, r, payload); ; f, err = on.read() {
+		if err != nil {
+			return err
+		}
+		switch f.Event {
+		case "":
+			err = f.decode(answers)
+		case "answer":
+			answer := Answer{Payload: f.payload}
+			err = f.decode(&answer)
+			answers.Answers = append(answers.Answers, answer)
+		case "asked":
+			return f.decode(answers)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// Question is what a Handler answers.
+type Question struct {
+	ID        string `json:"question"`
+	Topic     string
+	Payload   []byte `json:"-"`
+	Publisher string // the key of the host that asks
+	Host
+	Sealed bool // it came encrypted end to end, and so does the answer go
+}
+
+// Handler returns an answer of up to 1 MiB, or an error whose text goes to the asker. Its context
+// ends when the asker stops waiting or the connection ends.
+type Handler func(context.Context, *Question) ([]byte, error)
+
+// AnswerOptions configures Answer. It has no fields yet.
+type AnswerOptions struct{}
+
+// Responder answers questions until it is closed.
+type Responder struct{ stream stream }
+
+// Answer returns once the daemon has registered the patterns. It calls the handler in a new
+// goroutine for each question, up to 64 at a time.
+func (c *Client) Answer(ctx context.Context, topics []string, handler Handler, _ *AnswerOptions) (*Responder, error) {
+	topics = append([]string{}, topics...)
+	r := &Responder{stream{
+		client:  c,
+		request: func() request { return request{"op": "answer", "topics": topics} },
+		handle: func(on *conn, f *frame) error {
+			if f.Error != nil {
+				c.logf("an answer was refused: %s", f.Error.Message)
+			}
+			if f.Event != "question" {
+				return nil
+			}
+			var event struct {
+				Question
+				Timeout float64
+			}
+			if err := f.decode(&event); err != nil {
+				return err
+			}
+			event.Payload = f.payload
+			go respond(on, handler, &event.Question, time.Duration(event.Timeout*float64(time.Second)))
+			return nil
+		},
+	}}
+	if err := r.stream.start(ctx); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func respond(on *conn, handler Handler, question *Question, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(on.ctx, timeout)
+	defer cancel()
+	id := question.ID
+	answer, err := handler(ctx, question)
+	if err == nil && len(answer) > answerMax {
+		err = fmt.Errorf("an answer has at most 1 MiB, not %d bytes", len(answer))
+	}
+	if err != nil {
+		answer = []byte(fmt.Sprintf("%.65536s", err))
+	}
+	// This fails only when the connection has ended, and the daemon then accounts for the question.
+	_ = on.send(on.ctx, request{"op": "reply", "question": id, "size": len(answer), "failed": err != nil}, answer)
+}
+
+// Wait blocks until ctx ends or the responder does: with ErrClosed, or with a final refusal.
+func (r *Responder) Wait(ctx context.Context) error {
+	_, err := take[struct{}](ctx, &r.stream, nil)
+	return err
+}
+
+// Close stops answering. The daemon gives open questions to another responder of this host, if any.
+func (r *Responder) Close() error {
+	r.stream.stop()
+	return nil
+}

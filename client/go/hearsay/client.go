@@ -1,0 +1,263 @@
+// Package hearsay publishes, subscribes, asks and answers through the hearsay daemon of this host.
+//
+// Everything is safe for concurrent use, and reconnects after a restart of the daemon. A context
+// bounds the call that it is given to, and not what that call returns. Options may be nil; set
+// them by field name, since later releases add fields. docs/API.md describes the operations.
+package hearsay
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net"
+	"strings"
+	"time"
+)
+
+const retryPause = 100 * time.Millisecond
+
+// Options configures Connect.
+type Options struct {
+	// Socket defaults to $HEARSAY_SOCKET, then DefaultSocket, then that of `hearsayd --user`.
+	Socket string
+	// StartWait is how long Connect waits for a daemon that is not there yet. The default is 0.
+	StartWait time.Duration
+	// RestartWait is how long a later call waits for one. The default is 30 seconds.
+	// Subscriptions, responders and watches wait for ever.
+	RestartWait time.Duration
+	// Logger gets warnings, reconnections and unhandled gaps. The default is log.Default().
+	Logger *log.Logger
+}
+
+// Client talks to one daemon.
+type Client struct {
+	options Options
+	ctx     context.Context // ends with Close
+	close   context.CancelFunc
+	// Backpressure stalls a whole connection, so publishing has its own.
+	publishing, control lane
+	asking              chan struct{} // a semaphore
+}
+
+// lane holds the current connection of a kind, or nil. Taking it from the channel locks it.
+type lane chan *mux
+
+// Connect returns a client once the daemon has answered.
+func Connect(ctx context.Context, options *Options) (*Client, error) {
+	c := &Client{
+		options:    orZero(options),
+		publishing: make(lane, 1),
+		control:    make(lane, 1),
+		asking:     make(chan struct{}, asksMax),
+	}
+	c.ctx, c.close = context.WithCancel(context.Background())
+	if c.options.Socket == "" {
+		c.options.Socket = usualSocket()
+	}
+	if c.options.Logger == nil {
+		c.options.Logger = log.Default()
+	}
+	if c.options.RestartWait == 0 {
+		c.options.RestartWait = 30 * time.Second
+	}
+	first, err := c.dial(ctx, c.ctx, c.options.StartWait)
+	if err == nil {
+		c.publishing <- nil
+		c.control <- newMux(first)
+		err = c.Call(ctx, "ping", nil, nil)
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Close ends all calls, subscriptions, responders and watches of the client. Close durable
+// subscriptions first, so that their last confirmations are saved.
+func (c *Client) Close() error {
+	c.close()
+	return nil
+}
+
+// PublishOptions configures Publish.
+type PublishOptions struct {
+	// To selects hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows the
+	// selection and "!WORD" leaves hosts out. Nil means all hosts, and an empty list is refused.
+	To []string
+	// Lifetime defaults to the daemon's, a minute. Over an hour, hosts store the message on disk.
+	Lifetime time.Duration
+	// NoWait fails with the code "busy" instead of waiting under backpressure.
+	NoWait bool
+}
+
+// Publish returns the id of the message once the daemon has accepted it, and so blocks under
+// backpressure. If ctx ends first, the message may still be sent.
+func (c *Client) Publish(ctx context.Context, topic string, payload []byte, options *PublishOptions) (string, error) {
+	o := orZero(options)
+	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
+	r.setSeconds("lifetime", o.Lifetime)
+	r.setRecipients(o.To)
+	var reply struct {
+		Message string
+		TooOld  []string `json:"too_old"`
+	}
+	err := c.call(ctx, c.publishing, r, payload, &reply)
+	if len(reply.TooOld) > 0 {
+		c.logf("too old for this message, and left out: %s", strings.Join(reply.TooOld, ", "))
+	}
+	return reply.Message, err
+}
+
+// Host identifies a member of the network.
+type Host struct {
+	Name  string // self-declared, and not always unique
+	Label string // the name, made unique, for display
+}
+
+// Member is a host as this one sees it.
+type Member struct {
+	ID string // its public key
+	Host
+	Self      bool
+	State     string // "alive", "suspect", "failed" or "left"
+	Addresses []string
+	Tags      map[string]string
+	Version   string
+}
+
+// Members lists the known hosts: this one first, then by name.
+func (c *Client) Members(ctx context.Context) ([]Member, error) {
+	var reply struct{ Members []Member }
+	err := c.Call(ctx, "members", nil, &reply)
+	return reply.Members, err
+}
+
+// Call carries out any operation that has neither a payload nor events, such as "status", and
+// unmarshals its reply into reply, unless that is nil.
+func (c *Client) Call(ctx context.Context, op string, keys map[string]any, reply any) error {
+	r := request{"op": op}
+	for key, value := range keys {
+		r[key] = value
+	}
+	return c.call(ctx, c.control, r, nil, reply)
+}
+
+func (c *Client) call(ctx context.Context, l lane, r request, payload []byte, reply any) error {
+	m, err := c.muxOf(ctx, l)
+	if err != nil {
+		return c.explain(ctx, err)
+	}
+	f, err := m.call(ctx, r, payload)
+	if err != nil {
+		return c.explain(ctx, err)
+	}
+	if reply != nil { // also of a refusal: "not_saved" comes with the id of its message
+		if err := f.decode(reply); err != nil {
+			return err
+		}
+	}
+	return c.check(f)
+}
+
+func (c *Client) muxOf(ctx context.Context, l lane) (*mux, error) {
+	began := time.Now()
+	var m *mux
+	select {
+	case m = <-l:
+		defer func() { l <- m }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if m == nil || m.ctx.Err() != nil {
+		fresh, err := c.dial(ctx, c.ctx, c.options.RestartWait-time.Since(began))
+		if err != nil {
+			return nil, err
+		}
+		m = newMux(fresh)
+	}
+	return m, nil
+}
+
+// dial tries for up to `wait`, or until ctx ends. The connection lasts until `life` ends.
+func (c *Client) dial(ctx, life context.Context, wait time.Duration) (*conn, error) {
+	deadline := time.Now().Add(wait)
+	for life.Err() == nil {
+		socket, err := new(net.Dialer).DialContext(ctx, "unix", c.options.Socket)
+		if err == nil {
+			return newConn(life, socket), nil
+		}
+		if ctx.Err() == nil && !time.Now().Before(deadline) {
+			return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
+		}
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return nil, ErrClosed
+}
+
+// check logs the warnings of a reply, and returns its refusal.
+func (c *Client) check(reply *frame) error {
+	for _, warning := range reply.Warnings {
+		c.logf("%s", warning)
+	}
+	if reply.Error != nil {
+		return reply.Error
+	}
+	return nil
+}
+
+// explain names the cause when a connection was ended from this side.
+func (c *Client) explain(ctx context.Context, err error) error {
+	if c.ctx.Err() != nil {
+		return ErrClosed
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (c *Client) logf(format string, arguments ...any) {
+	c.options.Logger.Printf("hearsay: "+format, arguments...)
+}
+
+func (r request) setSeconds(key string, duration time.Duration) {
+	if duration != 0 {
+		r[key] = duration.Seconds()
+	}
+}
+
+// setRecipients uses separate keys, which an older daemon refuses instead of selecting more hosts.
+func (r request) setRecipients(words []string) {
+	if words != nil && len(words) == 0 {
+		r["to"] = words
+	}
+	for _, word := range words {
+		key := "to"
+		if strings.HasPrefix(word, "&") {
+			key, word = "where", word[1:]
+		} else if strings.HasPrefix(word, "!") {
+			key, word = "except", word[1:]
+		}
+		earlier, _ := r[key].([]string)
+		r[key] = append(earlier, word)
+	}
+}
+
+func pause(ctx context.Context) error {
+	select {
+	case <-time.After(retryPause):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func orZero[T any](options *T) (copied T) {
+	if options != nil {
+		copied = *options
+	}
+	return copied
+}

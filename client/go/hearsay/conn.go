@@ -1,0 +1,182 @@
+package hearsay
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"unicode/utf8"
+)
+
+// The daemon reads no longer line, and would take its payload for further requests.
+const lineMax = 64 << 10
+
+// request has the keys of one operation of docs/API.md.
+type request map[string]any
+
+func (r request) encode(payload []byte) ([]byte, error) {
+	for key, value := range r {
+		// encoding/json would change such text without a word.
+		if text, ok := value.(string); ok && !utf8.ValidString(text) {
+			return nil, &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
+		}
+	}
+	line, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	if len(line) > lineMax {
+		return nil, &Error{"line_too_long", "a request has at most 64 KiB without its payload"}
+	}
+	return append(append(line, '\n'), payload...), nil
+}
+
+// frame is a reply or an event, with the payload that follows it.
+type frame struct {
+	ID       json.RawMessage // a number in a reply, a string in a message
+	Event    string          // empty in a reply
+	Error    *Error
+	Warnings []string
+	Size     int
+	line     []byte
+	payload  []byte
+}
+
+func (f *frame) decode(into any) error { return json.Unmarshal(f.line, into) }
+
+// conn is one connection. One goroutine may read, and any number may send.
+type conn struct {
+	socket net.Conn
+	reader *bufio.Reader
+	out    chan []byte
+	ctx    context.Context // ends with the connection
+	close  context.CancelFunc
+}
+
+// newConn takes over the socket, and closes it when ctx ends.
+func newConn(ctx context.Context, socket net.Conn) *conn {
+	c := &conn{socket: socket, reader: bufio.NewReaderSize(socket, 64<<10), out: make(chan []byte)}
+	c.ctx, c.close = context.WithCancel(ctx)
+	go func() {
+		<-c.ctx.Done()
+		socket.Close()
+	}()
+	go c.write()
+	return c
+}
+
+// write has its own goroutine, so that a caller who gives up leaves no half request behind.
+func (c *conn) write() {
+	for {
+		select {
+		case data := <-c.out:
+			// The reader meets the same failure, after any reason that the daemon has sent.
+			_, _ = c.socket.Write(data)
+		case <-c.ctx.Done():
+			return
+		}
+	}
+}
+
+// send blocks while the daemon applies backpressure.
+func (c *conn) send(ctx context.Context, r request, payload []byte) error {
+	data, err := r.encode(payload)
+	if err != nil {
+		return err
+	}
+	select {
+	case c.out <- data:
+		return nil
+	case <-c.ctx.Done():
+		return ErrDisconnected
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (c *conn) read() (*frame, error) {
+	line, err := c.reader.ReadBytes('\n')
+	if err != nil {
+		return nil, ErrDisconnected
+	}
+	f := &frame{line: line}
+	if err := f.decode(f); err != nil || f.Size < 0 {
+		return nil, fmt.Errorf("hearsay: the socket does not speak the local API: %.80q", line)
+	}
+	f.payload = make([]byte, f.Size)
+	if _, err := io.ReadFull(c.reader, f.payload); err != nil {
+		return nil, ErrDisconnected
+	}
+	return f, nil
+}
+
+// mux matches the replies of one connection, which come in any order, to concurrent requests.
+type mux struct {
+	*conn
+	mutex   sync.Mutex
+	lastID  int
+	waiting map[string]chan *frame
+	done    chan struct{}
+	err     error // set before done is closed
+}
+
+func newMux(c *conn) *mux {
+	m := &mux{conn: c, waiting: map[string]chan *frame{}, done: make(chan struct{})}
+	go func() {
+		m.err = m.dispatch()
+		m.close()
+		close(m.done)
+	}()
+	return m
+}
+
+func (m *mux) dispatch() error {
+	for {
+		f, err := m.read()
+		if err != nil {
+			return err
+		}
+		if f.ID == nil && f.Error != nil { // of the whole connection, such as too_many_clients
+			return f.Error
+		}
+		m.mutex.Lock()
+		if reply := m.waiting[string(f.ID)]; reply != nil {
+			delete(m.waiting, string(f.ID))
+			reply <- f
+		}
+		m.mutex.Unlock()
+	}
+}
+
+func (m *mux) call(ctx context.Context, r request, payload []byte) (*frame, error) {
+	reply := make(chan *frame, 1)
+	m.mutex.Lock()
+	m.lastID++
+	id := fmt.Sprint(m.lastID)
+	m.waiting[id] = reply
+	m.mutex.Unlock()
+	defer func() {
+		m.mutex.Lock()
+		delete(m.waiting, id)
+		m.mutex.Unlock()
+	}()
+
+	r["id"] = json.Number(id)
+	if err := m.send(ctx, r, payload); err != nil && err != ErrDisconnected {
+		return nil, err
+	}
+	select {
+	case f := <-reply:
+		return f, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-m.done:
+		if len(reply) > 0 {
+			return <-reply, nil
+		}
+		return nil, m.err
+	}
+}

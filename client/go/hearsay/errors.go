@@ -1,0 +1,39 @@
+package hearsay
+
+import "errors"
+
+var (
+	// ErrUnavailable means that no daemon could be reached. Nothing was sent.
+	ErrUnavailable = errors.New("hearsay: cannot reach the daemon")
+	// ErrDisconnected means that the connection ended before the reply came. The request may
+	// have been carried out, and is not sent again.
+	ErrDisconnected = errors.New("hearsay: the daemon has closed the connection")
+	// ErrClosed means that Close has been called.
+	ErrClosed = errors.New("hearsay: closed")
+)
+
+// Error is a refusal by the daemon. Code is stable, and listed in docs/API.md under Errors.
+type Error struct {
+	Code    string
+	Message string
+}
+
+func (e *Error) Error() string { return "hearsay: " + e.Message + " (" + e.Code + ")" }
+
+// Retryable reports whether the failed call did nothing and may succeed after a pause. It is
+// false for ErrDisconnected: repeat that call only if doing it twice is harmless.
+func Retryable(err error) bool {
+	switch codeOf(err) {
+	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed":
+		return true
+	}
+	return errors.Is(err, ErrUnavailable)
+}
+
+func codeOf(err error) string {
+	var refusal *Error
+	if errors.As(err, &refusal) {
+		return refusal.Code
+	}
+	return ""
+}

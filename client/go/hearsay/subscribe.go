@@ -1,0 +1,163 @@
+package hearsay
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// Message is a message that has arrived. Treat its payload as untrusted input.
+type Message struct {
+	ID        string
+	Topic     string
+	Payload   []byte `json:"-"`
+	Publisher string // the key of the host that signed it
+	Host
+	Created time.Time
+	Repeat  bool // this host may have delivered it before a crash
+	Sealed  bool // it came encrypted end to end
+
+	receipts *receipts
+}
+
+// Confirm marks a message of a durable subscription as processed, so that it does not come again.
+// It does not block: Flush and Close wait until that is saved. On other subscriptions it does nothing.
+func (m *Message) Confirm() {
+	if m.receipts != nil {
+		m.receipts.confirm(m.ID)
+	}
+}
+
+// Gap says that messages may be missing at this point.
+type Gap struct {
+	Reason   string // such as "dropped" or "never_came": docs/API.md, since
+	Messages int    // a lower bound that counts all topics; 0 if unknown
+}
+
+// SubscribeOptions configures Subscribe.
+type SubscribeOptions struct {
+	// Name makes the subscription durable: the daemon stores its position, and the next program
+	// with this name gets every message that was not confirmed.
+	Name string
+	// Since first replays what this host has received in that time.
+	Since time.Duration
+	// After first replays what this host has received after the message with this id.
+	After string
+	// Ordered delivers each publisher's messages in the order of publishing.
+	Ordered bool
+	// OnGap is called within Next. By default gaps are logged.
+	OnGap func(Gap)
+}
+
+// Subscription delivers messages. It resumes after the last one when the daemon restarts or the
+// reader falls behind, and reports a Gap if the daemon no longer has everything.
+type Subscription struct {
+	stream   stream
+	topics   []string
+	options  SubscribeOptions
+	items    chan any // *Message or Gap
+	receipts *receipts
+	began    time.Time // of the first request; zero until it is made
+	accepted bool
+}
+
+// Subscribe returns once the daemon has registered the patterns, in which * matches any run of
+// characters and ? matches one.
+func (c *Client) Subscribe(ctx context.Context, topics []string, options *SubscribeOptions) (*Subscription, error) {
+	s := &Subscription{topics: append([]string{}, topics...), options: orZero(options), items: make(chan any)}
+	s.stream = stream{client: c, request: s.request, handle: s.handle}
+	if s.options.Name != "" {
+		s.receipts = newReceipts(c, s.options.Name)
+	}
+	if err := s.stream.start(ctx); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Next waits for a message. If ctx ends first, nothing is lost and Next may be called again.
+// Any other error is final.
+func (s *Subscription) Next(ctx context.Context) (*Message, error) {
+	for {
+		item, err := take(ctx, &s.stream, s.items)
+		if err != nil {
+			return nil, err
+		}
+		gap, isGap := item.(Gap)
+		switch {
+		case !isGap:
+			return item.(*Message), nil
+		case s.options.OnGap != nil:
+			s.options.OnGap(gap)
+		default:
+			s.stream.client.logf("messages of %s may be missing (%s)", strings.Join(s.topics, ", "), gap.Reason)
+		}
+	}
+}
+
+// Flush waits until the daemon has answered all confirmations so far. An error means that some
+// confirmed messages may come again when the program restarts.
+func (s *Subscription) Flush(ctx context.Context) error {
+	if s.receipts == nil {
+		return nil
+	}
+	return s.receipts.flush(ctx)
+}
+
+// Close flushes for up to 5 seconds and ends the subscription. Next then returns ErrClosed.
+func (s *Subscription) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	defer s.stream.stop()
+	return s.Flush(ctx)
+}
+
+func (s *Subscription) request() request {
+	r := request{"op": "subscribe", "topics": s.topics, "ordered": s.options.Ordered}
+	if s.receipts != nil {
+		r["name"] = s.options.Name
+		s.receipts.forgetSaved()
+	}
+	switch {
+	case s.options.After != "":
+		r["since"] = s.options.After
+	case s.accepted: // nothing has come yet, so resume from the time of the first request
+		r.setSeconds("since", s.options.Since+time.Since(s.began))
+	default:
+		s.began = time.Now()
+		r.setSeconds("since", s.options.Since)
+	}
+	return r
+}
+
+func (s *Subscription) handle(_ *conn, f *frame) error {
+	switch f.Event {
+	case "":
+		var reply struct{ Uncovered []string }
+		if f.decode(&reply) == nil && len(reply.Uncovered) > 0 {
+			s.stream.client.logf("this host is a leaf, and flood.topics does not cover %s",
+				strings.Join(reply.Uncovered, ", "))
+		}
+		s.accepted = true
+	case "lagged": // the daemon's queue has overflowed, but its store still has the messages
+		return errResume
+	case "gap":
+		var gap Gap
+		if err := f.decode(&gap); err != nil {
+			return err
+		}
+		return offer[any](&s.stream, s.items, gap)
+	case "message":
+		message := &Message{Payload: f.payload, receipts: s.receipts}
+		if err := f.decode(message); err != nil {
+			return err
+		}
+		if s.receipts == nil {
+			s.options.After = message.ID
+		} else if !s.receipts.isNew(message.ID) {
+			return nil
+		}
+		return offer[any](&s.stream, s.items, message)
+	}
+	return nil
+}

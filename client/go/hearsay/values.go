@@ -1,0 +1,151 @@
+package hearsay
+
+import (
+	"context"
+	"io"
+	"time"
+)
+
+// Value is what one host says of a key. Several hosts may set the same key.
+type Value struct {
+	Key    string
+	Value  string
+	HostID string `json:"host"`
+	Host
+	Since   time.Time
+	Deleted bool `json:"-"` // only from a Watch
+}
+
+// SetOptions configures Set.
+type SetOptions struct {
+	// Lifetime ends the value by itself. By default it stays until Unset, also over restarts.
+	Lifetime time.Duration
+}
+
+// Set publishes a value of this host. Key and value are text, of at most 900 bytes together.
+func (c *Client) Set(ctx context.Context, key, value string, options *SetOptions) error {
+	r := request{"key": key, "value": value}
+	r.setSeconds("lifetime", orZero(options).Lifetime)
+	return c.Call(ctx, "set", r, nil)
+}
+
+// Unset removes a value of this host.
+func (c *Client) Unset(ctx context.Context, key string) error {
+	return c.Call(ctx, "unset", request{"key": key}, nil)
+}
+
+// Values lists the values whose keys match a pattern: by key, and the newest first.
+func (c *Client) Values(ctx context.Context, pattern string) ([]Value, error) {
+	var reply struct{ Values []Value }
+	err := c.Call(ctx, "get", request{"keys": []string{pattern}}, &reply)
+	return reply.Values, err
+}
+
+// Hold sets a value until the result is closed or the program ends, also over daemon restarts.
+func (c *Client) Hold(ctx context.Context, key, value string) (io.Closer, error) {
+	h := &held{stream{
+		client:  c,
+		request: func() request { return request{"op": "set", "key": key, "value": value, "while_connected": true} },
+		handle:  func(*conn, *frame) error { return nil },
+	}}
+	if err := h.stream.start(ctx); err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+type held struct{ stream stream }
+
+func (h *held) Close() error {
+	h.stream.stop()
+	return nil
+}
+
+// Watch delivers the current values and then each change, also those during a daemon restart.
+type Watch struct {
+	stream stream
+	items  chan Value
+	known  map[place]Value
+}
+
+type place struct{ key, host string }
+
+// Watch follows the values whose keys match a pattern.
+func (c *Client) Watch(ctx context.Context, pattern string) (*Watch, error) {
+	w := &Watch{items: make(chan Value), known: map[place]Value{}}
+	w.stream = stream{client: c, handle: w.handle, request: func() request {
+		return request{"op": "get", "keys": []string{pattern}, "watch": true}
+	}}
+	if err := w.stream.start(ctx); err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// Next waits for a value or a change. Errors are as for Subscription.Next.
+func (w *Watch) Next(ctx context.Context) (Value, error) { return take(ctx, &w.stream, w.items) }
+
+// Close ends the watch.
+func (w *Watch) Close() error {
+	w.stream.stop()
+	return nil
+}
+
+func (w *Watch) handle(_ *conn, f *frame) error {
+	switch f.Event {
+	case "":
+		var reply struct{ Values []Value }
+		if err := f.decode(&reply); err != nil {
+			return err
+		}
+		return w.catchUp(reply.Values)
+	case "lagged":
+		return errResume
+	case "value":
+		var event struct {
+			Value
+			Text *string `json:"value"`
+		}
+		if err := f.decode(&event); err != nil {
+			return err
+		}
+		if event.Deleted = event.Text == nil; !event.Deleted {
+			event.Value.Value = *event.Text
+		}
+		return w.tell(event.Value)
+	}
+	return nil
+}
+
+// catchUp tells how a full list differs from what the program knows. The newest value of a key
+// comes last, as it would among events.
+func (w *Watch) catchUp(values []Value) error {
+	listed := map[place]bool{}
+	for _, value := range values {
+		listed[place{value.Key, value.HostID}] = true
+	}
+	for at, old := range w.known {
+		if !listed[at] {
+			values = append(values, Value{Key: old.Key, HostID: old.HostID, Host: old.Host, Deleted: true})
+		}
+	}
+	for i := len(values) - 1; i >= 0; i-- {
+		if err := w.tell(values[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *Watch) tell(value Value) error {
+	at := place{value.Key, value.HostID}
+	old, isKnown := w.known[at]
+	if value.Deleted {
+		delete(w.known, at)
+	} else if isKnown && old.Value == value.Value && old.Since.Equal(value.Since) {
+		return nil
+	} else {
+		w.known[at] = value
+	}
+	return offer(&w.stream, w.items, value)
+}
