@@ -1,0 +1,168 @@
+"use strict";
+
+const { once } = require("node:events");
+const net = require("node:net");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { HearsayError } = require("./errors");
+
+/** @typedef {Record<string, any>} Line A request, reply or event of docs/API.md. */
+/** @typedef {{line: Line, payload: Buffer}} Frame */
+
+const LINE_MAX = 64 << 10;
+const RETRY_PAUSE_MS = 100;
+const NO_PAYLOAD = Buffer.alloc(0);
+
+/** One connection. It reads only when asked to, so a slow reader pushes back on the daemon. */
+class Connection {
+  /**
+   * Tries for up to `waitMs`, or until the signal aborts.
+   * @param {string} path @param {number} waitMs @param {AbortSignal} [signal]
+   */
+  static async open(path, waitMs, signal) {
+    const deadline = performance.now() + waitMs;
+    for (;;) {
+      signal?.throwIfAborted();
+      const socket = net.connect(path);
+      try {
+        await once(socket, "connect");
+        return new Connection(socket);
+      } catch (error) {
+        if (performance.now() >= deadline) {
+          throw new HearsayError("unavailable", `cannot reach the daemon: ${/** @type {Error} */ (error).message}`);
+        }
+      }
+      await sleep(RETRY_PAUSE_MS);
+    }
+  }
+
+  /** @param {net.Socket} socket */
+  constructor(socket) {
+    this.socket = socket.on("error", () => {}); // read() reports it
+    this.chunks = socket[Symbol.asyncIterator]();
+    this.buffer = NO_PAYLOAD;
+  }
+
+  /** @param {Line} request @param {Buffer} payload */
+  send(request, payload = NO_PAYLOAD) {
+    // The daemon would take the payload of a line that it cannot read for further requests.
+    const line = Buffer.from(JSON.stringify(request, (key, value) => {
+      if (typeof value === "string" && /\p{Surrogate}/u.test(value) || Number.isNaN(value)) {
+        throw new HearsayError("bad_request", `"${key}" is NaN, or text with half a surrogate pair`);
+      }
+      return value;
+    }) + "\n");
+    if (line.length > LINE_MAX) {
+      throw new HearsayError("line_too_long", "a request has at most 64 KiB without its payload");
+    }
+    this.socket.write(Buffer.concat([line, payload]));
+  }
+
+  /**
+   * One call at a time.
+   * @returns {Promise<Frame>}
+   */
+  async read() {
+    let end;
+    while ((end = this.buffer.indexOf("\n")) < 0) await this.fill(this.buffer.length + 1);
+    const line = parse(this.buffer.toString("utf8", 0, end));
+    const next = end + 1 + (line.size ?? 0);
+    if (this.buffer.length < next) await this.fill(next);
+    const payload = Buffer.from(this.buffer.subarray(end + 1, next)); // a view would pin the whole buffer
+    this.buffer = this.buffer.subarray(next);
+    return { line, payload };
+  }
+
+  /** @param {number} size that the buffer is to reach */
+  async fill(size) {
+    const parts = [this.buffer];
+    for (let missing = size - this.buffer.length; missing > 0;) {
+      const { value } = await this.chunks.next().catch(() => ({ value: undefined }));
+      if (!value) throw new HearsayError("disconnected", "the daemon has closed the connection");
+      parts.push(value);
+      missing -= value.length;
+    }
+    this.buffer = Buffer.concat(parts);
+  }
+
+  close() {
+    this.socket.destroy();
+  }
+}
+
+/** Matches the replies of one connection, which come in any order, to concurrent requests. */
+class Multiplexer {
+  /** @param {Connection} connection */
+  constructor(connection) {
+    this.connection = connection;
+    this.lastId = 0;
+    /** @type {unknown} Why it has ended. */
+    this.error = undefined;
+    /** @type {Map<number, {resolve: (reply: Line) => void, reject: (error: unknown) => void}>} */
+    this.waiting = new Map();
+    this.dispatch().catch((error) => this.close(error));
+  }
+
+  get isOpen() {
+    return this.connection.socket.writable;
+  }
+
+  async dispatch() {
+    for (;;) {
+      const { line } = await this.connection.read();
+      // A refusal of the whole connection, such as too_many_clients.
+      if (line.id === undefined && line.error) throw new HearsayError(line.error.code, line.error.message);
+      this.waiting.get(line.id)?.resolve(line);
+      this.waiting.delete(line.id);
+    }
+  }
+
+  /** @param {Line} request @param {Buffer} [payload] @returns {Promise<Line>} */
+  call(request, payload) {
+    return new Promise((resolve, reject) => {
+      if (!this.isOpen) throw this.error ?? new HearsayError("unavailable", "the daemon has just gone");
+      this.connection.send({ ...request, id: ++this.lastId }, payload);
+      this.waiting.set(this.lastId, { resolve, reject });
+    });
+  }
+
+  /** @param {unknown} error for the requests that wait */
+  close(error) {
+    this.error ??= error;
+    this.connection.close();
+    for (const { reject } of this.waiting.values()) reject(error);
+    this.waiting.clear();
+  }
+}
+
+/** @param {string} text @returns {Line} */
+function parse(text) {
+  try {
+    const line = JSON.parse(text);
+    if ("ok" in line || "event" in line) return line;
+  } catch {
+    // as below
+  }
+  throw new HearsayError("protocol", "the socket does not speak the local API of hearsay");
+}
+
+/**
+ * Calls the listener on abort, also if that has happened. Returns a function that undoes this.
+ * @param {AbortSignal | undefined} signal @param {() => void} listener
+ */
+function onAbort(signal, listener) {
+  if (signal?.aborted) listener();
+  signal?.addEventListener("abort", listener);
+  return () => signal?.removeEventListener("abort", listener);
+}
+
+/**
+ * Stops waiting for a promise on abort.
+ * @template T @param {Promise<T>} promise @param {AbortSignal} [signal] @returns {Promise<T>}
+ */
+function abortable(promise, signal) {
+  return new Promise((resolve, reject) => {
+    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal?.reason)));
+  });
+}
+
+module.exports = { Connection, Multiplexer, RETRY_PAUSE_MS, abortable, onAbort };

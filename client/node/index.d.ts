@@ -1,0 +1,196 @@
+/// <reference types="node" />
+
+/** Returns a client once the daemon of this host has answered. docs/API.md describes the operations. */
+export function connect(options?: ConnectOptions): Promise<Client>;
+
+export interface Abortable {
+  /** Ends the call with the signal's reason. A request that has been sent may still be carried out. */
+  signal?: AbortSignal;
+}
+
+export interface ConnectOptions extends Abortable {
+  /** The default is $HEARSAY_SOCKET, then the system's socket, then that of `hearsayd --user`. */
+  socket?: string;
+  /** How long connect() waits for a daemon that is not there yet. The default is 0. */
+  startWaitMs?: number;
+  /** How long a later call waits for one: 30,000. Subscriptions, responders and watches wait for ever. */
+  restartWaitMs?: number;
+  /** Gets warnings, reconnections and unhandled gaps. The default is process.emitWarning(). */
+  onWarning?: (text: string) => void;
+}
+
+export class HearsayError extends Error {
+  constructor(code: string, message: string);
+  /**
+   * A refusal by the daemon (docs/API.md, Errors), or one of:
+   * - `unavailable`: no daemon could be reached, and nothing was sent
+   * - `disconnected`: the reply never came, and the request may have been carried out
+   * - `closed`: close() has been called
+   * - `protocol`: the socket does not speak the local API
+   */
+  readonly code: string;
+  /** The call did nothing, and may succeed after a pause. */
+  readonly retryable: boolean;
+}
+
+/** A string is sent as UTF-8. */
+export type Payload = string | Uint8Array;
+
+export interface Addressed extends Abortable {
+  /** Hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows, "!WORD" leaves out. */
+  to?: string | string[];
+}
+
+export interface PublishOptions extends Addressed {
+  /** The default is the daemon's, a minute. Over an hour, hosts store the message on disk. */
+  lifetimeMs?: number;
+  /** false: fail with `busy` instead of waiting under backpressure. */
+  wait?: boolean;
+}
+
+export interface SubscribeOptions extends Abortable {
+  /** Makes it durable: the next program with this name gets every message that was not confirmed. */
+  name?: string;
+  /** First replays what this host has received in that time. */
+  sinceMs?: number;
+  /** First replays what this host has received after the message with this id. */
+  after?: string;
+  /** Each publisher's messages come in the order of publishing. */
+  ordered?: boolean;
+  /** Called in place of the warning. What it throws ends the loop. */
+  onGap?: (gap: Gap) => void;
+}
+
+export interface AskOptions extends Addressed {
+  /** How long a host may be silent. The default is 10,000. */
+  timeoutMs?: number;
+}
+
+export interface SetOptions extends Abortable {
+  /** By default the value stays until unset(), also over restarts. */
+  lifetimeMs?: number;
+}
+
+export interface Host {
+  /** Self-declared, and not always unique. */
+  name: string;
+  /** The name, made unique, for display. */
+  label: string;
+}
+
+export interface Message extends Host {
+  id: string;
+  topic: string;
+  payload: Buffer;
+  /** The key of the host that signed it. */
+  publisher: string;
+  created: Date;
+  /** This host may have delivered it before a crash. */
+  repeat: boolean;
+  sealed: boolean;
+  /** On a durable subscription: it is processed and must not come again. flush() waits until that is saved. */
+  confirm(): void;
+}
+
+/** Messages may be missing at this point. */
+export interface Gap {
+  /** Such as "dropped" or "never_came": docs/API.md, since. */
+  reason: string;
+  /** A lower bound that counts all topics; 0 if unknown. */
+  messages: number;
+}
+
+export interface Question extends Host {
+  id: string;
+  topic: string;
+  payload: Buffer;
+  /** The key of the host that asks. */
+  publisher: string;
+  sealed: boolean;
+  /** Aborts when the asker stops waiting. */
+  signal: AbortSignal;
+}
+
+export interface Answer extends Host {
+  /** With "error" the payload says why. With "nobody" no program answers there. */
+  status: "ok" | "error" | "nobody" | "gone" | "silent";
+  payload: Buffer;
+  host: string;
+}
+
+export interface Answers {
+  /** In the order of their arrival. */
+  answers: Answer[];
+  /** Labels of hosts that were silent, gone or had an error. */
+  missing: string[];
+  /** Labels of hosts whose daemon cannot be asked. */
+  tooOld: string[];
+}
+
+/** What one host says of a key. Several hosts may set the same key. */
+export interface Value extends Host {
+  key: string;
+  /** null, only from watch(): it has been removed. */
+  value: string | null;
+  host: string;
+  since: Date | null;
+}
+
+export interface Member extends Host {
+  id: string;
+  self: boolean;
+  /** It is a neighbour of this host. */
+  linked: boolean;
+  state: "alive" | "suspect" | "failed" | "left";
+  addresses: string[];
+  tags: Record<string, string>;
+  version: string;
+}
+
+/** Leaving the loop closes it. After close() the loop ends; an abort or a final refusal is thrown. */
+export interface Feed<Item> extends AsyncIterable<Item> {
+  close(): Promise<void>;
+}
+
+/** It resumes after the last message when the daemon restarts or the reader falls behind. */
+export interface Subscription extends Feed<Message> {
+  /** Waits until all confirmations so far are saved. If it fails, some of their messages may come again. */
+  flush(): Promise<void>;
+  /** Flushes for up to 5 seconds, and ends the subscription. */
+  close(): Promise<void>;
+}
+
+/** It lasts, also over daemon restarts, until close() or the abort of its signal. */
+export interface Registration {
+  /** Rejects after a final refusal, which is also a warning. */
+  readonly closed: Promise<void>;
+  close(): Promise<void>;
+}
+
+/** It reconnects after a daemon restart, and keeps the process alive until close(). */
+export interface Client {
+  /** Returns the message's id once the daemon has accepted it. Await it to follow backpressure. */
+  publish(topic: string, payload: Payload, options?: PublishOptions): Promise<string>;
+  /** In a pattern, * matches any run of characters and ? matches one. The signal also ends the loop. */
+  subscribe(topics: string | string[], options?: SubscribeOptions): Promise<Subscription>;
+  /** Returns when each host has answered or timed out. Beyond 32 concurrent calls, it waits for its turn. */
+  ask(topic: string, payload?: Payload, options?: AskOptions): Promise<Answers>;
+  /** Up to 64 handlers run at a time. Each returns up to 1 MiB; the message of what it throws goes to the asker. */
+  answer(topics: string | string[], handler: (question: Question) => Payload | Promise<Payload>,
+    options?: Abortable): Promise<Registration>;
+  /** Key and value have at most 900 bytes together. */
+  set(key: string, value: string, options?: SetOptions): Promise<void>;
+  unset(key: string, options?: Abortable): Promise<void>;
+  /** Sets a value for as long as the registration lasts. */
+  hold(key: string, value: string, options?: Abortable): Promise<Registration>;
+  /** The values whose keys match: by key, and the newest first. */
+  values(pattern: string, options?: Abortable): Promise<Value[]>;
+  /** The current values and then each change, also those during a daemon restart. */
+  watch(pattern: string, options?: Abortable): Promise<Feed<Value>>;
+  /** This host first, then by name. */
+  members(options?: Abortable): Promise<Member[]>;
+  /** Any operation that has neither a payload nor events, such as "status". Returns its reply. */
+  call(op: string, keys?: Record<string, unknown>, options?: Abortable): Promise<Record<string, any>>;
+  /** Closes its subscriptions, watches and registrations, and fails calls that are under way. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,281 @@
+"use strict";
+// index.d.ts documents what this module exports.
+
+const { setMaxListeners } = require("node:events");
+const { inspect, types } = require("node:util");
+const { Connection, Multiplexer, abortable } = require("./connection");
+const { HearsayError } = require("./errors");
+const { usualSocket } = require("./socket");
+const { Stream, check } = require("./stream");
+const { subscribe } = require("./subscription");
+
+/** @typedef {import("./index").Client} Api */
+/** @typedef {import("./index").Value} Value */
+/** @typedef {import("./connection").Line} Line */
+/** @typedef {import("./connection").Frame} Frame */
+
+// Each open question has a connection, and the daemon allows 256 to all programs together.
+const ASKS_MAX = 32;
+const ANSWER_MAX = 1 << 20;
+
+/** @type {import("./index").connect} */
+async function connect(options = {}) {
+  const { socket = usualSocket(), startWaitMs = 0, signal } = options;
+  const client = new Client({ ...options, socket }, await Connection.open(socket, startWaitMs, signal));
+  await client.call("ping", {}, { signal }).catch(async (error) => {
+    await client.close();
+    throw error;
+  });
+  return client;
+}
+
+/** @implements {Api} */
+class Client {
+  #closing = new AbortController();
+  /** @type {import("./stream").Context} */
+  #context;
+  /** @type {Record<string, {open?: Multiplexer, opening?: Promise<Multiplexer>}>} */
+  #lanes = { control: {}, publishing: {} }; // backpressure stalls a whole connection
+  /** @type {Set<import("./index").Subscription>} */
+  #subscriptions = new Set();
+  #asking = 0;
+  /** @type {(() => void)[]} */
+  #waitingToAsk = [];
+
+  /** @param {import("./index").ConnectOptions & {socket: string}} options @param {Connection} first */
+  constructor({ socket, restartWaitMs = 30000, onWarning }, first) {
+    const warn = onWarning ?? ((/** @type {string} */ text) => process.emitWarning(text, "HearsayWarning"));
+    this.#context = { socket, restartWaitMs, warn, closed: this.#closing.signal };
+    this.#lanes.control.open = new Multiplexer(first);
+    setMaxListeners(0, this.#closing.signal);
+  }
+
+  /** @type {Api["publish"]} */
+  async publish(topic, payload, options = {}) {
+    const { to, lifetimeMs, wait, signal } = options;
+    const bytes = bytesOf(payload);
+    const request = { op: "publish", topic, size: bytes.length, lifetime: seconds(lifetimeMs), wait, ...selection(to) };
+    const reply = await this.#call("publishing", request, bytes, signal);
+    if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
+    return reply.message;
+  }
+
+  /** @type {Api["subscribe"]} */
+  async subscribe(topics, options = {}) {
+    /** @type {import("./index").Subscription} */
+    const subscription = await subscribe(this.#context, [topics].flat(), options, (keys) => this.call("confirm", keys),
+      () => this.#subscriptions.delete(subscription));
+    this.#subscriptions.add(subscription);
+    return subscription;
+  }
+
+  /** @type {Api["ask"]} */
+  async ask(topic, payload = "", options = {}) {
+    const { to, timeoutMs, signal } = options;
+    const bytes = bytesOf(payload);
+    const request = { op: "ask", topic, size: bytes.length, timeout: seconds(timeoutMs), ...selection(to) };
+    return abortable(this.#inTurn(() => collect(new Stream(this.#context, () => request, signal), bytes)), signal);
+  }
+
+  /** @type {Api["answer"]} */
+  async answer(topics, handler, options = {}) {
+    const { signal } = options;
+    const request = { op: "answer", topics: [topics].flat() };
+    return this.#register(request, signal, (frame, connection) => {
+      if (frame.line.error) this.#context.warn(`an answer was refused: ${frame.line.error.message}`);
+      if (frame.line.event === "question") respond(connection, handler, frame);
+    });
+  }
+
+  /** @type {Api["set"]} */
+  async set(key, value, options = {}) {
+    const { lifetimeMs, signal } = options;
+    await this.call("set", { key, value, lifetime: seconds(lifetimeMs) }, { signal });
+  }
+
+  /** @type {Api["unset"]} */
+  async unset(key, options) {
+    await this.call("unset", { key }, options);
+  }
+
+  /** @type {Api["hold"]} */
+  async hold(key, value, options = {}) {
+    const { signal } = options;
+    return this.#register({ op: "set", key, value, while_connected: true }, signal, () => {});
+  }
+
+  /** @type {Api["values"]} */
+  async values(pattern, options) {
+    return (await this.call("get", { keys: [pattern] }, options)).values.map(valueOf);
+  }
+
+  /** @type {Api["watch"]} */
+  async watch(pattern, options = {}) {
+    const { signal } = options;
+    const stream = new Stream(this.#context, () => ({ op: "get", keys: [pattern], watch: true }), signal);
+    const loop = changes(stream, await stream.start());
+    return { [Symbol.asyncIterator]: () => loop, close: async () => stream.close() };
+  }
+
+  /** @type {Api["members"]} */
+  async members(options) {
+    return (await this.call("members", {}, options)).members;
+  }
+
+  /** @type {Api["call"]} */
+  async call(op, keys = {}, options = {}) {
+    const { signal } = options;
+    return this.#call("control", { ...keys, op }, undefined, signal);
+  }
+
+  async close() {
+    const results = await Promise.allSettled([...this.#subscriptions].map((subscription) => subscription.close()));
+    this.#closing.abort(new HearsayError("closed", "the client has been closed"));
+    for (const lane of Object.values(this.#lanes)) lane.open?.close(this.#closing.signal.reason);
+    for (const result of results) {
+      if (result.status === "rejected") this.#context.warn(`confirmed messages may come again: ${result.reason}`);
+    }
+  }
+
+  /** @param {string} kind @param {Line} request @param {Buffer} [payload] @param {AbortSignal} [signal] */
+  async #call(kind, request, payload, signal) {
+    const lane = this.#lanes[kind];
+    if (!lane.open?.isOpen) lane.opening ??= this.#open(lane).finally(() => (lane.opening = undefined));
+    const open = /** @type {Multiplexer} */ (lane.opening ? await abortable(lane.opening, signal) : lane.open);
+    signal?.throwIfAborted();
+    return check(this.#context, await abortable(open.call(request, payload), signal));
+  }
+
+  /** @param {{open?: Multiplexer}} lane */
+  async #open(lane) {
+    const { socket, restartWaitMs, closed } = this.#context;
+    lane.open = new Multiplexer(await Connection.open(socket, restartWaitMs, closed));
+    if (closed.aborted) lane.open.close(closed.reason);
+    return lane.open;
+  }
+
+  /** @template T @param {() => Promise<T>} ask */
+  async #inTurn(ask) {
+    if (++this.#asking > ASKS_MAX) await new Promise((resolve) => this.#waitingToAsk.push(() => resolve(null)));
+    try {
+      return await ask();
+    } finally {
+      this.#asking--;
+      this.#waitingToAsk.shift()?.();
+    }
+  }
+
+  /**
+   * Keeps a request in force.
+   * @param {Line} request
+   * @param {AbortSignal | undefined} signal
+   * @param {(frame: Frame, connection: Connection) => void} handle
+   */
+  async #register(request, signal, handle) {
+    const stream = new Stream(this.#context, () => request, signal);
+    const frames = stream.frames(await stream.start());
+    const closed = (async () => {
+      for await (const frame of frames) handle(frame, /** @type {Connection} */ (stream.connection));
+    })().catch((error) => {
+      if (!signal?.aborted) throw error;
+    });
+    const ended = closed.catch((error) => this.#context.warn(`${request.op} has ended: ${error.message}`));
+    return { closed, close: () => (stream.close(), ended) };
+  }
+}
+
+/** @param {Stream} stream @param {Buffer} question */
+async function collect(stream, question) {
+  try {
+    const tooOld = (await stream.start(question)).line.too_old;
+    for (const answers = []; ;) {
+      const { line: { event, status, host, name, label, missing }, payload } = await stream.read();
+      if (event === "answer") answers.push({ status, payload, host, name, label });
+      if (event === "asked") return { answers, missing, tooOld };
+    }
+  } catch (error) {
+    throw stream.end(error);
+  } finally {
+    stream.close();
+  }
+}
+
+/** @param {Connection} connection @param {Parameters<Api["answer"]>[1]} handler @param {Frame} frame */
+async function respond(connection, handler, { line, payload }) {
+  const { question: id, topic, publisher, name, label, sealed = false } = line;
+  const waiting = new AbortController();
+  const { signal } = waiting;
+  const timer = setTimeout(() => waiting.abort(), line.timeout * 1000).unref();
+  let answer, failed;
+  try {
+    answer = bytesOf(await handler({ id, topic, payload, publisher, name, label, sealed, signal }));
+    if (answer.length > ANSWER_MAX) throw new RangeError(`an answer has at most 1 MiB, not ${answer.length} bytes`);
+  } catch (error) {
+    answer = Buffer.from(error instanceof Error ? error.message : inspect(error)).subarray(0, ANSWER_MAX);
+    failed = true;
+  }
+  clearTimeout(timer);
+  connection.send({ op: "reply", question: id, size: answer.length, failed }, answer);
+}
+
+/**
+ * Each connection begins with a full list, of which this gives what differs from what the program knows.
+ * @param {Stream} stream @param {Frame} reply
+ */
+async function *changes(stream, reply) {
+  /** @type {Map<string, Value>} */
+  const known = new Map();
+  const placeOf = (/** @type {Value} */ value) => `${value.host} ${value.key}`;
+  try {
+    for await (const { line } of stream.frames(reply)) {
+      /** @type {Value[]} The newest of a key comes last, as among events. */
+      const values = (line.values ?? (line.event === "value" ? [line] : [])).map(valueOf).reverse();
+      const listed = new Set(values.map(placeOf));
+      const gone = line.values ? [...known.values()].filter((old) => !listed.has(placeOf(old))) : [];
+      for (const value of [...gone.map((old) => ({ ...old, value: null })), ...values]) {
+        const old = known.get(placeOf(value));
+        if (old?.value === value.value && Number(old.since) === Number(value.since)) continue;
+        if (value.value === null) known.delete(placeOf(value));
+        else known.set(placeOf(value), { ...value });
+        yield value;
+      }
+    }
+  } finally {
+    stream.close();
+  }
+}
+
+/** @param {Line} line @returns {Value} */
+function valueOf({ key, value, host, name, label, since }) {
+  return { key, value, host, name, label, since: since ? new Date(since) : null };
+}
+
+/**
+ * A copy, since it may be sent later.
+ * @param {import("./index").Payload} payload
+ */
+function bytesOf(payload) {
+  if (typeof payload === "string" || types.isUint8Array(payload)) return Buffer.from(payload);
+  throw new TypeError(`a payload is a string or a Uint8Array, not ${typeof payload}`);
+}
+
+/** @param {number} [milliseconds] */
+function seconds(milliseconds) {
+  return milliseconds === undefined ? undefined : milliseconds / 1000;
+}
+
+/**
+ * Separate keys, which an older daemon refuses instead of selecting more hosts.
+ * @param {string | string[]} [to]
+ */
+function selection(to) {
+  /** @type {Record<string, string[]>} */
+  const keys = Array.isArray(to) && to.length === 0 ? { to } : {};
+  for (const word of [to ?? []].flat()) {
+    const key = word.startsWith("&") ? "where" : word.startsWith("!") ? "except" : "to";
+    (keys[key] ??= []).push(key === "to" ? word : word.slice(1));
+  }
+  return keys;
+}
+
+module.exports = { connect, HearsayError };

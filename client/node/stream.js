@@ -1,0 +1,125 @@
+"use strict";
+
+const { setTimeout: sleep } = require("node:timers/promises");
+const { Connection, RETRY_PAUSE_MS, onAbort } = require("./connection");
+const { HearsayError } = require("./errors");
+
+/** @typedef {import("./connection").Line} Line */
+/** @typedef {import("./connection").Frame} Frame */
+/**
+ * What a client shares with its streams.
+ * @typedef {object} Context
+ * @property {string} socket
+ * @property {number} restartWaitMs
+ * @property {AbortSignal} closed
+ * @property {(text: string) => void} warn
+ */
+
+/**
+ * Reports the warnings of a reply, and throws its refusal.
+ * @param {Context} context @param {Line} reply
+ */
+function check(context, reply) {
+  for (const warning of reply.warnings ?? []) context.warn(warning);
+  if (!reply.ok) throw new HearsayError(reply.error.code, reply.error.message);
+  return reply;
+}
+
+/** One request on a connection of its own, and the events that follow it. */
+class Stream {
+  /**
+   * @param {Context} context
+   * @param {() => Line} request is called for each connection
+   * @param {AbortSignal} [signal]
+   */
+  constructor(context, request, signal) {
+    this.context = context;
+    this.request = request;
+    this.isClosed = false; // by close(), so that its loop ends without an error
+    this.life = new AbortController();
+    /** @type {(() => void)[]} */
+    this.listeners = [];
+    this.listeners.push(onAbort(signal, () => this.end(signal?.reason)), onAbort(context.closed, () => this.close()));
+  }
+
+  /**
+   * Returns the reply once the daemon has accepted the request.
+   * @param {Buffer} [payload]
+   */
+  async start(payload) {
+    try {
+      return await this.connect(payload);
+    } catch (error) {
+      throw this.end(error);
+    }
+  }
+
+  /** @param {Buffer} [payload] */
+  async connect(payload) {
+    this.connection?.close();
+    this.connection = await Connection.open(this.context.socket, this.context.restartWaitMs, this.life.signal);
+    this.life.signal.throwIfAborted();
+    this.connection.send(this.request(), payload);
+    const reply = await this.read();
+    check(this.context, reply.line);
+    return reply;
+  }
+
+  read() {
+    this.life.signal.throwIfAborted();
+    return /** @type {Connection} */ (this.connection).read();
+  }
+
+  /**
+   * The reply and the events of one connection after the other. After `lagged` it connects anew,
+   * since a repeated request gets what the daemon's queue had no room for.
+   * @param {Frame} reply of start()
+   */
+  async *frames(reply) {
+    try {
+      this.life.signal.throwIfAborted();
+      for (let frame = reply; ;) {
+        yield frame;
+        frame = await this.read().catch((error) => {
+          if (error.code !== "disconnected" || this.life.signal.aborted) throw error;
+          this.context.warn(`${error.message}; reconnecting`);
+          return this.reconnect();
+        });
+        if (frame.line.event === "lagged") frame = await this.reconnect();
+      }
+    } catch (error) {
+      const reason = this.end(error);
+      if (!this.isClosed) throw reason;
+    }
+  }
+
+  async reconnect() {
+    for (;;) {
+      try {
+        return await this.connect();
+      } catch (error) {
+        const mayPass = error instanceof HearsayError && (error.retryable || error.code === "disconnected");
+        if (!mayPass || this.life.signal.aborted) throw error;
+      }
+      await sleep(RETRY_PAUSE_MS);
+    }
+  }
+
+  close() {
+    this.isClosed ||= !this.life.signal.aborted;
+    this.end(new HearsayError("closed", "it has been closed"));
+  }
+
+  /**
+   * Returns the first reason that was given.
+   * @param {unknown} reason
+   */
+  end(reason) {
+    if (!this.life.signal.aborted) this.life.abort(reason);
+    this.connection?.close();
+    for (const remove of this.listeners) remove();
+    return this.life.signal.reason;
+  }
+}
+
+module.exports = { Stream, check };
