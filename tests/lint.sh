@@ -37,6 +37,9 @@ python3 tests/tidy.py || result=1
 echo "== new files"
 python3 tests/tools/lint_new.py || [ $? -eq 77 ] || result=1
 
+echo "== Go and JavaScript"
+tests/tools/lint_libraries.sh || result=1
+
 echo "== shell scripts (${#scripts[@]})"
 shellcheck --severity=warning --external-sources "${scripts[@]}" || result=1
 

@@ -6,13 +6,13 @@ architecture.
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
 
-from support.documents import ROOT, printed
+from support.documents import printed
 from support.harness import Case
+from support.installed import commit_checkout
 
 HANDED_ON = ("PATH", "CC", "CXX", "QEMU_CPU", "HEARSAY_PYTHON")
 C = r"""
@@ -57,17 +57,7 @@ with hearsay.subscribe("greetings") as messages, hearsay.Client() as client:
 class Outside(Case):
     @classmethod
     def setUpClass(cls):
-        """The checkout as it stands, as a repository that has it committed."""
-        cls.repository = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others",
-                                 "--exclude-standard"], cwd=ROOT, check=True, capture_output=True)
-        for name in listed.stdout.decode().split("\0"):
-            if (ROOT / name).is_file():
-                (cls.repository / name).parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(ROOT / name, cls.repository / name)
-        for words in (["init", "-b", "main"], ["add", "--all"],
-                      ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "all"]):
-            subprocess.run(["git", "-C", str(cls.repository), *words], check=True, capture_output=True)
+        cls.repository = commit_checkout(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def setUp(self):
         super().setUp()

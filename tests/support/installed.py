@@ -1,7 +1,10 @@
 """The libraries as a package would install them, for programs from outside this tree."""
 import os
 import pathlib
+import shutil
 import subprocess
+
+from support.documents import ROOT
 
 
 def install(folder, *parts):
@@ -13,3 +16,18 @@ def install(folder, *parts):
     described, = prefix.rglob("pkgconfig")
     return {**os.environ, "PKG_CONFIG_PATH": str(described),
             "LD_LIBRARY_PATH": str(described.parent), "PATH": f"{prefix}/bin:{os.environ['PATH']}"}
+
+
+def commit_checkout(folder):
+    """Makes the folder a repository that has this checkout, as it stands, committed."""
+    repository = pathlib.Path(folder)
+    listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+                            cwd=ROOT, check=True, capture_output=True)
+    for name in listed.stdout.decode().split("\0"):
+        if (ROOT / name).is_file():
+            (repository / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, repository / name)
+    for words in (["init", "-b", "main"], ["add", "--all"],
+                  ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "all"]):
+        subprocess.run(["git", "-C", str(repository), *words], check=True, capture_output=True)
+    return repository

@@ -1,0 +1,25 @@
+"""The commands of scenarios_test.py with the Python module."""
+import sys
+import threading
+
+import hearsay
+
+client = hearsay.Client()
+for line in sys.stdin:
+    verb, *words = line.split()
+    said = "ok"
+    try:
+        if verb == "subscribe":
+            messages = hearsay.follow(words[0], name=words[1]) if words[1:] else hearsay.subscribe(words[0])
+        elif verb == "publish":
+            client.publish(words[0], bytes(int(words[1])))
+        elif verb == "confirm":
+            messages.confirm()
+        else:
+            if verb == "cancel":
+                threading.Timer(0.05, messages.close).start()
+            message = next(messages, None)
+            said = f"{message.topic} {len(message.payload)}" if message else "cancelled"
+    except hearsay.Refused as error:
+        said = f"refused {error.code}"
+    print(said, flush=True)

@@ -1,0 +1,87 @@
+"""The libraries with their languages' own tools: their tests, and programs outside this checkout that get them
+from a git URL as docs/API.md says."""
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from support.documents import ROOT, printed
+from support.harness import HEARSAYD
+from support.installed import commit_checkout
+
+GO = """package outside
+
+import (
+    "context"
+    "testing"
+
+    "hearsay.invalid/hearsay.git/client/go/hearsaytest"
+)
+
+func TestMembers(t *testing.T) {
+    members, err := hearsaytest.StartNetwork(t, 2, nil)[1].Client().Members(context.Background())
+    t.Log(members[1].Name, err)
+}
+"""
+NODE = """
+import { connect } from "hearsay";
+import { startNetwork } from "hearsay/testing";
+
+const network = await startNetwork({ hosts: 2 });
+const client = await connect({ socket: network.hosts[1].socket });
+console.log((await client.members())[1].name);
+await client.close();
+await network.close();
+"""
+
+
+class Native(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.repository = commit_checkout(cls.enterClassContext(tempfile.TemporaryDirectory()))
+
+    def setUp(self):
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def typed(self, lines, code=0):
+        """What a shell prints in a clean home. Neither Go nor npm may ask a registry."""
+        done = subprocess.run(
+            ["sh", "-ec", lines.replace("/path/to/hearsay", str(self.repository))], cwd=self.home, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300,
+            env={"HOME": self.home, "PATH": os.environ["PATH"], "HEARSAYD": HEARSAYD, "GOPROXY": "off",
+                 "GOFLAGS": "-modcacherw", "GIT_ALLOW_PROTOCOL": "file", "npm_config_offline": "true"})
+        self.assertEqual(done.returncode, code, f"{lines}\n{done.stdout}")
+        return done.stdout
+
+    def test_the_go_tests_pass_without_a_race(self):
+        self.assertIn("--- PASS", self.typed(f"cd '{ROOT}/client/go' && go test -race -v ./..."))
+
+    def test_the_node_tests_pass(self):
+        self.assertIn("# fail 0", self.typed(f"node '{ROOT}/tests/libraries/node_test.js'").replace("ℹ", "#"))
+
+    def test_go_gets_it_from_git(self):
+        (self.home / "app").mkdir()
+        (self.home / "app/outside_test.go").write_text(GO)
+        said = self.typed(f"cd app; go mod init outside\n{printed('docs/API.md', 'Go', 'sh')}go test -v")
+        self.assertIn("host1 <nil>", said)
+
+    def test_npm_gets_it_from_git(self):
+        (self.home / "package.json").write_text("{}")
+        (self.home / "app.mjs").write_text(NODE)
+        self.typed(printed("docs/API.md", "Node.js", "sh"))
+        self.assertEqual(self.typed("node app.mjs"), "host1\n")
+        installed = self.home / "node_modules/hearsay"
+        self.assertTrue((installed / "client/node/index.d.ts").exists())
+        self.assertFalse((installed / "daemon").exists())
+
+    def test_mypy_sees_the_types_of_the_installed_module(self):
+        (self.home / "app.py").write_text("import hearsay.testing\nhearsay.Client().publish('t', 7)\n")
+        self.typed("/usr/bin/python3 -m venv --system-site-packages --without-pip env\n"
+                   "env/bin/python -m pip install --no-build-isolation --no-index git+file:///path/to/hearsay")
+        said = self.typed("mypy --python-executable env/bin/python app.py", code=1)
+        self.assertRegex(said, r'^app.py:2: error: Argument 2 to "publish".*\nFound 1 error')
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,97 @@
+"use strict";
+// What scenarios_test.py does not cover of the library for Node.js. The process must end by itself.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { connect } = require("../../client/node");
+const { startNetwork } = require("../../client/node/testing");
+
+function withHosts(name, hosts, body) {
+  test(name, { timeout: 60000 }, async () => {
+    const network = await startNetwork({ hosts });
+    await body(await network.hosts[0].connect(), ...network.hosts).finally(network.close);
+  });
+}
+
+const next = async (feed) => (await feed[Symbol.asyncIterator]().next()).value;
+
+withHosts("ask and answer", 2, async (client, _, beta) => {
+  const responder = await (await beta.connect()).answer("shout", ({ payload }) => {
+    if (payload.length === 0) throw new Error("say something");
+    return payload.toString().toUpperCase();
+  });
+  async function ask(text, to) {
+    const { answers, missing } = await client.ask("shout", text, { to });
+    return `${answers.map((answer) => `${answer.label} ${answer.status} ${answer.payload}`).sort()};${missing}`;
+  }
+  assert.equal(await ask("hé"), "host1 nobody ,host2 ok HÉ;");
+  assert.equal(await ask("", "!host1"), "host2 error say something;host2");
+  const numbers = [...Array(300).keys()]; // more than the daemon has connections
+  assert.deepEqual(await Promise.all(numbers.map((n) => ask(`${n}`, "host2"))), numbers.map((n) => `host2 ok ${n};`));
+  await beta.stop();
+  await beta.start();
+  while (await ask("back", "host2") !== "host2 ok BACK;") await sleep(20);
+  await responder.close();
+  await responder.closed;
+});
+
+withHosts("a signal ends a question, and an aborted call sends nothing", 1, async (client) => {
+  const cancel = new AbortController();
+  await client.answer("slow", () => new Promise(() => cancel.abort()));
+  const options = { signal: cancel.signal };
+  await assert.rejects(client.ask("slow", "", { ...options, timeoutMs: 3600000 }), { name: "AbortError" });
+  await assert.rejects(client.set("k", "v", options), { name: "AbortError" });
+  await assert.rejects(client.subscribe("t", options), { name: "AbortError" });
+  assert.deepEqual(await client.values("*"), []);
+});
+
+withHosts("values over a restart", 1, async (client, alpha) => {
+  await client.set("db/primary", "db3");
+  const watch = await client.watch("db/*");
+  const change = async () => next(watch).then(({ key, value, name }) => `${key}=${value} ${name}`);
+  assert.equal(await change(), "db/primary=db3 host1");
+  await client.set("db/primary", "db4");
+  assert.equal(await change(), "db/primary=db4 host1");
+  const held = await client.hold("up", "yes");
+  await alpha.stop();
+  await alpha.start();
+  await client.unset("db/primary");
+  assert.equal(await change(), "db/primary=null host1");
+  const up = await client.watch("up");
+  assert.equal((await next(up)).value, "yes");
+  await held.close();
+  assert.equal((await next(up)).value, null);
+});
+
+withHosts("confirmations outlast the window, and leaving the loop saves them", 1, async (client) => {
+  const jobs = await client.subscribe("job", { name: "jobs" });
+  const ids = await Promise.all(Array.from({ length: 9000 }, () => client.publish("job", ""))); // over 8,192
+  for await (const message of jobs) {
+    if (message.id !== ids[0]) message.confirm();
+    if (message.id === ids.at(-1)) break;
+  }
+  const last = await client.publish("job", "");
+  const again = await client.subscribe("job", { name: "jobs" });
+  assert.deepEqual([(await next(again)).id, (await next(again)).id], [ids[0], last]);
+  const waiting = next(again);
+  await again.close();
+  assert.equal(await waiting, undefined);
+});
+
+withHosts("bad input sends nothing", 1, async (client) => {
+  const payload = '{"op":"set","key":"k","value":"v"}\n';
+  await assert.rejects(client.publish("t".repeat(70000), payload), { code: "line_too_long", retryable: false });
+  await assert.rejects(client.publish("\ud800", payload), { code: "bad_request" });
+  await assert.rejects(client.publish("t", payload, { to: [] }), { code: "bad_request" });
+  await assert.rejects(client.publish("t", { an: "object" }), TypeError);
+  assert.deepEqual(await client.values("*"), []);
+});
+
+withHosts("without a daemon", 1, async (client, alpha) => {
+  await alpha.stop();
+  await assert.rejects(connect({ socket: alpha.socket }), { code: "unavailable", retryable: true });
+  await Promise.all([client.publish("t", ""), alpha.start()]);
+  await client.close();
+  await assert.rejects(client.members(), { code: "closed" });
+});

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# gofmt, go vet, ESLint and tsc on the libraries for Go and Node.js; all but tsc on their tests too.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+result=0
+for module in client/go tests/libraries/drivers/go; do
+    (cd "$module" && GOCACHE=$OLDPWD/build/go-cache GOPROXY=off go vet ./...) || result=1
+    if gofmt -d "$module" | grep .; then result=1; fi
+done
+
+# NODE_PATH: only Debian's build of Node.js looks there by itself.
+NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries || result=1
+
+# Debian's nodejs has Node's types. Other builds have npm instead; TypeScript 4.8 reads this version.
+types=/usr/share/nodejs/@types
+if [ ! -d $types/node ]; then
+    types=build/node-types/node_modules/@types
+    [ -d $types/node ] || npm install --silent --no-save --prefix build/node-types @types/node@18.11.18
+fi
+tsc --noEmit --strict --allowJs --checkJs --target es2022 --module commonjs --typeRoots $types --types node \
+    client/node/*.js client/node/*.d.ts || result=1
+exit $result
