@@ -45,8 +45,8 @@ PROGRAMS = {
     "C++": Program("cpp", "listen.cc", [], ["g++", "pkg-config"], build="g++ ",
                    ends_on_signal=True),
     "Plain Python": Program("python", "plain.py", ["python3"]),
-    "Shell": Program("sh", "example.sh", ["sh"], ["socat"]),
-    "Node": Program("js", "example.js", ["node"]),
+    "Shell": Program("sh", "example.sh", ["sh"], ["socat"], survives=False),
+    "Node.js": Program("js", "example.mjs", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
     "From a program": Program("python", "readme.py", ["python3"], document="README.md", survives=False),
 }
@@ -62,7 +62,7 @@ def environment(folder, socket):
     """Go wants a home for what it builds; the module lies where the package would not put it."""
     return {"HEARSAY_SOCKET": str(socket), "PYTHONPATH": str(ROOT / "client/python"),
             "GOCACHE": f"{folder}/go-cache", "GOPATH": f"{folder}/go", "GOFLAGS": "-mod=mod",
-            "GO111MODULE": "off", "PYTHONUNBUFFERED": "1", "STATE_DIRECTORY": str(folder)}
+            "GOPROXY": "off", "PYTHONUNBUFFERED": "1", "STATE_DIRECTORY": str(folder)}
 
 
 class Example(Case):
@@ -84,8 +84,11 @@ class Example(Case):
                 eventually(lambda: self.prints("green"), "the message to be printed")
                 self.alpha.stop()
                 if PROGRAM.survives:
+                    os.killpg(process.pid, signal.SIGSTOP)  # so that it cannot be back in time
                     self.alpha.start()
-                    eventually(lambda: self.prints("blue"), "one after the restart to be printed")
+                    self.alpha.call("publish", b"blue", topic=PROGRAM.topic)
+                    os.killpg(process.pid, signal.SIGCONT)
+                    eventually(lambda: "blue" in self.output.read_text(), "what it was away for to be printed")
                     self.assertIsNone(process.poll(), "it ended by itself")
                 else:
                     self.assertGreater(process.wait(20), 0, "it ended without an error")
@@ -101,6 +104,7 @@ class Example(Case):
         source = pathlib.Path(self.folder) / PROGRAM.file
         source.write_text(printed(PROGRAM.document, HEADING, PROGRAM.language), encoding="utf-8")
         command, surroundings = [*PROGRAM.run, str(source)], dict(os.environ)
+        self.link_libraries()
         if PROGRAM.build:
             command, surroundings = self.build()
         if PROGRAM.document != "docs/API.md":
@@ -108,10 +112,18 @@ class Example(Case):
         with self.output.open("wb") as out:
             process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
-                start_new_session=True,
+                start_new_session=True, cwd=self.folder,
                 env={**surroundings, **environment(self.folder, self.alpha.folder / "api")})
         self.addCleanup(Typed.end, process)
         return process
+
+    def link_libraries(self):
+        """As `npm install` and `go get` would; tests/libraries/native_test.py runs those."""
+        folder, module = pathlib.Path(self.folder), "hearsay.invalid/hearsay.git/client/go"
+        (folder / "node_modules").mkdir()
+        (folder / "node_modules/hearsay").symlink_to(ROOT)
+        (folder / "go.mod").write_text(
+            f'module example\ngo 1.19\nrequire {module} v0.0.0\nreplace {module} => "{ROOT}/client/go"\n')
 
     def build(self):
         surroundings = install(self.folder, "client", "packaging")
