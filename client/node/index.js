@@ -269,8 +269,10 @@ function seconds(milliseconds) {
  * @param {string | string[]} [to]
  */
 function selection(to) {
+  // The daemon would take it for all hosts.
+  if (to?.length === 0) throw new HearsayError("bad_request", "`to` is empty; leave it out for all hosts");
   /** @type {Record<string, string[]>} */
-  const keys = Array.isArray(to) && to.length === 0 ? { to } : {};
+  const keys = {};
   for (const word of [to ?? []].flat()) {
     const key = word.startsWith("&") ? "where" : word.startsWith("!") ? "except" : "to";
     (keys[key] ??= []).push(key === "to" ? word : word.slice(1));

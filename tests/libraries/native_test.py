@@ -2,13 +2,14 @@
 from a git URL as docs/API.md says."""
 import os
 import pathlib
+import socket
 import subprocess
 import tempfile
 import unittest
 
 from support.documents import ROOT, printed
 from support.harness import HEARSAYD
-from support.installed import commit_checkout
+from support.installed import GO_CACHE, commit_checkout
 
 GO = """package outside
 
@@ -43,14 +44,18 @@ class Native(unittest.TestCase):
 
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.closed_port = self.enterContext(socket.socket())
+        self.closed_port.bind(("127.0.0.1", 0))
 
     def typed(self, lines, code=0):
-        """What a shell prints in a clean home. Neither Go nor npm may ask a registry."""
+        """What a shell prints in a clean home. Go, git and npm cannot leave this machine."""
         done = subprocess.run(
             ["sh", "-ec", lines.replace("/path/to/hearsay", str(self.repository))], cwd=self.home, text=True,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300,
             env={"HOME": self.home, "PATH": os.environ["PATH"], "HEARSAYD": HEARSAYD, "GOPROXY": "off",
-                 "GOFLAGS": "-modcacherw", "GIT_ALLOW_PROTOCOL": "file", "npm_config_offline": "true"})
+                 "GOFLAGS": "-modcacherw", "GOCACHE": GO_CACHE, "npm_config_offline": "true",
+                 "https_proxy": f"http://127.0.0.1:{self.closed_port.getsockname()[1]}",
+                 "GIT_CONFIG_PARAMETERS": "'protocol.allow=never' 'protocol.file.allow=always'"})
         self.assertEqual(done.returncode, code, f"{lines}\n{done.stdout}")
         return done.stdout
 

@@ -66,7 +66,8 @@ withHosts("values over a restart", 1, async (client, alpha) => {
 
 withHosts("confirmations outlast the window, and leaving the loop saves them", 1, async (client) => {
   const jobs = await client.subscribe("job", { name: "jobs" });
-  const ids = await Promise.all(Array.from({ length: 9000 }, () => client.publish("job", ""))); // over 8,192
+  const ids = [await client.publish("job", "")];
+  ids.push(...await Promise.all(Array.from({ length: 9000 }, () => client.publish("job", "")))); // over 8,192
   for await (const message of jobs) {
     if (message.id !== ids[0]) message.confirm();
     if (message.id === ids.at(-1)) break;

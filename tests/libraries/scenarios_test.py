@@ -21,6 +21,7 @@ import unittest
 from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.host import BUILD
+from support.installed import GO_CACHE
 from support.python_client import hearsay
 from support.waiting import PATIENCE, eventually
 
@@ -40,7 +41,7 @@ def build_driver(folder):
                         f"-Wl,-rpath,{library.parent}"], check=True)
     if LANGUAGE == "go":
         subprocess.run(["go", "build", "-buildvcs=false", "-o", program], cwd=DRIVERS / "go", check=True,
-                       env={**os.environ, "GOCACHE": f"{folder}/cache", "GOPATH": f"{folder}/go", "GOPROXY": "off"})
+                       env={**os.environ, "GOCACHE": GO_CACHE, "GOPATH": f"{folder}/go", "GOPROXY": "off"})
     return {"python": [sys.executable, DRIVERS / "driver.py"],
             "node": ["node", DRIVERS / "driver.js"]}.get(LANGUAGE, [program])
 

@@ -6,6 +6,8 @@ import subprocess
 
 from support.documents import ROOT
 
+GO_CACHE = str(ROOT / "build/go-cache")  # shared, since each test would compile the same again
+
 
 def install(folder, *parts):
     """Installs these parts below the folder; returns the environment in which they are found."""

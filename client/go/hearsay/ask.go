@@ -44,8 +44,10 @@ func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options 
 	o := orZero(options)
 	r := request{"op": "ask", "topic": topic, "size": len(payload)}
 	r.setSeconds("timeout", o.Timeout)
-	r.setRecipients(o.To)
 	var answers Answers
+	if err := r.setRecipients(o.To); err != nil {
+		return answers, err
+	}
 	if err := c.collect(ctx, r, payload, &answers); err != nil {
 		return answers, c.explain(ctx, err)
 	}

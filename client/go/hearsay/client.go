@@ -97,7 +97,9 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 	o := orZero(options)
 	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
 	r.setSeconds("lifetime", o.Lifetime)
-	r.setRecipients(o.To)
+	if err := r.setRecipients(o.To); err != nil {
+		return "", err
+	}
 	var reply struct {
 		Message string
 		TooOld  []string `json:"too_old"`
@@ -230,9 +232,9 @@ func (r request) setSeconds(key string, duration time.Duration) {
 }
 
 // setRecipients uses separate keys, which an older daemon refuses instead of selecting more hosts.
-func (r request) setRecipients(words []string) {
-	if words != nil && len(words) == 0 {
-		r["to"] = words
+func (r request) setRecipients(words []string) error {
+	if words != nil && len(words) == 0 { // the daemon would take it for all hosts
+		return &Error{"bad_request", "To is empty; nil means all hosts"}
 	}
 	for _, word := range words {
 		key := "to"
@@ -244,6 +246,7 @@ func (r request) setRecipients(words []string) {
 		earlier, _ := r[key].([]string)
 		r[key] = append(earlier, word)
 	}
+	return nil
 }
 
 func pause(ctx context.Context) error {

@@ -134,7 +134,8 @@ func TestConfirmationsOutlastTheWindowAndTheProgram(t *testing.T) {
 	client, options := hosts[0].Client(), &hearsay.SubscribeOptions{Name: "jobs"}
 	jobs := must(client.Subscribe(ctx, []string{"job"}, options))
 	const count = 9000 // the daemon sends 8,192 without a confirmation
-	for i := 0; i < count; i++ {
+	must(client.Publish(ctx, "job", nil, nil))
+	for i := 1; i < count; i++ {
 		go client.Publish(ctx, "job", nil, nil)
 	}
 	skipped := must(jobs.Next(ctx))
