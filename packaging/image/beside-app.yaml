@@ -1,4 +1,4 @@
-# A daemon beside an application: docs/INSTALLATION.md, Containers.
+# A daemon beside an application: docs/INSTALLATION.md, Containers. Not tested in containers.
 services:
   hearsay:
     image: hearsay:latest
