@@ -2,7 +2,9 @@ package hearsay
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -12,12 +14,15 @@ const (
 	answerMax = 1 << 20
 )
 
-// AskOptions configures Ask.
+// AskOptions configures Ask and AskOne.
 type AskOptions struct {
+	Headers Headers
 	// To selects hosts, as in PublishOptions.
 	To []string
 	// Timeout is how long a host may be silent. The default is 10 seconds.
 	Timeout time.Duration
+	// Retry lets AskOne try another responder although the first may have started.
+	Retry bool
 }
 
 // Answer is the result of a question on one host.
@@ -26,8 +31,16 @@ type Answer struct {
 	// "gone" or "silent".
 	Status  string
 	Payload []byte `json:"-"`
+	Headers Headers
 	HostID  string `json:"host"`
 	Host
+}
+
+// AnswerError is an answer to AskOne whose status is not "ok". The responder may have started.
+type AnswerError struct{ Answer }
+
+func (e *AnswerError) Error() string {
+	return strings.TrimSuffix(fmt.Sprintf("hearsay: %s: %s: %s", e.Label, e.Status, e.Payload), ": ")
 }
 
 // Answers is the result of Ask.
@@ -41,9 +54,33 @@ type Answers struct {
 // timed out. With an error it returns the answers so far. Beyond 32 concurrent calls, Ask waits
 // for its turn.
 func (c *Client) Ask(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answers, error) {
-	o := orZero(options)
-	r := request{"op": "ask", "topic": topic, "size": len(payload)}
+	return c.ask(ctx, request{"topic": topic}, payload, orZero(options))
+}
+
+// AskOne puts a question to one responder of many, chosen by load. If there is none, it fails at
+// once with the code "no_responders". An answer that is not "ok" is an *AnswerError.
+func (c *Client) AskOne(ctx context.Context, topic string, payload []byte, options *AskOptions) (Answer, error) {
+	answers, err := c.ask(ctx, request{"topic": topic, "one": true}, payload, orZero(options))
+	if len(answers.Answers) == 0 && err != nil {
+		return Answer{}, err
+	}
+	if len(answers.Answers) == 0 || answers.Answers[0].Status == "nobody" {
+		return Answer{}, &Error{"no_responders", "no program answers " + topic}
+	}
+	answer := answers.Answers[0]
+	if answer.Status != "ok" {
+		return Answer{}, &AnswerError{answer}
+	}
+	return answer, nil
+}
+
+func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOptions) (Answers, error) {
+	r["op"], r["size"] = "ask", len(payload)
 	r.setSeconds("timeout", o.Timeout)
+	r.setHeaders(o.Headers)
+	if o.Retry {
+		r["retry"] = true
+	}
 	var answers Answers
 	if err := r.setRecipients(o.To); err != nil {
 		return answers, err
@@ -98,9 +135,12 @@ type Question struct {
 	ID        string `json:"question"`
 	Topic     string
 	Payload   []byte `json:"-"`
+	Headers   Headers
 	Publisher string // the key of the host that asks
 	Host
 	Sealed bool // it came encrypted end to end, and so does the answer go
+	// ReplyHeaders is an empty map for the handler to fill. It goes with the answer.
+	ReplyHeaders Headers `json:"-"`
 }
 
 // Handler returns an answer of up to 1 MiB, or an error whose text goes to the asker. Its context
@@ -123,6 +163,10 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler, _
 		handle: func(on *conn, f *frame) error {
 			if f.Error != nil {
 				c.logf("an answer was refused: %s", f.Error.Message)
+				var id string
+				if f.Error.Code != "no_such_question" && json.Unmarshal(f.ID, &id) == nil {
+					go fail(on, id, f.Error) // or the asker would wait until its timeout
+				}
 			}
 			if f.Event != "question" {
 				return nil
@@ -134,7 +178,7 @@ func (c *Client) Answer(ctx context.Context, topics []string, handler Handler, _
 			if err := f.decode(&event); err != nil {
 				return err
 			}
-			event.Payload = f.payload
+			event.Payload, event.ReplyHeaders = f.payload, Headers{}
 			go respond(on, handler, &event.Question, time.Duration(event.Timeout*float64(time.Second)))
 			return nil
 		},
@@ -153,11 +197,20 @@ func respond(on *conn, handler Handler, question *Question, timeout time.Duratio
 	if err == nil && len(answer) > answerMax {
 		err = fmt.Errorf("an answer has at most 1 MiB, not %d bytes", len(answer))
 	}
-	if err != nil {
-		answer = []byte(fmt.Sprintf("%.65536s", err))
+	if err == nil {
+		r := request{"op": "reply", "id": id, "question": id, "size": len(answer)}
+		r.setHeaders(question.ReplyHeaders)
+		err = on.send(on.ctx, r, answer)
 	}
+	if err != nil {
+		fail(on, id, err)
+	}
+}
+
+func fail(on *conn, question string, err error) {
+	text := []byte(fmt.Sprintf("%.65536s", err))
 	// This fails only when the connection has ended, and the daemon then accounts for the question.
-	_ = on.send(on.ctx, request{"op": "reply", "question": id, "size": len(answer), "failed": err != nil}, answer)
+	_ = on.send(on.ctx, request{"op": "reply", "question": question, "size": len(text), "failed": true}, text)
 }
 
 // Wait blocks until ctx ends or the responder does: with ErrClosed, or with a final refusal.

@@ -1,4 +1,4 @@
-// Package hearsay publishes, subscribes, asks and answers through the hearsay daemon of this host.
+// Package hearsay publishes, subscribes, does jobs, asks and answers through the local hearsay daemon.
 //
 // Everything is safe for concurrent use, and reconnects after a restart of the daemon. A context
 // bounds the call that it is given to, and not what that call returns. Options may be nil; set
@@ -23,7 +23,7 @@ type Options struct {
 	// StartWait is how long Connect waits for a daemon that is not there yet. The default is 0.
 	StartWait time.Duration
 	// RestartWait is how long a later call waits for one. The default is 30 seconds.
-	// Subscriptions, responders and watches wait for ever.
+	// Subscriptions, workers, responders and watches wait for ever.
 	RestartWait time.Duration
 	// Logger gets warnings, reconnections and unhandled gaps. The default is log.Default().
 	Logger *log.Logger
@@ -73,15 +73,20 @@ func Connect(ctx context.Context, options *Options) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all calls, subscriptions, responders and watches of the client. Close durable
-// subscriptions first, so that their last confirmations are saved.
+// Close ends all calls, subscriptions, workers, responders and watches of the client. First close
+// durable subscriptions and drain workers, so that their last confirmations are saved.
 func (c *Client) Close() error {
 	c.close()
 	return nil
 }
 
+// Headers travel with a payload, such as "traceparent" and "content-type". Names arrive in lower
+// case. There can be 16, of 2,048 bytes together.
+type Headers map[string]string
+
 // PublishOptions configures Publish.
 type PublishOptions struct {
+	Headers Headers
 	// To selects hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows the
 	// selection and "!WORD" leaves hosts out. Nil means all hosts, and an empty list is refused.
 	To []string
@@ -97,6 +102,7 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 	o := orZero(options)
 	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
 	r.setSeconds("lifetime", o.Lifetime)
+	r.setHeaders(o.Headers)
 	if err := r.setRecipients(o.To); err != nil {
 		return "", err
 	}
@@ -228,6 +234,12 @@ func (c *Client) logf(format string, arguments ...any) {
 func (r request) setSeconds(key string, duration time.Duration) {
 	if duration != 0 {
 		r[key] = duration.Seconds()
+	}
+}
+
+func (r request) setHeaders(headers Headers) {
+	if len(headers) > 0 {
+		r["headers"] = headers
 	}
 }
 

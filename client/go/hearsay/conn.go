@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"unicode/utf8"
 )
@@ -19,8 +20,7 @@ type request map[string]any
 
 func (r request) encode(payload []byte) ([]byte, error) {
 	for key, value := range r {
-		// encoding/json would change such text without a word.
-		if text, ok := value.(string); ok && !utf8.ValidString(text) {
+		if !isUTF8(value) { // encoding/json would change such text without a word
 			return nil, &Error{"bad_request", fmt.Sprintf("%q is not UTF-8", key)}
 		}
 	}
@@ -34,9 +34,24 @@ func (r request) encode(payload []byte) ([]byte, error) {
 	return append(append(line, '\n'), payload...), nil
 }
 
+func isUTF8(value any) bool {
+	var texts []string
+	switch value := value.(type) {
+	case string:
+		return utf8.ValidString(value)
+	case []string:
+		texts = value
+	case Headers:
+		for _, text := range value {
+			texts = append(texts, text)
+		}
+	}
+	return utf8.ValidString(strings.Join(texts, " "))
+}
+
 // frame is a reply or an event, with the payload that follows it.
 type frame struct {
-	ID       json.RawMessage // a number in a reply, a string in a message
+	ID       json.RawMessage // of the request, or of the message
 	Event    string          // empty in a reply
 	Error    *Error
 	Warnings []string

@@ -24,7 +24,7 @@ func (e *Error) Error() string { return "hearsay: " + e.Message + " (" + e.Code 
 // false for ErrDisconnected: repeat that call only if doing it twice is harmless.
 func Retryable(err error) bool {
 	switch codeOf(err) {
-	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed":
+	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders":
 		return true
 	}
 	return errors.Is(err, ErrUnavailable)

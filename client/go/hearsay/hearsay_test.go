@@ -149,6 +149,70 @@ func TestConfirmationsOutlastTheWindowAndTheProgram(t *testing.T) {
 	equal(t, must(jobs.Next(ctx)).ID, last)
 }
 
+func TestOneReplyHasHeadersOrSaysWhyThereIsNone(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, options := hosts[0].Client(), &hearsay.AskOptions{Headers: hearsay.Headers{"X": "é"}, Retry: true}
+	_, err := client.AskOne(ctx, "q", nil, nil)
+	equal(t, hearsay.Retryable(err), true)
+	must(client.Answer(ctx, []string{"q"}, func(_ context.Context, question *hearsay.Question) ([]byte, error) {
+		question.ReplyHeaders[string(question.Payload)] = question.Headers["x"]
+		return nil, nil
+	}, nil))
+	equal(t, must(client.AskOne(ctx, "q", []byte("Echo"), options)).Headers, hearsay.Headers{"echo": "é"})
+	for _, name := range []string{"no name", strings.Repeat("n", 70_000)} {
+		var failure *hearsay.AnswerError
+		_, err = client.AskOne(ctx, "q", []byte(name), options)
+		equal(t, errors.As(err, &failure) && failure.Status == "error" && !hearsay.Retryable(err), true)
+	}
+}
+
+func TestDrainWaitsForTheHandlersAndRepeatsNothing(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, started, done := hosts[0].Client(), make(chan *hearsay.Job, 4), make(chan string, 4)
+	handler := func(_ context.Context, job *hearsay.Job) error {
+		started <- job
+		time.Sleep(time.Second)
+		done <- job.ID
+		return nil
+	}
+	worker := must(client.Work(ctx, "workers", []string{"t"}, handler, &hearsay.WorkOptions{Concurrency: 3}))
+	left := map[string]bool{}
+	for i := 0; i < 4; i++ {
+		left[must(client.Publish(ctx, "t", nil, nil))] = true
+	}
+	for i := 0; i < 3; i++ {
+		delete(left, (<-started).ID)
+	}
+	equal(t, worker.Drain(ctx), nil)
+	equal(t, []any{len(started), len(done), worker.Wait(ctx)}, []any{0, 3, hearsay.ErrClosed})
+	must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	last := <-started
+	equal(t, left[last.ID] && !last.Repeat, true)
+}
+
+func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, jobs, released := hosts[0].Client(), make(chan *hearsay.Job), false
+	handler := func(ctx context.Context, job *hearsay.Job) error {
+		if !released {
+			released = true
+			job.Release(10 * time.Millisecond)
+			return nil
+		}
+		job.Extend()
+		jobs <- job
+		<-ctx.Done()
+		return nil
+	}
+	worker := must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	id := must(client.Publish(ctx, "t", nil, nil))
+	equal(t, (<-jobs).Attempt, 1)
+	worker.Close()
+	must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	again := <-jobs
+	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
+}
+
 func TestBadInputSendsNothing(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client := hosts[0].Client()

@@ -3,6 +3,7 @@ package hearsay
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 )
 
 // errResume, from a handler, asks for a new connection at once.
@@ -16,10 +17,11 @@ type stream struct {
 	// handle gets the reply and then each event. While it blocks, nothing more is read.
 	handle func(*conn, *frame) error
 
-	ctx    context.Context // ends with the stream
-	cancel context.CancelFunc
-	done   chan struct{}
-	err    error // set before done is closed
+	ctx     context.Context // ends with the stream
+	cancel  context.CancelFunc
+	current atomic.Pointer[conn] // the last one on which the request was accepted
+	done    chan struct{}
+	err     error // set before done is closed
 }
 
 // start returns once the daemon has accepted the request.
@@ -73,8 +75,10 @@ func (s *stream) connect() (*conn, *frame, error) {
 	reply, err := s.client.begin(c, s.request(), nil)
 	if err != nil {
 		c.close()
+		return nil, nil, err
 	}
-	return c, reply, err
+	s.current.Store(c)
+	return c, reply, nil
 }
 
 func (s *stream) reconnect() (*conn, *frame, error) {

@@ -11,6 +11,7 @@ type Message struct {
 	ID        string
 	Topic     string
 	Payload   []byte `json:"-"`
+	Headers   Headers
 	Publisher string // the key of the host that signed it
 	Host
 	Created time.Time
@@ -84,14 +85,25 @@ func (s *Subscription) Next(ctx context.Context) (*Message, error) {
 			return nil, err
 		}
 		gap, isGap := item.(Gap)
-		switch {
-		case !isGap:
+		if !isGap {
 			return item.(*Message), nil
-		case s.options.OnGap != nil:
-			s.options.OnGap(gap)
-		default:
-			s.stream.client.logf("messages of %s may be missing (%s)", strings.Join(s.topics, ", "), gap.Reason)
 		}
+		s.stream.client.reportGap(gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
+	}
+}
+
+func (c *Client) reportGap(gap Gap, onGap func(Gap), what string) {
+	if onGap != nil {
+		onGap(gap)
+	} else {
+		c.logf("%s may be missing (%s)", what, gap.Reason)
+	}
+}
+
+func (c *Client) warnOfUncovered(f *frame) {
+	var reply struct{ Uncovered []string }
+	if f.decode(&reply) == nil && len(reply.Uncovered) > 0 {
+		c.logf("this host is a leaf, and flood.topics does not cover %s", strings.Join(reply.Uncovered, ", "))
 	}
 }
 
@@ -133,11 +145,7 @@ func (s *Subscription) request() request {
 func (s *Subscription) handle(_ *conn, f *frame) error {
 	switch f.Event {
 	case "":
-		var reply struct{ Uncovered []string }
-		if f.decode(&reply) == nil && len(reply.Uncovered) > 0 {
-			s.stream.client.logf("this host is a leaf, and flood.topics does not cover %s",
-				strings.Join(reply.Uncovered, ", "))
-		}
+		s.stream.client.warnOfUncovered(f)
 		s.accepted = true
 	case "lagged": // the daemon's queue has overflowed, but its store still has the messages
 		return errResume
