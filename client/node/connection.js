@@ -1,6 +1,6 @@
 "use strict";
 
-const { once } = require("node:events");
+const { once, setMaxListeners } = require("node:events");
 const net = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { HearsayError } = require("./errors");
@@ -38,6 +38,8 @@ class Connection {
   /** @param {net.Socket} socket */
   constructor(socket) {
     this.socket = socket.on("error", () => {}); // read() reports it
+    this.life = new AbortController();
+    setMaxListeners(0, this.life.signal); // each job of a worker may listen
     this.chunks = socket[Symbol.asyncIterator]();
     this.buffer = NO_PAYLOAD;
   }
@@ -86,6 +88,7 @@ class Connection {
 
   close() {
     this.socket.destroy();
+    this.life.abort();
   }
 }
 

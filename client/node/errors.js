@@ -1,6 +1,6 @@
 "use strict";
 
-const RETRYABLE = ["unavailable", "busy", "leaving", "too_many_clients", "no_network", "clock_skewed"];
+const RETRYABLE = ["unavailable", "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders"];
 
 class HearsayError extends Error {
   /** @param {string} code @param {string} message */

@@ -13,7 +13,7 @@ export interface ConnectOptions extends Abortable {
   socket?: string;
   /** How long connect() waits for a daemon that is not there yet. The default is 0. */
   startWaitMs?: number;
-  /** How long a later call waits for one: 30,000. Subscriptions, responders and watches wait for ever. */
+  /** How long a later call waits for one: 30,000. Subscriptions, watches and registrations wait for ever. */
   restartWaitMs?: number;
   /** Gets warnings, reconnections and unhandled gaps. The default is process.emitWarning(). */
   onWarning?: (text: string) => void;
@@ -25,18 +25,24 @@ export class HearsayError extends Error {
    * A refusal by the daemon (docs/API.md, Errors), or one of:
    * - `unavailable`: no daemon could be reached, and nothing was sent
    * - `disconnected`: the reply never came, and the request may have been carried out
+   * - `no_answer`: of askOne(); the responder may have started, and `answer` says how it ended
    * - `closed`: close() has been called
    * - `protocol`: the socket does not speak the local API
    */
   readonly code: string;
   /** The call did nothing, and may succeed after a pause. */
   readonly retryable: boolean;
+  readonly answer?: Answer;
 }
 
 /** A string is sent as UTF-8. */
 export type Payload = string | Uint8Array;
 
+/** Such as "traceparent" and "content-type": up to 16, of 2,048 bytes together. Names arrive in lower case. */
+export type HeadersInit = Record<string, string | undefined> | Iterable<[string, string]>;
+
 export interface Addressed extends Abortable {
+  headers?: HeadersInit;
   /** Hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows, "!WORD" leaves out. */
   to?: string | string[];
 }
@@ -66,6 +72,26 @@ export interface AskOptions extends Addressed {
   timeoutMs?: number;
 }
 
+export interface AskOneOptions extends AskOptions {
+  /** Another responder may be tried although the first may have started. */
+  retry?: boolean;
+}
+
+export interface WorkOptions extends Abortable {
+  /** How many jobs the worker takes and runs at a time. The default is 1. */
+  concurrency?: number;
+  /** The time to confirm, after which another worker gets the job. The default is 30,000. */
+  timeoutMs?: number;
+  /** How often a job is tried before it is reported as failed. The default is 5. */
+  attempts?: number;
+  /** The pause after a failed attempt. The default is 1,000. */
+  retryDelayMs?: number;
+  /** A new group begins with what this host has received in that time. */
+  sinceMs?: number;
+  /** Called in place of the warning. What it throws ends the worker. */
+  onGap?: (gap: Gap) => void;
+}
+
 export interface SetOptions extends Abortable {
   /** By default the value stays until unset(), also over restarts. */
   lifetimeMs?: number;
@@ -82,6 +108,7 @@ export interface Message extends Host {
   id: string;
   topic: string;
   payload: Buffer;
+  headers: Record<string, string>;
   /** The key of the host that signed it. */
   publisher: string;
   created: Date;
@@ -90,6 +117,22 @@ export interface Message extends Host {
   sealed: boolean;
   /** On a durable subscription: it is processed and must not come again. flush() waits until that is saved. */
   confirm(): void;
+}
+
+/** After a fault another worker may get it too, so doing it twice must be harmless. */
+export interface Job extends Message {
+  /** 1, 2 and so on. */
+  attempt: number;
+  /** Another worker may have had it. */
+  repeat: boolean;
+  /** Aborts when the connection ends, since the job then goes to another worker. */
+  signal: AbortSignal;
+  /** Marks it as done before the handler returns, whose result then no longer counts. */
+  confirm(): void;
+  /** Starts its time to confirm again. */
+  extend(): void;
+  /** Hands it back, to be offered again after the delay. That is no failed attempt; the result no longer counts. */
+  release(delayMs?: number): void;
 }
 
 /** Messages may be missing at this point. */
@@ -104,6 +147,9 @@ export interface Question extends Host {
   id: string;
   topic: string;
   payload: Buffer;
+  headers: Record<string, string>;
+  /** For the handler to fill. They go with the answer. */
+  replyHeaders: Record<string, string | undefined>;
   /** The key of the host that asks. */
   publisher: string;
   sealed: boolean;
@@ -115,6 +161,7 @@ export interface Answer extends Host {
   /** With "error" the payload says why. With "nobody" no program answers there. */
   status: "ok" | "error" | "nobody" | "gone" | "silent";
   payload: Buffer;
+  headers: Record<string, string>;
   host: string;
 }
 
@@ -167,14 +214,30 @@ export interface Registration {
   close(): Promise<void>;
 }
 
+/** It warns of the group's jobs that have failed for good or expired. */
+export interface Worker extends Registration {
+  /** Leaves without repeating a job: takes no new ones, and waits for the running handlers and their confirmations. */
+  drain(): Promise<void>;
+  /** Ends it at once, as its signal does. The jobs that it holds go to others, flagged as repeats. */
+  close(): Promise<void>;
+}
+
 /** It reconnects after a daemon restart, and keeps the process alive until close(). */
 export interface Client {
   /** Returns the message's id once the daemon has accepted it. Await it to follow backpressure. */
   publish(topic: string, payload: Payload, options?: PublishOptions): Promise<string>;
   /** In a pattern, * matches any run of characters and ? matches one. The signal also ends the loop. */
   subscribe(topics: string | string[], options?: SubscribeOptions): Promise<Subscription>;
+  /**
+   * Joins a queue group, in which each message of the topics goes to one worker on any host. A job is confirmed
+   * when its handler returns. What that throws is a warning and a failed attempt.
+   */
+  work(group: string, topics: string | string[], handler: (job: Job) => unknown,
+    options?: WorkOptions): Promise<Worker>;
   /** Returns when each host has answered or timed out. Beyond 32 concurrent calls, it waits for its turn. */
   ask(topic: string, payload?: Payload, options?: AskOptions): Promise<Answers>;
+  /** Asks one responder of many, chosen by load. Fails with `no_responders` at once, or with `no_answer`. */
+  askOne(topic: string, payload?: Payload, options?: AskOneOptions): Promise<Answer>;
   /** Up to 64 handlers run at a time. Each returns up to 1 MiB; the message of what it throws goes to the asker. */
   answer(topics: string | string[], handler: (question: Question) => Payload | Promise<Payload>,
     options?: Abortable): Promise<Registration>;
@@ -191,6 +254,6 @@ export interface Client {
   members(options?: Abortable): Promise<Member[]>;
   /** Any operation that has neither a payload nor events, such as "status". Returns its reply. */
   call(op: string, keys?: Record<string, unknown>, options?: Abortable): Promise<Record<string, any>>;
-  /** Closes its subscriptions, watches and registrations, and fails calls that are under way. */
+  /** Closes its subscriptions, watches and registrations, and fails calls that are under way. Drain workers first. */
   close(): Promise<void>;
 }

@@ -6,8 +6,9 @@ const { inspect, types } = require("node:util");
 const { Connection, Multiplexer, abortable } = require("./connection");
 const { HearsayError } = require("./errors");
 const { usualSocket } = require("./socket");
-const { Stream, check } = require("./stream");
+const { Stream, check, seconds } = require("./stream");
 const { subscribe } = require("./subscription");
+const { Worker } = require("./worker");
 
 /** @typedef {import("./index").Client} Api */
 /** @typedef {import("./index").Value} Value */
@@ -52,9 +53,12 @@ class Client {
 
   /** @type {Api["publish"]} */
   async publish(topic, payload, options = {}) {
-    const { to, lifetimeMs, wait, signal } = options;
+    const { to, headers, lifetimeMs, wait, signal } = options;
     const bytes = bytesOf(payload);
-    const request = { op: "publish", topic, size: bytes.length, lifetime: seconds(lifetimeMs), wait, ...selection(to) };
+    const request = {
+      op: "publish", topic, size: bytes.length, headers: headersOf(headers), lifetime: seconds(lifetimeMs), wait,
+      ...selection(to),
+    };
     const reply = await this.#call("publishing", request, bytes, signal);
     if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
     return reply.message;
@@ -69,12 +73,24 @@ class Client {
     return subscription;
   }
 
+  /** @type {Api["work"]} */
+  async work(group, topics, handler, options = {}) {
+    return new Worker(this.#context, group, [topics].flat(), handler, options).start();
+  }
+
   /** @type {Api["ask"]} */
   async ask(topic, payload = "", options = {}) {
-    const { to, timeoutMs, signal } = options;
-    const bytes = bytesOf(payload);
-    const request = { op: "ask", topic, size: bytes.length, timeout: seconds(timeoutMs), ...selection(to) };
-    return abortable(this.#inTurn(() => collect(new Stream(this.#context, () => request, signal), bytes)), signal);
+    return this.#ask({ topic }, payload, options);
+  }
+
+  /** @type {Api["askOne"]} */
+  async askOne(topic, payload = "", options = {}) {
+    const { retry } = options;
+    const { answers: [answer] } = await this.#ask({ topic, one: true, retry }, payload, options);
+    if (!answer || answer.status === "nobody") throw new HearsayError("no_responders", `no program answers ${topic}`);
+    if (answer.status === "ok") return answer;
+    const text = [answer.label, answer.status, answer.payload.toString()].filter(Boolean).join(": ");
+    throw Object.assign(new HearsayError("no_answer", text), { answer });
   }
 
   /** @type {Api["answer"]} */
@@ -82,8 +98,11 @@ class Client {
     const { signal } = options;
     const request = { op: "answer", topics: [topics].flat() };
     return this.#register(request, signal, (frame, connection) => {
-      if (frame.line.error) this.#context.warn(`an answer was refused: ${frame.line.error.message}`);
-      if (frame.line.event === "question") respond(connection, handler, frame);
+      const { event, error, id } = frame.line;
+      if (event === "question") respond(connection, handler, frame);
+      if (error) this.#context.warn(`an answer was refused: ${error.message}`);
+      // Or the asker would wait until its timeout.
+      if (error && id && error.code !== "no_such_question") fail(connection, id, error.message);
     });
   }
 
@@ -154,6 +173,16 @@ class Client {
     return lane.open;
   }
 
+  /** @param {Line} keys @param {import("./index").Payload} payload @param {import("./index").AskOptions} options */
+  #ask(keys, payload, { to, headers, timeoutMs, signal }) {
+    const bytes = bytesOf(payload);
+    const request = {
+      op: "ask", ...keys, size: bytes.length, headers: headersOf(headers), timeout: seconds(timeoutMs),
+      ...selection(to),
+    };
+    return abortable(this.#inTurn(() => collect(new Stream(this.#context, () => request, signal), bytes)), signal);
+  }
+
   /** @template T @param {() => Promise<T>} ask */
   async #inTurn(ask) {
     if (++this.#asking > ASKS_MAX) await new Promise((resolve) => this.#waitingToAsk.push(() => resolve(null)));
@@ -189,8 +218,8 @@ async function collect(stream, question) {
   try {
     const tooOld = (await stream.start(question)).line.too_old;
     for (const answers = []; ;) {
-      const { line: { event, status, host, name, label, missing }, payload } = await stream.read();
-      if (event === "answer") answers.push({ status, payload, host, name, label });
+      const { line: { event, status, headers = {}, host, name, label, missing }, payload } = await stream.read();
+      if (event === "answer") answers.push({ status, payload, headers, host, name, label });
       if (event === "asked") return { answers, missing, tooOld };
     }
   } catch (error) {
@@ -202,20 +231,26 @@ async function collect(stream, question) {
 
 /** @param {Connection} connection @param {Parameters<Api["answer"]>[1]} handler @param {Frame} frame */
 async function respond(connection, handler, { line, payload }) {
-  const { question: id, topic, publisher, name, label, sealed = false } = line;
+  const { question: id, topic, headers = {}, publisher, name, label, sealed = false } = line;
   const waiting = new AbortController();
   const { signal } = waiting;
   const timer = setTimeout(() => waiting.abort(), line.timeout * 1000).unref();
-  let answer, failed;
   try {
-    answer = bytesOf(await handler({ id, topic, payload, publisher, name, label, sealed, signal }));
+    const question = { id, topic, payload, headers, publisher, name, label, sealed, signal, replyHeaders: {} };
+    const answer = bytesOf(await handler(question));
     if (answer.length > ANSWER_MAX) throw new RangeError(`an answer has at most 1 MiB, not ${answer.length} bytes`);
+    const reply = { op: "reply", id, question: id, size: answer.length, headers: headersOf(question.replyHeaders) };
+    connection.send(reply, answer);
   } catch (error) {
-    answer = Buffer.from(error instanceof Error ? error.message : inspect(error)).subarray(0, ANSWER_MAX);
-    failed = true;
+    fail(connection, id, error instanceof Error ? error.message : inspect(error));
   }
   clearTimeout(timer);
-  connection.send({ op: "reply", question: id, size: answer.length, failed }, answer);
+}
+
+/** @param {Connection} connection @param {string} question @param {string} text */
+function fail(connection, question, text) {
+  const bytes = Buffer.from(text).subarray(0, ANSWER_MAX);
+  connection.send({ op: "reply", question, size: bytes.length, failed: true }, bytes);
 }
 
 /**
@@ -259,9 +294,14 @@ function bytesOf(payload) {
   throw new TypeError(`a payload is a string or a Uint8Array, not ${typeof payload}`);
 }
 
-/** @param {number} [milliseconds] */
-function seconds(milliseconds) {
-  return milliseconds === undefined ? undefined : milliseconds / 1000;
+/**
+ * Also of a Map or of fetch()'s Headers, which JSON would turn into {}. None is left out, for older daemons.
+ * @param {import("./index").HeadersInit} [headers]
+ */
+function headersOf(headers = {}) {
+  const entries = Symbol.iterator in headers ? /** @type {Map<string, string>} */ (headers) : Object.entries(headers);
+  const given = [...entries].filter(([, value]) => value !== undefined);
+  return given.length > 0 ? Object.fromEntries(given) : undefined;
 }
 
 /**

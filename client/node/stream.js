@@ -21,8 +21,14 @@ const { HearsayError } = require("./errors");
  */
 function check(context, reply) {
   for (const warning of reply.warnings ?? []) context.warn(warning);
+  if (reply.uncovered?.length) context.warn(`this host is a leaf, and flood.topics does not cover ${reply.uncovered}`);
   if (!reply.ok) throw new HearsayError(reply.error.code, reply.error.message);
   return reply;
+}
+
+/** @param {number} [milliseconds] */
+function seconds(milliseconds) {
+  return milliseconds === undefined ? undefined : milliseconds / 1000;
 }
 
 /** One request on a connection of its own, and the events that follow it. */
@@ -122,4 +128,4 @@ class Stream {
   }
 }
 
-module.exports = { Stream, check };
+module.exports = { Stream, check, seconds };

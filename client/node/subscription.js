@@ -102,16 +102,10 @@ async function subscribe(context, topics, options, confirm, onClosed) {
   async function *messages() {
     try {
       for await (const { line, payload } of frames) {
-        if (line.uncovered) context.warn(`this host is a leaf, and flood.topics does not cover ${line.uncovered}`);
         if (line.event === "gap") onGap({ reason: line.reason, messages: line.messages });
         if (line.event !== "message" || (name !== undefined && !receipts.isNew(line.id))) continue;
-        const { id, topic, publisher, label, repeat, sealed = false } = line;
-        if (name === undefined) after = id;
-        yield {
-          id, topic, payload, publisher, name: line.name, label, repeat, sealed,
-          created: new Date(line.created),
-          confirm: () => receipts.confirm(id),
-        };
+        if (name === undefined) after = line.id;
+        yield { ...messageOf(line, payload), confirm: () => receipts.confirm(line.id) };
       }
     } finally {
       await close().catch((error) => context.warn(`confirmed messages may come again: ${error.message}`));
@@ -133,4 +127,9 @@ async function subscribe(context, topics, options, confirm, onClosed) {
   return { [Symbol.asyncIterator]: () => loop, flush: () => receipts.flush(), close };
 }
 
-module.exports = { subscribe };
+/** @param {Line} line @param {Buffer} payload */
+function messageOf({ id, topic, headers = {}, publisher, name, label, created, repeat, sealed = false }, payload) {
+  return { id, topic, payload, headers, publisher, name, label, created: new Date(created), repeat, sealed };
+}
+
+module.exports = { messageOf, subscribe };

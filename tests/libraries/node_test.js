@@ -80,6 +80,53 @@ withHosts("confirmations outlast the window, and leaving the loop saves them", 1
   assert.equal(await waiting, undefined);
 });
 
+withHosts("one reply has headers, or says why there is none", 1, async (client) => {
+  await assert.rejects(client.askOne("q"), { code: "no_responders", retryable: true });
+  await client.answer("q", ({ payload, headers, replyHeaders }) => {
+    replyHeaders[payload] = headers.x;
+    return "said";
+  });
+  const headers = new Map([["X", "é"]]);
+  assert.deepEqual((await client.askOne("q", "Echo", { headers })).headers, { echo: "é" });
+  for (const name of ["no name", "n".repeat(70000)]) {
+    const error = await client.askOne("q", name, { headers }).catch((thrown) => thrown);
+    assert.deepEqual([error.code, error.retryable, error.answer.status], ["no_answer", false, "error"]);
+  }
+});
+
+withHosts("handlers run up to the concurrency, and drain waits for them", 1, async (client) => {
+  const [started, done] = [[], []];
+  const worker = await client.work("workers", "t", async (job) => {
+    started.push(job.id);
+    while (started.length < 3) await sleep(10);
+    await sleep(200);
+    done.push(job.id);
+  }, { concurrency: 3 });
+  const ids = await Promise.all([1, 2, 3, 4].map(() => client.publish("t", "")));
+  while (started.length < 3) await sleep(1);
+  await worker.drain();
+  await worker.closed;
+  assert.deepEqual([...done].sort(), [...started].sort());
+  await client.work("workers", "t", (job) => done.push(job.repeat || job.id));
+  while (done.length < 4) await sleep(10);
+  assert.deepEqual(done.sort(), ids.sort());
+});
+
+withHosts("a released job has not failed, and an aborted worker loses its job", 1, async (client) => {
+  const cancel = new AbortController();
+  const seen = [];
+  const worker = await client.work("workers", "t", async (job) => {
+    if (seen.push(job) === 1) return job.release(10);
+    job.extend();
+    cancel.abort();
+  }, { signal: cancel.signal });
+  const id = await client.publish("t", "");
+  await worker.closed;
+  assert.deepEqual(seen.map((job) => [job.attempt, job.signal.aborted]), [[1, true], [1, true]]);
+  const again = await new Promise((resolve) => client.work("workers", "t", resolve));
+  assert.deepEqual([again.id, again.repeat], [id, true]);
+});
+
 withHosts("bad input sends nothing", 1, async (client) => {
   const payload = '{"op":"set","key":"k","value":"v"}\n';
   await assert.rejects(client.publish("t".repeat(70000), payload), { code: "line_too_long", retryable: false });
