@@ -15,6 +15,11 @@
         async for message in messages:
             print(message.name, message.topic, message.payload)
 
+    with hearsay.jobs("orders/*", group="billing") as jobs:  # each goes to one worker of the group
+        jobs.run(lambda job: print(job.headers, job.payload))
+
+    print(hearsay.ask_one("price", "tea").text())  # one responder of many
+
     for answer in hearsay.ask("load"):  # every host's, as it comes
         print(answer.label, answer.status, answer.text())
 
@@ -65,7 +70,8 @@ __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "C
            "Event", "Events", "Kept", "Message", "NoAnswer", "NotRunning", "Question", "Questions", "Refused",
            "SOCKET", "Subscription", "Value", "Values", "answer", "ask", "events", "events_async",
            "follow", "follow_async", "hold", "questions", "subscribe", "subscribe_async", "watch",
-           "Result", "Run", "run", "run_results", "TooOld"]
+           "Result", "Run", "run", "run_results", "TooOld",
+           "AsyncJobs", "Job", "Jobs", "Unanswered", "ask_one", "ask_one_async", "jobs", "jobs_async"]
 
 SOCKET = "/run/hearsay/hearsay.sock"
 """Where the daemon listens unless `[api] socket` says otherwise; $HEARSAY_SOCKET goes before it.
@@ -138,6 +144,17 @@ class TooOld(Error):
         return f"hearsayd is too old to open a sealed message on {', '.join(self.hosts)}: upgrade it"
 
 
+class Unanswered(Error):
+    """The `answer` to ask_one() has another status than "ok". The responder may have started."""
+
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(answer)
+        self.answer = answer
+
+    def __str__(self) -> str:
+        return ": ".join(filter(None, (self.answer.label, self.answer.status, self.answer.text())))
+
+
 class NotRunning(Error):
     """Nobody listens on the socket, or this user may not connect."""
 
@@ -169,6 +186,7 @@ class Message:
     to: tuple[str, ...] = ()  # for whom it was, as its publisher wrote it; (): everybody
     sealed: bool = False      # it came encrypted end to end
     user: str = ""            # who sent it, if its host says so: for logs, not for permissions
+    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -199,6 +217,7 @@ class Answer:
     name: str
     label: str     # the name, made unique; for people
     took: float | None  # seconds, where something was said
+    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -219,6 +238,8 @@ class Question:
     timeout: float  # seconds that were left when it came
     sealed: bool = False  # it came encrypted end to end, and so does the reply go
     user: str = ""        # who asks, if its host says so: for logs, not for permissions
+    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    reply_headers: dict[str, str] = dataclasses.field(default_factory=dict, compare=False)  # to fill; go with the reply
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -254,6 +275,7 @@ class Kept:
     fields: dict[str, Any]  # all that docs/API.md lists
     sealed: bool = False    # then `to` has the recipients' keys, and only they get the payload
     user: str = ""          # as of a Message
+    headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
 
 # ---- asking and publishing -------------------------------------------------------------------
@@ -312,7 +334,8 @@ class Client:
         return reply
 
     def publish(self, topic: str, payload: bytes | str, *, lifetime: float | None = None,
-                wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False) -> str:
+                wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
+                headers: Mapping[str, str] | None = None) -> str:
         """Publishes a message and returns its id once the daemon has accepted it.
 
         `lifetime` is in seconds, up to 30 days; the daemon's default is 60. With more than an hour
@@ -326,10 +349,13 @@ class Client:
         With `sealed` only the hosts of `to` can read it: up to 700 keys, roles ("@db") and names that
         the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
         too old to open it, the others get it, and TooOld is raised.
+
+        `headers`, such as "traceparent", travel with the payload: up to 16, of 2,048 bytes together. Their
+        names arrive in lower case.
         """
         data = _bytes_of(payload)
         keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
-                "wait": None if wait else False}
+                "wait": None if wait else False, **_headers(headers)}
         reply = self._ask_newer("publish.sealed" if sealed else "publish", data, **_selection(to, sealed), **keys)
         if sealed and reply["too_old"]:
             raise TooOld(reply["message"], reply["too_old"])
@@ -368,8 +394,9 @@ class Client:
         self.ask("tags.remove", tags=_words(keys))
 
     def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
-                     lifetime: float | None = None, wait: bool = True) -> list[str | None]:
-        """Publishes many messages of one topic at little cost.
+                     lifetime: float | None = None, wait: bool = True,
+                     headers: Mapping[str, str] | None = None) -> list[str | None]:
+        """Publishes many messages of one topic, with the same `headers`, at little cost.
 
         Returns one id for each, None where it was refused; raises Refused when all were.
         """
@@ -380,7 +407,7 @@ class Client:
         refusal: dict[str, Any] | None = None
         for part in _parts_of([_bytes_of(payload) for payload in payloads]):
             request: dict[str, Any] = {"op": "publish", "topic": _topic(topic),
-                                       "sizes": [len(data) for data in part]}
+                                       "sizes": [len(data) for data in part], **_headers(headers)}
             if lifetime is not None:
                 request["lifetime"] = lifetime
             if not wait:
@@ -435,6 +462,11 @@ class Client:
         """Every known member, this host first, then by name (docs/API.md, members and links)."""
         members: list[dict[str, Any]] = self.ask("members")["members"]
         return members
+
+    def groups(self) -> list[dict[str, Any]]:
+        """The queue groups, with their workers and counts (docs/API.md, Queue groups)."""
+        groups: list[dict[str, Any]] = self._ask_newer("groups")["groups"]
+        return groups
 
     def links(self) -> list[dict[str, Any]]:
         """The neighbours this host talks to directly."""
@@ -531,7 +563,7 @@ class Client:
 
 # ---- listening -------------------------------------------------------------------------------
 
-_Item = TypeVar("_Item", Message, Event, Answer, Question, Value)
+_Item = TypeVar("_Item")
 _Self = TypeVar("_Self", bound="_Listener[Any]")
 _AsyncSelf = TypeVar("_AsyncSelf", bound="_AsyncListener[Any]")
 _Method = TypeVar("_Method", bound=Callable[..., Any])
@@ -1204,21 +1236,25 @@ class Questions(_Listener[Question]):
         return question
 
     def reply(self, question: Question, payload: bytes | str, *, failed: bool = False) -> None:
-        """The answer, of at most 1 MiB; `failed`: it says what went wrong.
+        """The answer, of at most 1 MiB, with `question.reply_headers`; `failed`: it says what went wrong.
 
         One that comes too late is for nobody: the log says so.
         """
         data = _bytes_of(payload)
         if len(data) > _ANSWER_MAX:
             raise ValueError(f"an answer has at most 1 MiB, not {len(data)} bytes")
-        request = {"op": "reply", "id": f"reply-{question.id}", "question": question.id,
-                   "size": len(data), **({"failed": True} if failed else {})}
+        self._send_reply(f"reply-{question.id}", question.id, data, failed, question.reply_headers)
+
+    def _send_reply(self, request_id: str, question: str, data: bytes, failed: bool,
+                    headers: Mapping[str, str] | None = None) -> None:
+        line = _line_of({"op": "reply", "id": request_id, "question": question, "size": len(data),
+                         **({"failed": True} if failed else {}), **_headers(headers)}, data)
         with self._lock:
             connection = self._connection
             if connection is None or not connection.is_ours():
                 return  # the daemon has forgotten the question
             try:
-                connection.send(_line_of(request, data) + data, self._timeout)
+                connection.send(line + data, self._timeout)
             except BaseException:  # half of it is on its way
                 connection.end()
                 raise
@@ -1228,10 +1264,14 @@ class Questions(_Listener[Question]):
             super()._note_reply(reply)
         elif not reply["ok"]:
             _log.warning("an answer was refused: %s", reply["error"]["message"])
+            question = reply["id"].partition("reply-")[2]
+            if question and reply["error"]["code"] != "no_such_question":  # or the asker would wait until its timeout
+                self._send_reply("failure", question, reply["error"]["message"].encode(), True)
 
 
 def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-        timeout: float | None = None, path: str | None = None, sealed: bool = False) -> Answers:
+        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+        headers: Mapping[str, str] | None = None) -> Answers:
     """Puts a question to all hosts, or to those that `to` names as for Client.publish().
 
     Gives each host's Answer as it comes, and ends when all have answered, failed or were silent for
@@ -1239,11 +1279,45 @@ def ask(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | Non
     recipients that are too old count as `missing`.
     """
     data = _bytes_of(payload)
-    request: dict[str, Any] = {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data)}
-    request.update(_selection(to, sealed))
-    if timeout is not None:
-        request["timeout"] = timeout
-    return Answers(request, data, path)
+    return Answers(_ask_request(topic, data, to, timeout, sealed, headers), data, path)
+
+
+def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+            timeout: float | None = None, path: str | None = None, sealed: bool = False,
+            headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
+    """Puts a question to one responder of many, chosen by load; the options are those of ask().
+
+    Raises Refused (`no_responders`) at once if there is none, and Unanswered if the answer is not "ok". With
+    `retry` another responder may be tried although the first may have started.
+    """
+    data = _bytes_of(payload)
+    request = {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry}
+    with Answers(request, data, path) as answers:
+        return _only_answer(next(answers, None), topic)
+
+
+async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                        timeout: float | None = None, path: str | None = None, sealed: bool = False,
+                        headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
+    """The same as ask_one() for asyncio. Each call under way has a connection, of the daemon's 256."""
+    data = _bytes_of(payload)
+    request = {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "retry": retry}
+    async with _AsyncListener[Answer](request, _answers_in, path, ANSWER_TIMEOUT, False, data) as answers:
+        return _only_answer(await answers.__anext__(), topic)
+
+
+def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: float | None, sealed: bool,
+                 headers: Mapping[str, str] | None) -> dict[str, Any]:
+    return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
+            **_selection(to, sealed), **({} if timeout is None else {"timeout": timeout}), **_headers(headers)}
+
+
+def _only_answer(one: Answer | None, topic: str) -> Answer:
+    if one is None or one.status == "nobody":
+        raise Refused("no_responders", f"no program answers {topic}")
+    if one.status != "ok":
+        raise Unanswered(one)
+    return one
 
 
 def questions(*topics: str, path: str | None = None, timeout: float = ANSWER_TIMEOUT) -> Questions:
@@ -1267,8 +1341,10 @@ def answer(topics: str | Iterable[str], function: Callable[[Question], bytes | s
                 said, failed = _bytes_of(function(question)), False
                 if len(said) > _ANSWER_MAX:
                     raise ValueError(f"an answer has at most 1 MiB, not {len(said)} bytes")
+                _line_of(_headers(question.reply_headers))  # raises now what reply() would
             except Exception as error:  # pylint: disable=broad-exception-caught
                 _log.exception("no answer to %s of %s", question.topic, question.label)
+                question.reply_headers.clear()
                 said, failed = f"{type(error).__name__}: {error}".encode(errors="replace"), True
             asked.reply(question, said[:_ANSWER_MAX], failed=failed)
 
@@ -2855,6 +2931,11 @@ def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str
     return keys
 
 
+def _headers(headers: Mapping[str, str] | None) -> dict[str, Any]:
+    """The key of a request. It is left out if there are none, since an older daemon refuses it."""
+    return {"headers": dict(headers)} if headers else {}
+
+
 def _tell_warnings(reply: dict[str, Any]) -> None:
     for warning in reply.get("warnings", ()):
         _log.warning("%s", warning)
@@ -2871,7 +2952,8 @@ def _explained(error: Refused, op: str) -> Refused:
         return Refused(error.code, "hearsayd of this host is too old to seal, and has not sent this: "
                                    "upgrade and restart it")
     if error.code == "unknown_op" or any(
-            f'"{key}" is not a key' in str(error) for key in ("keep", "to", "where", "except", "persist")):
+            f'"{key}" is not a key' in str(error)
+            for key in ("keep", "to", "where", "except", "persist", "group", "limit", "one", "retry", "headers")):
         return Refused(error.code, "hearsayd is older than this program: restart it")
     return error
 
@@ -2950,7 +3032,7 @@ def _events_in(line: dict[str, Any], _: list[bytes]) -> list[Any]:
 def _answers_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if line.get("event") == "answer":
         return [Answer(line["status"], payloads[0] if payloads else b"", line["host"], line["name"],
-                       line["label"], line.get("took"))]
+                       line["label"], line.get("took"), line.get("headers", {}))]
     return [line] if "ok" in line or line.get("event") == "asked" else []
 
 
@@ -2958,7 +3040,7 @@ def _questions_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if line.get("event") == "question":
         return [Question(line["question"], line["topic"], payloads[0] if payloads else b"",
                          line["publisher"], line["name"], line["label"], _time_of(line["created"]),
-                         line["timeout"], line.get("sealed", False), line.get("user", ""))]
+                         line["timeout"], line.get("sealed", False), line.get("user", ""), line.get("headers", {}))]
     return [line] if "ok" in line else []
 
 
@@ -2972,7 +3054,8 @@ def _kept_of(line: dict[str, Any]) -> Kept:
     payload = line.get("payload_base64")
     return Kept(line["id"], line["topic"], None if payload is None else base64.b64decode(payload),
                 line["publisher"], line["label"], line["to"], _time_of(line["created"]),
-                _time_of(line["until"]), line["waiting"], line, line.get("sealed", False), line.get("user", ""))
+                _time_of(line["until"]), line["waiting"], line, line.get("sealed", False), line.get("user", ""),
+                line.get("headers", {}))
 
 
 def _value_of(line: dict[str, Any]) -> Value:
@@ -2984,7 +3067,7 @@ def _message_of(line: dict[str, Any], payload: bytes) -> Message:
     return Message(line["id"], line["topic"], payload, line["publisher"], line["name"],
                    line["label"], _time_of(line["created"]), line["lifetime"], line["epoch"],
                    line["seq"], line["hops"], line["repeat"], tuple(line.get("to", ())),
-                   line.get("sealed", False), line.get("user", ""))
+                   line.get("sealed", False), line.get("user", ""), line.get("headers", {}))
 
 
 def _event_of(line: dict[str, Any]) -> Event:
@@ -3009,3 +3092,6 @@ def _deadline(timeout: float | None) -> float | None:
 
 def _has_passed(deadline: float | None) -> bool:
     return deadline is not None and time.monotonic() >= deadline
+
+
+from ._jobs import AsyncJobs, Job, Jobs, jobs, jobs_async  # noqa: E402 (it builds on all of the above)
