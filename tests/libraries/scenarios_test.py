@@ -8,6 +8,11 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     next                        waits for a message
     confirm                     the last message, and waits until that is saved
     cancel                      waits for a message, and cancels that as the language does
+    work PATTERN GROUP          joins a queue group that gives a job up after two attempts
+    job                         waits for a job: `TOPIC ATTEMPT REPEAT TRACEPARENT`, with 0 or 1, and - for none
+    done, fail                  confirms that job, or ends it as a failed attempt
+    drain                       leaves the group in order
+    request TOPIC TRACEPARENT   asks one responder: `PAYLOAD TRACEPARENT` of its answer
 """
 import os
 import pathlib
@@ -16,6 +21,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 
 from support.documents import ROOT
@@ -76,11 +82,19 @@ class Scenarios(unittest.TestCase):
     def setUpClass(cls):
         cls.command = build_driver(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
-    def begin(self, subscription, hosts=1, config=""):
-        """A subscribed program on `self.host`. Messages are published on the last host."""
+    def start_hosts(self, hosts, config=""):
+        """Programs run on `self.host`. Messages are published on `self.last`."""
         network = self.enterContext(testing.Network(hosts, config=config))
-        self.host = network.hosts[0]
-        self.publisher = self.enterContext(hearsay.Client(network.hosts[-1].path))
+        self.host, self.last = network.hosts[0], network.hosts[-1]
+        self.publisher = self.enterContext(hearsay.Client(self.last.path))
+
+    def worker(self, host):
+        program = Program(self, host)
+        self.assertEqual(program("work t/* workers"), "ok")
+        return program
+
+    def begin(self, subscription, hosts=1, config=""):
+        self.start_hosts(hosts, config)
         self.publish("t/earlier")  # no subscriber is to get this
         with hearsay.subscribe("t/earlier", path=self.host.path, since=60) as earlier:
             self.assertTrue(earlier.receive(PATIENCE))
@@ -178,6 +192,68 @@ class Scenarios(unittest.TestCase):
                 self.assertEqual(program.process.wait(PATIENCE), 0)
                 self.host.start()
                 self.assertEqual(self.publish("t/later"), self.subscribed("t/* durable").topics(1))
+
+    def test_group_shares_jobs_with_their_headers(self):
+        self.start_hosts(2)
+        workers = [self.worker(self.host), self.worker(self.last)]
+        for number in range(6):
+            self.publisher.publish(f"t/{number}", "", headers={"Traceparent": f"trace{number}"})
+        got = []
+        for _ in range(3):
+            got += [worker("job") for worker in workers]
+            self.assertEqual([worker("done") for worker in workers], ["ok", "ok"])
+        self.assertEqual(sorted(got), [f"t/{number} 1 0 trace{number}" for number in range(6)])
+
+    def test_group_gives_the_job_of_a_crashed_worker_to_another(self):
+        self.start_hosts(2)
+        first = self.worker(self.host)
+        self.publish("t/1")
+        self.assertEqual(first("job"), "t/1 1 0 -")
+        second = self.worker(self.last)
+        first.process.kill()
+        self.assertRegex(second("job"), "^t/1 . 1 -$")
+
+    def test_group_reports_a_job_that_keeps_failing(self):
+        self.start_hosts(1)
+        worker = self.worker(self.host)
+        self.publish("t/bad")
+        for attempt in (1, 2):
+            self.assertRegex(worker("job"), f"^t/bad {attempt} ")
+            self.assertEqual(worker("fail"), "ok")
+        eventually(lambda: self.publisher.groups()[0]["failed"], "the job to be given up")
+        self.publish("t/good")
+        self.assertEqual(worker("job"), "t/good 1 0 -")
+        self.assertRegex(worker.log, "job_failed.*t/bad")
+
+    def test_group_is_joined_again_after_a_restart(self):
+        self.start_hosts(2)
+        worker = self.worker(self.host)
+        self.restart_unnoticed(worker, self.host.stop, "t/during")
+        self.assertEqual((worker("job").split()[0], worker("done")), ("t/during", "ok"))
+        self.publish("t/after")
+        self.assertEqual(worker("job"), "t/after 1 0 -")
+
+    def test_group_is_left_without_a_repeat(self):
+        self.start_hosts(1)
+        first = self.worker(self.host)
+        self.publish("t/1")
+        self.assertEqual([first("job"), first("done"), first("drain")], ["t/1 1 0 -", "ok", "ok"])
+        self.publish("t/2")
+        self.assertEqual((self.worker(self.host)("job"), first.log), ("t/2 1 0 -", ""))
+
+    def test_request_to_one_has_an_answer_or_is_refused(self):
+        def respond():
+            for question in questions:
+                question.reply_headers["traceparent"] = question.headers["traceparent"] + "-back"
+                questions.reply(question, "3.50")
+
+        self.start_hosts(1)
+        program = Program(self, self.host)
+        self.assertEqual(program("request price trace"), "refused no_responders")
+        questions = self.enterContext(hearsay.questions("price", path=self.host.path))
+        threading.Thread(target=respond).start()
+        self.assertEqual(program("request price trace"), "3.50 trace-back")
+        self.assertEqual(program(f"request price {'x' * 2048}"), "refused bad_headers")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+enum { LINE_SIZE = 4096 };
+
 static hearsay_client* reader;
+static char job[64]; /* the id of the last one */
 
 static void interrupt(int number) {
     (void)number;
@@ -22,21 +25,46 @@ static void report(hearsay_client* client, hearsay_code code) {
         printf("%s\n", code == HEARSAY_TIMEOUT ? "cancelled" : hearsay_error_text(client));
 }
 
-static void next(void) {
+static const char* trace_of(const hearsay_client* client) {
+    const char* const trace = hearsay_header(client, "traceparent");
+    return trace != NULL ? trace : "-";
+}
+
+static void next(int is_job) {
     hearsay_item item;
     hearsay_code code;
-    while ((code = hearsay_next(reader, &item, -1)) == HEARSAY_OK && item.kind != HEARSAY_MESSAGE)
-        if (item.kind == HEARSAY_GAP || item.kind == HEARSAY_LAGGED)
-            fputs("messages may be missing\n", stderr);
-    if (code != HEARSAY_OK)
+    while ((code = hearsay_next(reader, &item, -1)) == HEARSAY_OK && item.kind != HEARSAY_MESSAGE) {
+        const int is_loss = item.kind == HEARSAY_GAP || item.kind == HEARSAY_LAGGED;
+        fprintf(stderr, "%s\n", is_loss ? "messages may be missing" : item.line);
+    }
+    if (code != HEARSAY_OK) {
         report(reader, code);
-    else
+    } else if (is_job) {
+        snprintf(job, sizeof job, "%s", item.id);
+        printf("%s %d %d %s\n", item.topic, hearsay_attempt(reader), item.repeat, trace_of(reader));
+    } else {
         printf("%s %zu\n", item.topic, item.payload_size);
+    }
+}
+
+static void request(hearsay_client* client, const char* topic, const char* trace) {
+    char text[LINE_SIZE];
+    const char* const header = text;
+    hearsay_item item = {.kind = HEARSAY_EVENT};
+    snprintf(text, sizeof text, "traceparent=%s", trace);
+    hearsay_code code = hearsay_set_headers(client, &header, 1);
+    if (code == HEARSAY_OK) code = hearsay_ask_one(client, NULL, 0, topic, "", 0, 0, 0, NULL);
+    while (code == HEARSAY_OK && item.kind != HEARSAY_ANSWER)
+        code = hearsay_next(client, &item, -1);
+    if (code != HEARSAY_OK)
+        report(client, code);
+    else
+        printf("%.*s %s\n", (int)item.payload_size, (const char*)item.payload, trace_of(client));
 }
 
 int main(void) {
     hearsay_client* const client = hearsay_new();
-    char line[256];
+    char line[LINE_SIZE];
     reader = hearsay_new();
     hearsay_set_reconnect(client, 1);
     if (hearsay_connect(client, NULL) != HEARSAY_OK || hearsay_connect(reader, NULL) != HEARSAY_OK)
@@ -56,9 +84,20 @@ int main(void) {
             free(payload);
         } else if (strcmp(verb, "confirm") == 0) {
             report(reader, hearsay_confirm(reader, NULL));
+        } else if (strcmp(verb, "work") == 0) {
+            const hearsay_group_options options = {.attempts = 2};
+            report(reader, hearsay_join_group(reader, word, &topic, 1, &options));
+        } else if (strcmp(verb, "done") == 0) {
+            report(reader, hearsay_confirm(reader, job));
+        } else if (strcmp(verb, "fail") == 0) {
+            report(reader, hearsay_release(reader, job, 0, 1));
+        } else if (strcmp(verb, "drain") == 0) {
+            report(reader, hearsay_leave_group(reader));
+        } else if (strcmp(verb, "request") == 0) {
+            request(client, topic, word);
         } else {
             if (strcmp(verb, "cancel") == 0) ualarm(50000, 0);
-            next();
+            next(strcmp(verb, "job") == 0);
         }
         fflush(stdout);
     }

@@ -2,12 +2,15 @@
 // The commands of scenarios_test.py with the library for Node.js.
 
 const readline = require("node:readline");
+const { PassThrough } = require("node:stream");
 const { connect } = require("../../../client/node");
 
 async function main() {
   const client = await connect();
   const cancel = new AbortController();
-  let subscription, last;
+  const jobs = new PassThrough({ objectMode: true });
+  const nextJob = jobs[Symbol.asyncIterator]();
+  let subscription, last, worker, atHand;
 
   async function obey(verb, topic, word) {
     if (verb === "subscribe") {
@@ -17,6 +20,20 @@ async function main() {
     } else if (verb === "confirm") {
       last.confirm();
       await subscription.flush();
+    } else if (verb === "work") {
+      const handler = (job) => new Promise((done, fail) => jobs.write({ job, done, fail }));
+      worker = await client.work(word, topic, handler, { attempts: 2, retryDelayMs: 10 });
+    } else if (verb === "job") {
+      atHand = (await nextJob.next()).value;
+      const { job } = atHand;
+      return `${job.topic} ${job.attempt} ${Number(job.repeat)} ${job.headers.traceparent ?? "-"}`;
+    } else if (verb === "done" || verb === "fail") {
+      atHand[verb]();
+    } else if (verb === "drain") {
+      await worker.drain();
+    } else if (verb === "request") {
+      const answer = await client.askOne(topic, "", { headers: { traceparent: word } });
+      return `${answer.payload} ${answer.headers.traceparent}`;
     } else {
       if (verb === "cancel") setTimeout(() => cancel.abort(), 50);
       last = (await subscription[Symbol.asyncIterator]().next()).value;

@@ -15,6 +15,21 @@ for line in sys.stdin:
             client.publish(words[0], bytes(int(words[1])))
         elif verb == "confirm":
             messages.confirm()
+        elif verb == "work":
+            jobs = hearsay.jobs(words[0], group=words[1], attempts=2)
+        elif verb == "job":
+            job = next(jobs)
+            said = f"{job.topic} {job.attempt} {job.repeat:d} {job.headers.get('traceparent', '-')}"
+        elif verb == "done":
+            job.confirm()
+        elif verb == "fail":
+            job.release(failed=True)
+        elif verb == "drain":
+            with jobs:
+                jobs.drain()
+        elif verb == "request":
+            answer = hearsay.ask_one(words[0], headers={"traceparent": words[1]})
+            said = f"{answer.text()} {answer.headers['traceparent']}"
         else:
             if verb == "cancel":
                 threading.Timer(0.05, messages.close).start()

@@ -19,6 +19,25 @@ type driver struct {
 	client       *hearsay.Client
 	subscription *hearsay.Subscription
 	last         *hearsay.Message
+	worker       *hearsay.Worker
+	jobs         chan *hearsay.Job
+	results      chan error
+}
+
+func (d *driver) work(_ context.Context, job *hearsay.Job) error {
+	d.jobs <- job
+	return <-d.results
+}
+
+func describe(job *hearsay.Job) string {
+	repeat, trace := 0, job.Headers["traceparent"]
+	if job.Repeat {
+		repeat = 1
+	}
+	if trace == "" {
+		trace = "-"
+	}
+	return fmt.Sprintf("%s %d %d %s", job.Topic, job.Attempt, repeat, trace)
 }
 
 func (d *driver) obey(verb, topic, word string) (said string, err error) {
@@ -33,6 +52,21 @@ func (d *driver) obey(verb, topic, word string) (said string, err error) {
 	case "confirm":
 		d.last.Confirm()
 		err = d.subscription.Flush(ctx)
+	case "work":
+		options := &hearsay.WorkOptions{Attempts: 2, RetryDelay: 10 * time.Millisecond}
+		d.worker, err = d.client.Work(ctx, word, []string{topic}, d.work, options)
+	case "job":
+		return describe(<-d.jobs), nil
+	case "done":
+		d.results <- nil
+	case "fail":
+		d.results <- errors.New("as told")
+	case "drain":
+		err = d.worker.Drain(ctx)
+	case "request":
+		options := &hearsay.AskOptions{Headers: hearsay.Headers{"traceparent": word}}
+		answer, err := d.client.AskOne(ctx, topic, nil, options)
+		return fmt.Sprintf("%s %s", answer.Payload, answer.Headers["traceparent"]), err
 	default:
 		if verb == "cancel" {
 			time.AfterFunc(50*time.Millisecond, cancel)
@@ -50,7 +84,7 @@ func main() {
 		log.Fatal(err)
 	}
 	defer client.Close()
-	d := driver{client: client}
+	d := driver{client: client, jobs: make(chan *hearsay.Job), results: make(chan error)}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words := append(strings.Fields(lines.Text()), "", "")
 		said, err := d.obey(words[0], words[1], words[2])
