@@ -2,4 +2,6 @@
 foreach(LANGUAGE c python go node)
   hearsay_script(libraries_scenarios_${LANGUAGE} "libraries;later" scenarios_test.py ${LANGUAGE})
 endforeach()
-hearsay_script(libraries_native "libraries;later" native_test.py)
+foreach(NAME native python_jobs example)
+  hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
+endforeach()

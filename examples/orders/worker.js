@@ -1,0 +1,28 @@
+"use strict";
+// Ships its share of the orders, and knows the prices.
+
+const { setTimeout: sleep } = require("node:timers/promises");
+const { connect } = require("hearsay");
+
+const PRICES = new Map([["tea", "3.50"], ["coffee", "4.20"], ["cocoa", "3.90"]]);
+
+function price({ payload }) {
+  if (!PRICES.has(`${payload}`)) throw new Error(`there is no ${payload}`);
+  return PRICES.get(`${payload}`);
+}
+
+async function ship(job) {
+  const order = JSON.parse(job.payload);
+  await sleep(200); // the work
+  console.log(`node ships ${order.item} for ${order.price}, trace ${job.headers.traceparent}`);
+}
+
+async function main() {
+  const client = await connect();
+  await client.answer("price", price);
+  const worker = await client.work("shipping", "orders/*", ship);
+  process.once("SIGTERM", () => worker.drain().then(() => client.close()));
+  console.log("node is ready");
+}
+
+main();
