@@ -51,6 +51,9 @@ def main(stack: contextlib.ExitStack, seconds: float) -> None:
         stack.callback(program.terminate)
         ready = show()
     url = ready.split()[-1]
+    with hearsay.Client(hosts[1].path) as client:  # only so that both get some of these few orders
+        while [group["workers"] for group in client.groups()] != [2]:
+            time.sleep(0.05)
     for item in ITEMS:
         place(url, item)
     for _ in ITEMS:

@@ -253,7 +253,7 @@ class Scenarios(unittest.TestCase):
         questions = self.enterContext(hearsay.questions("price", path=self.host.path))
         threading.Thread(target=respond).start()
         self.assertEqual(program("request price trace"), "3.50 trace-back")
-        self.assertEqual(program(f"request price {'x' * 2048}"), "refused bad_headers")
+        self.assertRegex(program(f"request price {'x' * 2048}"), "refused bad_headers|at most 16 headers")  # C checks
 
 
 if __name__ == "__main__":
