@@ -15,7 +15,7 @@ import unittest
 
 from support.documents import ROOT, printed
 from support.harness import Case
-from support.installed import install
+from support.installed import GO_CACHE, install
 from support.typed import Typed
 from support.waiting import eventually
 
@@ -40,6 +40,7 @@ PROGRAMS = {
     "Python": Program("python", "example.py", ["python3"]),
     "A service": Program("python", "jobs.py", ["python3"], topic="jobs/17", publishes=False,
                          ends_on_signal=True),
+    "Jobs": Program("python", "worker.py", ["python3"], topic="jobs/17", publishes=False, ends_on_signal=True),
     "asyncio": Program("python", "tasks.py", ["python3"]),
     "C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", ends_on_signal=True),
     "C++": Program("cpp", "listen.cc", [], ["g++", "pkg-config"], build="g++ ",
@@ -61,7 +62,7 @@ PROGRAM = PROGRAMS[HEADING]
 def environment(folder, socket):
     """Go wants a home for what it builds; the module lies where the package would not put it."""
     return {"HEARSAY_SOCKET": str(socket), "PYTHONPATH": str(ROOT / "client/python"),
-            "GOCACHE": f"{folder}/go-cache", "GOPATH": f"{folder}/go", "GOFLAGS": "-mod=mod",
+            "GOCACHE": GO_CACHE, "GOPATH": f"{folder}/go", "GOFLAGS": "-mod=mod",
             "GOPROXY": "off", "PYTHONUNBUFFERED": "1", "STATE_DIRECTORY": str(folder)}
 
 
