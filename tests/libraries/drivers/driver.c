@@ -13,7 +13,7 @@ static char job[64]; /* the id of the last one */
 
 static void interrupt(int number) {
     (void)number;
-    hearsay_interrupt(reader);
+    hearsay_interrupt(reader);  // NOLINT(bugprone-signal-handler): it is made for that
 }
 
 static void report(hearsay_client* client, hearsay_code code) {
@@ -40,6 +40,7 @@ static void next(int is_job) {
     if (code != HEARSAY_OK) {
         report(reader, code);
     } else if (is_job) {
+        // NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.*): glibc has no snprintf_s
         snprintf(job, sizeof job, "%s", item.id);
         printf("%s %d %d %s\n", item.topic, hearsay_attempt(reader), item.repeat, trace_of(reader));
     } else {
@@ -51,6 +52,7 @@ static void request(hearsay_client* client, const char* topic, const char* trace
     char text[LINE_SIZE];
     const char* const header = text;
     hearsay_item item = {.kind = HEARSAY_EVENT};
+    // NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.*): glibc has no snprintf_s
     snprintf(text, sizeof text, "traceparent=%s", trace);
     hearsay_code code = hearsay_set_headers(client, &header, 1);
     if (code == HEARSAY_OK) code = hearsay_ask_one(client, NULL, 0, topic, "", 0, 0, 0, NULL);
