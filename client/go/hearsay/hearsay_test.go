@@ -1,0 +1,247 @@
+// What tests/libraries/scenarios_test.py does not cover. Needs a daemon: see hearsaytest.
+package hearsay_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"sort"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"hearsay.invalid/hearsay.git/client/go/hearsay"
+	"hearsay.invalid/hearsay.git/client/go/hearsaytest"
+)
+
+func begin(t *testing.T, hosts int) (context.Context, []*hearsaytest.Host) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx, hearsaytest.StartNetwork(t, hosts, nil)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func equal(t *testing.T, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("got %#v, want %#v", got, want)
+	}
+}
+
+func code(err error) string {
+	var refusal *hearsay.Error
+	if errors.As(err, &refusal) {
+		return refusal.Code
+	}
+	return fmt.Sprint(err)
+}
+
+func shout(_ context.Context, question *hearsay.Question) ([]byte, error) {
+	if len(question.Payload) == 0 {
+		return nil, errors.New("say something")
+	}
+	return []byte(strings.ToUpper(string(question.Payload))), nil
+}
+
+func TestAskAndAnswer(t *testing.T) {
+	ctx, hosts := begin(t, 2)
+	asker := hosts[0].Client()
+	responder := must(hosts[1].Client().Answer(ctx, []string{"shout"}, shout, nil))
+	ask := func(text string, to ...string) string {
+		var said []string
+		answers := must(asker.Ask(ctx, "shout", []byte(text), &hearsay.AskOptions{To: to}))
+		for _, answer := range answers.Answers {
+			said = append(said, fmt.Sprintf("%s %s %s", answer.Label, answer.Status, answer.Payload))
+		}
+		sort.Strings(said)
+		return fmt.Sprint(said, answers.Missing)
+	}
+	equal(t, ask("hi"), "[host1 nobody  host2 ok HI] []")
+	equal(t, ask("", "!host1"), "[host2 error say something] [host2]")
+
+	var all sync.WaitGroup // more than the daemon has connections
+	for i := 0; i < 300; i++ {
+		all.Add(1)
+		go func(i int) {
+			defer all.Done()
+			if got := ask(fmt.Sprint(i), "host2"); got != fmt.Sprintf("[host2 ok %d] []", i) {
+				t.Error(got)
+			}
+		}(i)
+	}
+	all.Wait()
+
+	hosts[1].Stop()
+	hosts[1].Start()
+	for ask("back", "host2") != "[host2 ok BACK] []" {
+		time.Sleep(20 * time.Millisecond)
+	}
+	responder.Close()
+	equal(t, responder.Wait(ctx), hearsay.ErrClosed)
+}
+
+func TestAskEndsWithItsContext(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	asking, cancel := context.WithCancel(ctx)
+	defer cancel()
+	must(client.Answer(ctx, []string{"slow"}, func(ctx context.Context, _ *hearsay.Question) ([]byte, error) {
+		cancel()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}, nil))
+	_, err := client.Ask(asking, "slow", nil, &hearsay.AskOptions{Timeout: time.Hour})
+	equal(t, err, context.Canceled)
+}
+
+func TestValuesOverARestart(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	equal(t, client.Set(ctx, "db/primary", "db3", nil), nil)
+	watch := must(client.Watch(ctx, "db/*"))
+	next := func() string {
+		value := must(watch.Next(ctx))
+		return fmt.Sprintf("%s=%s %s %v", value.Key, value.Value, value.Name, value.Deleted)
+	}
+	equal(t, next(), "db/primary=db3 host1 false")
+	equal(t, client.Set(ctx, "db/primary", "db4", nil), nil)
+	held := must(client.Hold(ctx, "up", "yes"))
+
+	hosts[0].Stop() // the watch has not been read, so it reconnects only after the change
+	hosts[0].Start()
+	equal(t, client.Unset(ctx, "db/primary"), nil)
+	equal(t, next(), "db/primary=db4 host1 false")
+	equal(t, next(), "db/primary= host1 true")
+
+	up := must(client.Watch(ctx, "up"))
+	equal(t, must(up.Next(ctx)).Value, "yes")
+	held.Close()
+	equal(t, must(up.Next(ctx)).Deleted, true)
+	equal(t, len(must(client.Values(ctx, "*"))), 0)
+}
+
+func TestConfirmationsOutlastTheWindowAndTheProgram(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, options := hosts[0].Client(), &hearsay.SubscribeOptions{Name: "jobs"}
+	jobs := must(client.Subscribe(ctx, []string{"job"}, options))
+	const count = 9000 // the daemon sends 8,192 without a confirmation
+	must(client.Publish(ctx, "job", nil, nil))
+	for i := 1; i < count; i++ {
+		go client.Publish(ctx, "job", nil, nil)
+	}
+	skipped := must(jobs.Next(ctx))
+	for i := 1; i < count; i++ {
+		must(jobs.Next(ctx)).Confirm()
+	}
+	equal(t, jobs.Close(), nil)
+	last := must(client.Publish(ctx, "job", nil, nil))
+	jobs = must(client.Subscribe(ctx, []string{"job"}, options))
+	equal(t, must(jobs.Next(ctx)).ID, skipped.ID)
+	equal(t, must(jobs.Next(ctx)).ID, last)
+}
+
+func TestOneReplyHasHeadersOrSaysWhyThereIsNone(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, options := hosts[0].Client(), &hearsay.AskOptions{Headers: hearsay.Headers{"X": "é"}, Retry: true}
+	_, err := client.AskOne(ctx, "q", nil, nil)
+	equal(t, hearsay.Retryable(err), true)
+	must(client.Answer(ctx, []string{"q"}, func(_ context.Context, question *hearsay.Question) ([]byte, error) {
+		question.ReplyHeaders[string(question.Payload)] = question.Headers["x"]
+		return nil, nil
+	}, nil))
+	equal(t, must(client.AskOne(ctx, "q", []byte("Echo"), options)).Headers, hearsay.Headers{"echo": "é"})
+	for _, name := range []string{"no name", strings.Repeat("n", 70_000)} {
+		var failure *hearsay.AnswerError
+		_, err = client.AskOne(ctx, "q", []byte(name), options)
+		equal(t, errors.As(err, &failure) && failure.Status == "error" && !hearsay.Retryable(err), true)
+	}
+}
+
+func TestDrainWaitsForTheHandlersAndRepeatsNothing(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, started, done := hosts[0].Client(), make(chan *hearsay.Job, 4), make(chan string, 4)
+	handler := func(_ context.Context, job *hearsay.Job) error {
+		started <- job
+		time.Sleep(time.Second)
+		done <- job.ID
+		return nil
+	}
+	worker := must(client.Work(ctx, "workers", []string{"t"}, handler, &hearsay.WorkOptions{Concurrency: 3}))
+	left := map[string]bool{}
+	for i := 0; i < 4; i++ {
+		left[must(client.Publish(ctx, "t", nil, nil))] = true
+	}
+	for i := 0; i < 3; i++ {
+		delete(left, (<-started).ID)
+	}
+	equal(t, worker.Drain(ctx), nil)
+	equal(t, []any{len(started), len(done), worker.Wait(ctx)}, []any{0, 3, hearsay.ErrClosed})
+	must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	last := <-started
+	equal(t, left[last.ID] && !last.Repeat, true)
+}
+
+func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client, jobs, released := hosts[0].Client(), make(chan *hearsay.Job), false
+	handler := func(ctx context.Context, job *hearsay.Job) error {
+		if !released {
+			released = true
+			job.Release(10 * time.Millisecond)
+			return nil
+		}
+		job.Extend()
+		jobs <- job
+		<-ctx.Done()
+		return nil
+	}
+	worker := must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	id := must(client.Publish(ctx, "t", nil, nil))
+	equal(t, (<-jobs).Attempt, 1)
+	worker.Close()
+	must(client.Work(ctx, "workers", []string{"t"}, handler, nil))
+	again := <-jobs
+	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
+}
+
+func TestBadInputSendsNothing(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	payload := []byte(`{"op":"set","key":"k","value":"v"}` + "\n")
+	_, err := client.Publish(ctx, strings.Repeat("t", 70_000), payload, nil)
+	equal(t, code(err), "line_too_long")
+	_, err = client.Publish(ctx, "t", payload, &hearsay.PublishOptions{To: []string{}})
+	equal(t, code(err), "bad_request")
+	equal(t, code(client.Set(ctx, "k", "\xff", nil)), "bad_request")
+	equal(t, hearsay.Retryable(err), false)
+	equal(t, len(must(client.Values(ctx, "*"))), 0)
+	equal(t, must(client.Members(ctx))[0].Name, "host1")
+}
+
+func TestWithoutADaemon(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	hosts[0].Stop()
+	_, err := hearsay.Connect(ctx, &hearsay.Options{Socket: hosts[0].Socket})
+	equal(t, errors.Is(err, hearsay.ErrUnavailable) && hearsay.Retryable(err), true)
+
+	published := make(chan error)
+	go func() {
+		_, err := client.Publish(ctx, "t", nil, nil)
+		published <- err
+	}()
+	hosts[0].Start()
+	equal(t, <-published, nil)
+	client.Close()
+	_, err = client.Members(ctx)
+	equal(t, err, hearsay.ErrClosed)
+}

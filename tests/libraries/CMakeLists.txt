@@ -1,0 +1,7 @@
+# The libraries of all languages against real daemons: `./dev test libraries`, a step of .ci/run.
+foreach(LANGUAGE c python go node)
+  hearsay_script(libraries_scenarios_${LANGUAGE} "libraries;later" scenarios_test.py ${LANGUAGE})
+endforeach()
+foreach(NAME native python_jobs example)
+  hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
+endforeach()

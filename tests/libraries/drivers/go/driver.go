@@ -1,0 +1,102 @@
+// The commands of scenarios_test.py with the Go library.
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"hearsay.invalid/hearsay.git/client/go/hearsay"
+)
+
+type driver struct {
+	client       *hearsay.Client
+	subscription *hearsay.Subscription
+	last         *hearsay.Message
+	worker       *hearsay.Worker
+	jobs         chan *hearsay.Job
+	results      chan error
+}
+
+func (d *driver) work(_ context.Context, job *hearsay.Job) error {
+	d.jobs <- job
+	return <-d.results
+}
+
+func describe(job *hearsay.Job) string {
+	repeat, trace := 0, job.Headers["traceparent"]
+	if job.Repeat {
+		repeat = 1
+	}
+	if trace == "" {
+		trace = "-"
+	}
+	return fmt.Sprintf("%s %d %d %s", job.Topic, job.Attempt, repeat, trace)
+}
+
+func (d *driver) obey(verb, topic, word string) (said string, err error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	switch verb {
+	case "subscribe":
+		d.subscription, err = d.client.Subscribe(ctx, []string{topic}, &hearsay.SubscribeOptions{Name: word})
+	case "publish":
+		size, _ := strconv.Atoi(word)
+		_, err = d.client.Publish(ctx, topic, make([]byte, size), nil)
+	case "confirm":
+		d.last.Confirm()
+		err = d.subscription.Flush(ctx)
+	case "work":
+		options := &hearsay.WorkOptions{Attempts: 2, RetryDelay: 10 * time.Millisecond}
+		d.worker, err = d.client.Work(ctx, word, []string{topic}, d.work, options)
+	case "job":
+		return describe(<-d.jobs), nil
+	case "done":
+		d.results <- nil
+	case "fail":
+		d.results <- errors.New("as told")
+	case "drain":
+		err = d.worker.Drain(ctx)
+	case "request":
+		options := &hearsay.AskOptions{Headers: hearsay.Headers{"traceparent": word}}
+		answer, err := d.client.AskOne(ctx, topic, nil, options)
+		return fmt.Sprintf("%s %s", answer.Payload, answer.Headers["traceparent"]), err
+	default:
+		if verb == "cancel" {
+			time.AfterFunc(50*time.Millisecond, cancel)
+		}
+		if d.last, err = d.subscription.Next(ctx); err == nil {
+			return fmt.Sprint(d.last.Topic, " ", len(d.last.Payload)), nil
+		}
+	}
+	return "ok", err
+}
+
+func main() {
+	client, err := hearsay.Connect(context.Background(), nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	d := driver{client: client, jobs: make(chan *hearsay.Job), results: make(chan error)}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		words := append(strings.Fields(lines.Text()), "", "")
+		said, err := d.obey(words[0], words[1], words[2])
+		var refusal *hearsay.Error
+		switch {
+		case errors.As(err, &refusal):
+			said = "refused " + refusal.Code
+		case errors.Is(err, context.Canceled):
+			said = "cancelled"
+		case err != nil:
+			said = err.Error()
+		}
+		fmt.Println(said)
+	}
+}
