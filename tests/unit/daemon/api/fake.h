@@ -247,7 +247,7 @@ inline gossip::ReplayStep FakeTargetBase::replay(gossip::ReplayPlace& place,
                                        .created_ms = found.created.ms,
                                        .lifetime_ms = found.lifetime_ms,
                                        .topic = next.topic};
-        if (place.index == 0 && wants({header, found.id.uid})) {
+        if (place.index <= found.id.index && wants({header, found.id.uid})) {
             replayed_ = {found};
             step.messages = replayed_;
             return step;
