@@ -37,6 +37,7 @@ def offered_by(module):
 
 def signature_of(text):
     names = {}
+    text = text.replace("<factory>", "...")  # how a dataclass shows a default_factory
     exec(f"def function{text}: pass", names)  # golden text of our own
     return inspect.signature(names["function"])
 
