@@ -159,10 +159,12 @@ class Headers(Verbs):
         wanted = {"content-type": "text/é", "a.b": "[x=$y]"}
         self.assertEqual([json.loads(line).get("headers") for line in b.command(*words, "--json").stdout.splitlines()],
                          [wanted, None])
-        self.begin(b, *words, "--exec-jobs", "1", "--exec", f"sh -c '{script}'", HEARSAY_HEADER_OLD="stale").wait(PATIENCE)
+        reader = self.begin(b, *words, "--exec-jobs", "1", "--exec", f"sh -c '{script}'", HEARSAY_HEADER_OLD="stale")
+        reader.wait(PATIENCE)
         eventually(lambda: len(service.lines()) == 2, "the handler")
         for lines in (self.lines(), service.lines()):
-            self.assertEqual([(kind, old, json.loads(every)) for kind, old, every in (line.split("|") for line in lines)],
+            fields = (line.split("|") for line in lines)
+            self.assertEqual([(kind, old, json.loads(every)) for kind, old, every in fields],
                              [("text/é", "", wanted), ("", "", {})])
         for header, code in (("novalue", 2), ("a=" + "x" * 2048, 2), ("no name=1", 1)):
             self.assertEqual(a.command("publish", "t", "x", "--header", header).returncode, code, header)
@@ -183,8 +185,9 @@ class Library(Verbs):
         (a,) = self.network_of("a")
         library = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
         program = f"{self.folder}/service_client"
-        subprocess.run(["c++", "-std=c++17", "-Wall", "-Werror", "-I", ROOT / "client", ROOT / "tests/e2e/service_client.cc",
-                        library, f"-Wl,-rpath,{library.parent}", "-o", program], check=True)
+        subprocess.run(["c++", "-std=c++17", "-Wall", "-Werror", "-I", ROOT / "client",
+                        ROOT / "tests/e2e/service_client.cc", library, f"-Wl,-rpath,{library.parent}", "-o", program],
+                       check=True)
 
         def output(word):
             return subprocess.run([program, f"{a.folder}/api", word], env={**os.environ, **sanitizer_runtime.preload()},
