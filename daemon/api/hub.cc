@@ -114,8 +114,8 @@ ApiContext ApiHub::context() {
 }
 
 void ApiHub::handle_delivery(const gossip::Delivery& delivery) {
-    if (delivery.letter != nullptr && questions_.take(delivery)) return;
     if (groups_.take(delivery)) return;
+    if (delivery.letter != nullptr && questions_.take(delivery)) return;
     // Messages signed together come together: one look at the clock does for all of them.
     if (delivery.id.index == 0 || delivery.id.uid != last_batch_) {
         last_batch_ = delivery.id.uid;

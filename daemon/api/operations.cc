@@ -33,6 +33,7 @@ bool is_worker(Conversation& from) {
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
 void subscribe(Conversation& from, const ApiRequest& request) {
+    from.hub().groups().remove_if_drained(from.output());
     if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
             request, {"bad_request",

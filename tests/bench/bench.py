@@ -36,6 +36,7 @@ import flood_max  # noqa: E402
 import flood_overload  # noqa: E402
 import flood_quiet  # noqa: E402
 import follow  # noqa: E402
+import groups  # noqa: E402
 import handler_start  # noqa: E402
 import headline  # noqa: E402
 import heal  # noqa: E402
@@ -69,13 +70,13 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "join": join, "join_closed": join_closed, "heal": heal, "stalls": stalls, "idle_lan": idle_lan, "before_after": before_after,
               "run_all": run_all, "headline": headline, "variants": variants, "cliffs": cliffs, "sealing": sealing,
               "flood_max": flood_max, "flood_burst": flood_burst, "flood_overload": flood_overload,
-              "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable,
+              "failover": failover, "lookup": lookup, "due_runs": due_runs, "durable": durable, "groups": groups,
               "flood_loss": flood_loss, "large_message": large_message, "catch_up": catch_up,
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "flood_four": flood_four, "slow_links": slow_links, "churn": churn,
               "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine}
 # Only when named: they take minutes, and what else runs here spoils them.
-LONG = {"churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
+LONG = {"groups", "churn", "headline", "variants", "cliffs", "slow_links", "day", "small_machine", "share", "before_after", "run_all", "soak", "failover", "due_runs", "at_once", "rolling"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "decisions", "micro", "relay_ceiling", "page"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "codecs", "idle", "detection", "flood_max", "flood_burst", "flood_overload",

@@ -252,6 +252,8 @@ class OneHost(Groups):
             self.assert_refused("bad_request", api, "subscribe", topics=["t"])
             self.assert_refused("bad_request", api, "confirm")
             self.assert_refused("no_such_message", api, "confirm", messages=["0" * 32 + "/0"])
+            api.call("unsubscribe")
+            api.call("subscribe", topics=["t"])
         for number in range(63):
             self.a.call("subscribe", topics=["t"], group=f"g{number}")
         self.assert_refused("too_many_groups", self.a, "subscribe", topics=["t"], group="one-more")

@@ -29,7 +29,7 @@ PERIODIC = {"members", "hosts"}
 # Operation, keys, and the files that it promises. A word in angle brackets is that key of an earlier reply.
 OPERATIONS = [
     *((op, {}, "") for op in """ping version status members links key topics config.show doctor tags select runs get
-                                kept events reload network.show network.rules network.token""".split()),
+                                kept groups events reload network.show network.rules network.token""".split()),
     ("recipients", {"to": ["<beta>"]}, ""),
     ("member.ping", {"member": "beta"}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
@@ -76,6 +76,8 @@ OPERATIONS = [
     ("network.replace", {"token": "<network.create>"}, "network"),
     ("leave", {}, "readers"),  # its acknowledgement is the daemon's exit
 ]
+# On a worker's connection. What it says about a job is saved later, and promised to nobody.
+WORKER_OPERATIONS = ["extend", "release", "confirm"]
 # The loop may wait for the disk only while it has no neighbours.
 WITHOUT_NEIGHBOURS = {"network.leave", "network.open", "network.create", "network.join", "leave"}
 
@@ -113,7 +115,7 @@ class Synced(RunCase):
 
     def test_the_table_has_every_operation(self):
         defined = re.findall(r'^ {8}\{"([a-z.]+)",', (ROOT / "daemon/api/operations.cc").read_text(), re.M)
-        self.assertEqual({op for op, _, _ in OPERATIONS}, set(defined))
+        self.assertEqual({op for op, _, _ in OPERATIONS} | set(WORKER_OPERATIONS), set(defined))
 
     def test_each_operation_syncs_what_it_promises_and_writes_nothing_else(self):
         a, b, c, _ = self.network_of("alpha", "beta", "gamma", "delta")
@@ -142,6 +144,17 @@ class Synced(RunCase):
                     written = {os.path.basename(path).removesuffix(".new") for path in disk.read().changed
                                if path.startswith(str(a.state))}
                     self.assertEqual(written - PERIODIC, set(), f"{op} writes, so its row needs these files")
+
+    def test_a_new_group_is_on_disk_before_the_reply(self):
+        a, _ = self.network_of("alpha", "beta")
+        with self.trace(a.process) as disk, a.api() as worker:
+            with self.promise(disk, "subscribe", "alpha/state/groups"):
+                worker.call("subscribe", topics=["jobs"], group="workers")
+            a.call("publish", b"", topic="jobs")
+            job = worker.next_event("message")[0]["id"]
+            for op in WORKER_OPERATIONS:
+                worker.call(op, message=job)
+            self.assertNotIn(a.process.pid, [thread for thread, _ in disk.read().syncs])
 
     def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):
         a, _ = self.network_of("alpha", "beta")

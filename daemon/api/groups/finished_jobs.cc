@@ -7,8 +7,8 @@ namespace hearsay::host {
 std::uint64_t FinishedJobs::add(const JobRange& jobs, bool is_own, WallTime now) {
     if (batches_.size() >= 2 * kBatchesMax) forget_expired(now);
     Batch& batch = batches_[jobs.first.uid];
-    const bool is_news = jobs.state.status != JobStatus::finished;
-    batch.ends_ms = std::max({batch.ends_ms, jobs.ends_ms, is_news ? now.ms : 0});
+    if (jobs.state.status != JobStatus::finished) batch.news_ms = now.ms;
+    batch.ends_ms = std::max({batch.ends_ms, jobs.ends_ms, batch.news_ms});
     batch.has_own |= is_own;
     const NumberRanges::Range added{jobs.first.index, jobs.first.index + jobs.count - 1};
     const auto& known = batch.indexes.all();
@@ -25,9 +25,9 @@ bool FinishedJobs::contains(const JobId& job) const {
     return found != batches_.end() && found->second.indexes.contains(job.index);
 }
 
-void FinishedJobs::append_to(JobRanges& ranges, bool only_own) const {
+void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const {
     for (const auto& [uid, batch] : batches_) {
-        if (only_own && !batch.has_own) continue;
+        if (!is_all && !batch.has_own && batch.news_ms + kRecentMs < now.ms) continue;
         for (const NumberRanges::Range& range : batch.indexes.all())
             ranges.push_back({{uid, static_cast<std::uint32_t>(range.first)},
                               static_cast<std::uint32_t>(range.last - range.first + 1),

@@ -14,12 +14,14 @@ public:
     static constexpr std::size_t kBatchesMax = 262'144;
     // A host that gets a message late has it for a little longer than its lifetime.
     static constexpr std::uint64_t kMarginMs = 30'000;
+    static constexpr std::uint64_t kRecentMs = 3000;
 
     // Returns how many of them are new. `is_own`: a worker of this host has finished them.
     std::uint64_t add(const JobRange& jobs, bool is_own, WallTime now);
     bool contains(const JobId& job) const;
-    // With `only_own`, it leaves out batches to which this host has contributed nothing.
-    void append_to(JobRanges& ranges, bool only_own) const;
+    // Unless `is_all`, only the batches that another host may not know as well as this one: those
+    // that it has worked on, and those of which it has just heard.
+    void append_to(JobRanges& ranges, bool is_all, WallTime now) const;
     void forget_expired(WallTime now);
     bool empty() const { return batches_.empty(); }
 
@@ -27,6 +29,7 @@ private:
     struct Batch {
         NumberRanges indexes;
         std::uint64_t ends_ms = 0;
+        std::uint64_t news_ms = 0;  // when the last of them was finished
         bool has_own = false;
     };
 

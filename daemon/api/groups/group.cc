@@ -25,7 +25,11 @@ void Group::handle_update(ByteView bytes, Now now) {
     std::optional<GroupUpdate> update = decode_update(bytes);
     if (!update || update->sender == view_.self()) return;
     view_.note_update(*update, now.monotonic);
+    doubt_until_.ms = std::max(doubt_until_.ms, std::min(update->doubt_ms, now.wall.ms));
+    const bool is_old = update->is_farewell && !view_.contains(update->sender);
     for (const JobRange& jobs : update->jobs) {
+        // An old farewell names jobs as open whose outcome nobody remembers any more.
+        if (is_old && jobs.ends_ms <= now.wall.ms && !jobs.state.is_finished()) continue;
         jobs_.merge(jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
@@ -74,9 +78,11 @@ void Group::follow_view(Now now) {
         view_.exclude(view_.coordinator());
     const GroupView::Change change = view_.refresh(now.monotonic);
     if (view_.members().size() > 1) wake_at(now.monotonic + kTick);
-    if (change.has_failure) doubt_until_ = now.wall;
+    // The second is a failure from before this host's time that no other host has seen either.
+    if (change.has_failure || (view_.may_grant() && view_.newest_failed_stamp() > doubt_until_.ms))
+        doubt_until_ = now.wall;
     if (!change.has_changed) return;
-    is_snapshot_due_ |= change.has_newcomer;
+    is_snapshot_due_ |= change.has_new_hosts;
     is_marker_due_ = may_have_orphans_ = true;
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
     claim_serial_ = 0;
@@ -88,7 +94,8 @@ void Group::follow_view(Now now) {
 void Group::resume_after_restart(Now now) {
     const bool is_alone = view_.members().size() == 1;
     const Stop stop = *std::exchange(last_stop_, std::nullopt);
-    if (stop == Stop::crash || (stop == Stop::among_others && is_alone)) doubt_until_ = now.wall;
+    // Those that were there may have gone on, and there is no word of what they did.
+    if (stop == Stop::among_others && !view_.lists_others()) doubt_until_ = now.wall;
     // The others have done or reported what has ended meanwhile, and no longer say which.
     if (!is_alone && stop != Stop::alone)
         jobs_.forget_if([&](const Job& job) {
@@ -101,9 +108,12 @@ void Group::resume_after_restart(Now now) {
 
 void Group::free_orphans(Now now) {
     if (!std::exchange(may_have_orphans_, false)) return;
-    for (auto& [id, job] : jobs_.open())
-        if (job.state.status == JobStatus::held && !view_.contains(job.state.holder))
-            jobs_.decide(job, {.attempts = job.state.attempts, .is_repeat = true}, now);
+    for (auto& [id, job] : jobs_.open()) {
+        if (job.state.status != JobStatus::held || view_.contains(job.state.holder)) continue;
+        // A host that stops hands back all that it has, so this grant never reached it.
+        const bool has_failed = !view_.has_said_farewell(job.state.holder);
+        jobs_.hand_back(job, {}, has_failed, now);
+    }
 }
 
 void Group::answer_claims(Now now) {
@@ -215,7 +225,7 @@ void Group::handle_answer(Now now) {
 
 void Group::tell(Now now) {
     if (is_snapshot_due_) {
-        jobs_.finished().append_to(jobs_.untold, !view_.is_spokesman());
+        jobs_.finished().append_to(jobs_.untold, view_.is_spokesman(), now.wall);
         base_ = serial_ + 1;
     }
     if (is_marker_due_ || is_snapshot_due_) {
@@ -246,7 +256,9 @@ void Group::queue_update(const std::vector<crypto::NodeId>& to) {
         const auto end = begin + std::min<std::ptrdiff_t>(jobs.end() - begin, kRangesPerUpdate);
         GroupUpdate update = end == jobs.end() ? std::exchange(next_, {}) : GroupUpdate{};
         update.sender = view_.self();
+        update.is_farewell = to.empty();
         update.serial = ++serial_;
+        update.doubt_ms = doubt_until_.ms;
         update.jobs.assign(begin, end);
         unsent_.push_back({to, encode_update(update)});
         begin = end;
@@ -264,24 +276,17 @@ void Group::send_unsent() {
     is_snapshot_due_ = true;
 }
 
-// If no other host has workers, the group may go on with hosts that are not in it yet. The snapshot
-// is then for everybody, so that they find it in their stores.
+// The farewell is for everybody, so that hosts which join later find it in their stores. If no
+// other host has workers, they may be all that the group has, and need a snapshot.
 void Group::leave(Now now) {
-    const bool is_alone = view_.members().size() == 1;
     workers_.remove_all(now);
-    if (!view_.contains(view_.self())) {
-        stop_ = last_stop_.value_or(Stop::among_others);
-        return;
-    }
-    stop_ = is_alone ? Stop::alone : Stop::among_others;
-    const bool is_last = view_.other_workers() == 0;
-    if (is_last) {
-        jobs_.finished().append_to(jobs_.untold, false);
+    stop_ = last_stop_.value_or(view_.members().size() <= 1 ? Stop::alone : Stop::among_others);
+    if (view_.self() == 0) return;
+    if (view_.other_workers() == 0) {
+        jobs_.finished().append_to(jobs_.untold, true, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
-    if (is_alone && jobs_.untold.empty() && jobs_.open().empty()) return;
-    next_.is_farewell = true;
-    queue_update(is_last ? std::vector<crypto::NodeId>() : view_.other_hosts());
+    queue_update({});
     send_unsent();
 }
 
@@ -292,7 +297,7 @@ void Group::save(ByteWriter& writer) const {
     writer.u8(static_cast<std::uint8_t>(stop_));
     writer.u64(doubt_until_.ms);
     JobRanges ranges = jobs_.open_states();
-    jobs_.finished().append_to(ranges, false);
+    jobs_.finished().append_to(ranges, true, {});
     write_jobs(writer, ranges);
     writer.u32(static_cast<std::uint32_t>(jobs_.open().size()));
     for (const auto& [id, job] : jobs_.open()) {
@@ -308,6 +313,7 @@ void Group::save(ByteWriter& writer) const {
 bool Group::restore(ByteReader& reader, Now now) {
     last_stop_ = std::min(static_cast<Stop>(reader.u8()), Stop::alone);
     doubt_until_.ms = reader.u64();
+    if (last_stop_ == Stop::crash) doubt_until_ = now.wall;
     JobRanges ranges;
     if (!read_jobs(reader, ranges)) return false;
     for (const JobRange& range : ranges) jobs_.merge(range, now);

@@ -143,6 +143,13 @@ void Groups::remove(const Output& client) {
     is_changed_ = true;
 }
 
+void Groups::remove_if_drained(const Output& client) {
+    const auto found = workers_.find(&client);
+    if (found != workers_.end() && found->second.topics.empty() &&
+        !groups_.at(found->second.group()).group().workers().holds_jobs(found->second))
+        remove(client);
+}
+
 const WorkerConnection* Groups::worker_of(const Output& client) const {
     const auto found = workers_.find(&client);
     return found == workers_.end() ? nullptr : &found->second;

@@ -47,6 +47,8 @@ public:
     // It gets no more jobs. Its requests that are still unread can confirm those that it has.
     void stop_listening(const Output& client);
     void remove(const Output& client);
+    // A worker that has unsubscribed and holds no job may become something else.
+    void remove_if_drained(const Output& client);
 
     // Returns true if the message is one between the hosts of a group, which no program gets.
     bool take(const gossip::Delivery& delivery);

@@ -65,6 +65,15 @@ void JobTable::decide(Job& job, JobState state, Now now) {
     state.is_finished() ? finish(range, true, now) : set_state(job, state, now);
 }
 
+void JobTable::hand_back(Job& job, Duration delay, bool has_failed, Now now) {
+    const auto delay_ms = static_cast<std::uint64_t>(delay / std::chrono::milliseconds(1));
+    decide(job,
+           {.attempts = job.state.attempts - (has_failed ? 0 : 1),
+            .is_repeat = job.state.is_repeat || has_failed,
+            .due_ms = delay_ms == 0 ? 0 : now.wall.ms + delay_ms},
+           now);
+}
+
 void JobTable::cancel(const JobId& id, Now now) {
     if (const Job* const job = find(id))
         finish({id, 1, job->ends_ms, {.status = JobStatus::finished}}, false, now);

@@ -67,6 +67,8 @@ public:
     void merge(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
     void decide(Job& job, JobState state, Now now);
+    // Decides that a held job waits again. The attempt counts only if it has failed.
+    void hand_back(Job& job, Duration delay, bool has_failed, Now now);
     // Finishes a job without a word, here and for whoever gets a snapshot.
     void cancel(const JobId& id, Now now);
     void set_leased(Job& job, bool is_leased, Now now);

@@ -75,7 +75,7 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
                          ? now.monotonic
                          : std::max(*listed_since_ + kSettleTime, *others_known_at);
     }
-    if (is_active_) group_.set_members(self_, members_, now);
+    group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
 }
 
 // ---- one turn -----------------------------------------------------------------------------------
@@ -105,9 +105,12 @@ std::optional<Instant> LocalGroup::next_deadline() const {
 }
 
 bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
-    gossip::PublishOptions options{to.empty() ? farewell_lifetime_ : kUpdateLifetime};
+    gossip::PublishOptions options{to.empty() ? kFarewellLifetime : kUpdateLifetime};
     if (!to.empty()) {
+        // A question is not kept for readers of the store, to whom it would be a gap once it has
+        // expired.
         gossip::Letter& letter = options.letter.emplace();
+        letter.kind = gossip::Letter::Kind::question;
         letter.to = {crypto::to_text(to.front())};
         for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
             letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
@@ -120,16 +123,7 @@ bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
 }
 
 void LocalGroup::leave(Now now) {
-    if (std::exchange(has_left_, true)) return;
-    // A snapshot for everybody is needed for as long as the jobs in it live.
-    JobRanges jobs = group_.jobs().open_states();
-    group_.jobs().finished().append_to(jobs, false);
-    std::uint64_t ends_ms = now.wall.ms;
-    for (const JobRange& range : jobs) ends_ms = std::max(ends_ms, range.ends_ms);
-    const std::uint64_t left_ms =
-        std::min<std::uint64_t>(ends_ms - now.wall.ms, wire::kLifetimeMsMax);
-    farewell_lifetime_ = std::max<Duration>(std::chrono::milliseconds(left_ms), kUpdateLifetime);
-    group_.leave(now);
+    if (!std::exchange(has_left_, true)) group_.leave(now);
 }
 
 // ---- on disk, and for people --------------------------------------------------------------------

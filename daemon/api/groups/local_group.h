@@ -23,6 +23,8 @@ public:
     static constexpr Duration kAnnounceAgainAfter = std::chrono::seconds(1);
     // An update that is lost for longer is replaced by a snapshot.
     static constexpr Duration kUpdateLifetime = std::chrono::seconds(10);
+    // So long the value of a host outlasts it, and so long do the jobs live that are not durable.
+    static constexpr Duration kFarewellLifetime = std::chrono::hours(1);
 
     LocalGroup(NodeCommands& node, std::string name, WallTime began, Now now);
 
@@ -74,7 +76,6 @@ private:
     bool is_active_ = false;
     bool has_left_ = false;
     bool has_unread_ = false;
-    Duration farewell_lifetime_{};
 };
 
 }  // namespace hearsay::host

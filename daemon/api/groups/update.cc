@@ -90,6 +90,7 @@ Bytes encode_update(const GroupUpdate& update) {
     writer.u8((update.is_farewell ? kIsFarewell : 0) | (update.marker ? kHasMarker : 0));
     writer.u64(update.sender);
     writer.u64(update.serial);
+    writer.u64(update.doubt_ms);
     if (update.marker) {
         writer.u64(update.marker->view);
         writer.u64(update.marker->base);
@@ -119,6 +120,7 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
     update.is_farewell = (flags & kIsFarewell) != 0;
     update.sender = reader.u64();
     update.serial = reader.u64();
+    update.doubt_ms = reader.u64();
     if ((flags & kHasMarker) != 0) update.marker = {reader.u64(), reader.u64()};
     for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left)
         update.asked.push_back(reader.u64());

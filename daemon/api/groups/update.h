@@ -79,6 +79,7 @@ struct GroupUpdate {
 
     MemberId sender = 0;
     std::uint64_t serial = 0;  // counts the sender's updates from 1
+    std::uint64_t doubt_ms = 0;  // jobs created until then may have been started by a failed host
     bool is_farewell = false;  // its daemon stops, and has handed everything back
     std::optional<Marker> marker;
     std::vector<MemberId> asked;  // for a snapshot

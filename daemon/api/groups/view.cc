@@ -88,11 +88,12 @@ GroupView::Change GroupView::refresh(Instant now) {
     Change change = members == members_ ? Change{} : adopt(std::move(members));
     change.has_changed |= std::exchange(has_loss_, false);
     if (change.has_changed) agree_until_ = now + kAgreeMax;
-    if (agree_until_ && std::ranges::all_of(members_, [&](const auto& one) { return agrees(one); }))
+    const bool is_agreed =
+        std::ranges::all_of(members_, [&](const auto& one) { return agrees(one); });
+    if (agree_until_ && (is_agreed || now >= *agree_until_)) {
         agree_until_.reset();
-    if (agree_until_ && now >= *agree_until_) {
-        agree_until_.reset();
-        change.has_failure = true;
+        change.has_failure |= !is_agreed;
+        agreed_members_ = members_;
     }
     if (agree_until_) deadline_ = std::min(deadline_.value_or(Instant::max()), *agree_until_);
     return change;
@@ -102,15 +103,15 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
     Change change{.has_changed = true};
     const std::vector<GroupMember> before = std::exchange(members_, std::move(members));
     id_ = id_of_view(members_);
-    is_spokesman_ = true;
+    is_spokesman_ = std::ranges::none_of(agreed_members_, [&](const GroupMember& member) {
+        return member.id < self_ && contains(member.id);
+    });
     for (const GroupMember& member : before) {
+        if (contains(member.id)) continue;
         Peer& peer = peers_.at(member.id);
-        if (contains(member.id)) {
-            is_spokesman_ &= member.id >= self_;
-        } else {
-            peer.marker.reset();
-            change.has_failure |= !peer.has_said_farewell;
-        }
+        peer.marker.reset();
+        change.has_new_hosts = true;
+        change.has_failure |= !peer.has_said_farewell;
     }
     shares_ = own_shares_ = 0;
     for (const GroupMember& member : members_) {
@@ -120,14 +121,10 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
         }
         shares_ += member.workers;
         if (std::ranges::count(before, member.id, &GroupMember::id) > 0) continue;
-        change.has_newcomer = true;
+        change.has_new_hosts = true;
         // One that was only paused or cut off may not have noticed that it was missed.
         if (std::exchange(peers_.at(member.id).has_been_in_view, true)) asked_.insert(member.id);
     }
-    // Nobody is left to say what a host did that has failed before this one came.
-    if (before.empty() && members_.size() == 1)
-        for (const auto& [id, peer] : peers_)
-            change.has_failure |= id != self_ && peer.is_listed && !peer.has_said_farewell;
     return change;
 }
 
@@ -142,6 +139,24 @@ bool GroupView::agrees(const GroupMember& member) const {
 
 bool GroupView::contains(MemberId member) const {
     return std::ranges::find(members_, member, &GroupMember::id) != members_.end();
+}
+
+bool GroupView::lists_others() const {
+    return std::ranges::any_of(
+        peers_, [&](const auto& entry) { return entry.first != self_ && entry.second.is_listed; });
+}
+
+bool GroupView::has_said_farewell(MemberId member) const {
+    const auto found = peers_.find(member);
+    return found != peers_.end() && found->second.has_said_farewell;
+}
+
+std::uint64_t GroupView::newest_failed_stamp() const {
+    std::uint64_t newest = 0;
+    for (const auto& [id, peer] : peers_)
+        if (peer.is_listed && !peer.member.is_alive && !peer.has_said_farewell && !contains(id))
+            newest = std::max(newest, peer.member.stamp);
+    return newest;
 }
 
 std::vector<crypto::NodeId> GroupView::other_hosts() const {

@@ -13,7 +13,7 @@ namespace hearsay::host {
 struct GroupMember {
     crypto::NodeId host;
     MemberId id = 0;
-    std::uint64_t stamp = 0;  // changes whenever the value does
+    std::uint64_t stamp = 0;  // when the value was set, in Unix milliseconds
     std::uint64_t workers = 0;
     bool is_leaf = false;
     bool is_alive = true;  // false: only the value is left
@@ -39,7 +39,7 @@ public:
     // What a change of the view asks of this host.
     struct Change {
         bool has_changed = false;
-        bool has_newcomer = false;  // who needs a snapshot
+        bool has_new_hosts = false;  // one has come or gone, so not all may know the same
         bool has_failure = false;   // a host may have started jobs that this one does not know of
     };
 
@@ -58,11 +58,16 @@ public:
     std::uint64_t id() const { return id_; }
     const std::vector<GroupMember>& members() const { return members_; }
     bool contains(MemberId member) const;
+    // Whether another host has a value, alive or not.
+    bool lists_others() const;
+    bool has_said_farewell(MemberId member) const;
+    // The newest stamp of a host that has gone without a farewell; 0 if there is none.
+    std::uint64_t newest_failed_stamp() const;
     std::vector<crypto::NodeId> other_hosts() const;
     std::uint64_t other_workers() const;
     MemberId coordinator() const { return members_.empty() ? 0 : members_.front().id; }
     bool may_grant() const { return coordinator() == self_ && !agree_until_; }
-    // Of the hosts that were together before the last change, one speaks for those that have gone.
+    // Of the hosts that were in the last agreed view, one sends all it knows in its snapshot.
     bool is_spokesman() const { return is_spokesman_; }
     // Spreads new jobs over the hosts, in proportion to their workers.
     bool is_preferred_for(const JobId& job) const;
@@ -89,6 +94,7 @@ private:
     MemberId self_ = 0;
     std::map<MemberId, Peer> peers_;    // with this host
     std::vector<GroupMember> members_;  // the coordinator is the first
+    std::vector<GroupMember> agreed_members_;  // of the last view that all had adopted
     std::uint64_t id_ = 0;
     std::set<MemberId> asked_;
     std::optional<Instant> agree_until_;

@@ -87,16 +87,7 @@ void Workers::end_lease(const Worker& worker, const JobId& id, Duration delay, b
     if (has_failed && job->state.attempts >= worker.options.attempts)
         jobs_.decide(*job, {.status = JobStatus::failed}, now);
     else
-        hand_back(*job, delay, has_failed, now);
-}
-
-void Workers::hand_back(Job& job, Duration delay, bool has_failed, Now now) {
-    const auto delay_ms = static_cast<std::uint64_t>(delay / std::chrono::milliseconds(1));
-    jobs_.decide(job,
-                 {.attempts = job.state.attempts - (has_failed ? 0 : 1),
-                  .is_repeat = job.state.is_repeat || has_failed,
-                  .due_ms = delay_ms == 0 ? 0 : now.wall.ms + delay_ms},
-                 now);
+        jobs_.hand_back(*job, delay, has_failed, now);
 }
 
 void Workers::handle_timeout(bool has_others, Now now) {
@@ -135,14 +126,14 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
         if (job == nullptr || job->is_leased || !is_own(*job)) continue;
         Worker* const worker = job->message.place == 0 ? nullptr : choose(*job, now.monotonic);
         if (worker == nullptr) {
-            hand_back(*job, {}, false, now);
+            jobs_.hand_back(*job, {}, false, now);
         } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
             jobs_.decide(*job, {.status = JobStatus::failed}, now);
         } else if (!worker->port->has_room()) {
             if (now.monotonic < job->changed_at + kUnreadMax)
                 jobs_.granted.push_back(id);
             else
-                hand_back(*job, {}, false, now);
+                jobs_.hand_back(*job, {}, false, now);
         } else if (worker->port->hand(
                        *job, job->state.is_repeat || job->message.created_ms <= doubt_until.ms)) {
             const Instant deadline = now.monotonic + worker->options.timeout;
@@ -152,7 +143,7 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
             worker->last_turn = ++turn_;
         } else {
             job->message.place = 0;  // another host may still have it; else it expires
-            hand_back(*job, {}, false, now);
+            jobs_.hand_back(*job, {}, false, now);
         }
     }
 }

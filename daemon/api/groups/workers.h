@@ -58,6 +58,7 @@ public:
     void hand_out(WallTime doubt_until, Now now);
     Demand demand(const std::string& queue, Instant now) const;
     std::optional<Instant> next_deadline(Instant now) const;
+    bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
     // Those that take new jobs.
     std::size_t count() const;
     void set_self(MemberId self) { self_ = self; }
@@ -81,7 +82,6 @@ private:
     Worker* choose(const Job& job, Instant now);
     bool is_own(const Job& job) const;
     void end_lease(const Worker& worker, const JobId& id, Duration delay, bool has_failed, Now now);
-    void hand_back(Job& job, Duration delay, bool has_failed, Now now);
 
     JobTable& jobs_;
     MemberId self_ = 0;

@@ -73,6 +73,12 @@ constexpr RightsRow kRightsRows[] = {
     {"subscribe", R"("topics":["hearsay/files"])", kFilesReaders},
     {"unsubscribe", "", kAnybody},
     {"confirm", R"("message":"m")", kAnybody},
+    {"extend", R"("message":"m")", kAnybody},
+    {"release", R"("message":"m")", kAnybody},
+    {"groups", "", kAnybody},
+    {"subscribe", R"("topics":["t"],"group":"g")", kAnswerers},
+    {"publish", R"("topic":"hearsay/group/g","size":0)", {"", "", "", "", "", "", ""}},
+    {"set", R"("key":"hearsay/group/g","value":"v")", {"", "", "", "", "", "", ""}},
     {"events", "", kAnybody},
     {"set", R"("key":"k","value":"v")", kPublishers},
     {"set", R"("key":"db/k","value":"v")", kDbWriters},
@@ -182,7 +188,8 @@ TEST_CASE("each account may do what the table says, in each configuration", "[ri
                 const std::string code = f.as(user).refusal(line);
                 const bool is_allowed =
                     letter == 0 || row.allowed[column].find(letter) != line.npos;
-                if (row.op != "confirm") CHECK(code != "bad_request");  // no row passes by a typo
+                // No row passes by a typo. Those that name a message need a subscription first.
+                if (row.arguments != R"("message":"m")") CHECK(code != "bad_request");
                 CHECK((code != "forbidden") == is_allowed);
                 if (!is_allowed)
                     CHECK(f.target.calls.size() + f.target.published.size() == effects);
