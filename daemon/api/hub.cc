@@ -131,7 +131,8 @@ void ApiHub::handle_event(const gossip::Event& event) {
     if (event.kind == gossip::EventKind::accepted) return publishing_.handle_accepted(event);
     if (event.kind == gossip::EventKind::pinged) return pings_.handle_pinged(event);
     groups_.handle_event(event);
-    have_rules_changed_ |= event.kind == gossip::EventKind::decided;
+    have_rules_changed_ |=
+        event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
     if (changes_values(event.kind)) values_.note_change();
     if (event.kind == gossip::EventKind::value_changed) return;
     if (is_end_of_member(event.kind)) questions_.asked().handle_gone(event.member, now().monotonic);

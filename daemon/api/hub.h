@@ -52,7 +52,7 @@ public:
     Publishing& publishing() { return publishing_; }
     Questions& questions() { return questions_; }
     Values& values() { return values_; }
-    Groups& groups() { return groups_; }
+    QueueGroups& groups() { return groups_; }
     RunRecorder& runs() { return runs_; }
     MemberPings& pings() { return pings_; }
     ApiContext context();
@@ -88,7 +88,7 @@ private:
     Questions questions_{target_, names_, environment_.now};
     Values values_{target_, names_, environment_.now};
     Feed feed_{target_, names_, sealed_, environment_.now};
-    Groups groups_{target_, feed_, names_};
+    QueueGroups groups_{target_, feed_, names_};
     Publishing publishing_{
         {target_, questions_, runs_, sealed_, environment_.now, environment_.run_aside}};
     std::vector<Client> clients_;

@@ -41,17 +41,17 @@ void subscribe(Conversation& from, const ApiRequest& request) {
     if (!request.group && (request.limit || request.attempts))
         return from.output().reply_error(
             request, {"bad_request", R"("limit" and "attempts" need a "group")"});
-    request.group ? by_groups<&Groups::subscribe>(from, request)
+    request.group ? by_groups<&QueueGroups::subscribe>(from, request)
                   : from.subscriber().subscribe(request);
 }
 
 void unsubscribe(Conversation& from, const ApiRequest& request) {
-    is_worker(from) ? by_groups<&Groups::unsubscribe>(from, request)
+    is_worker(from) ? by_groups<&QueueGroups::unsubscribe>(from, request)
                     : from.subscriber().unsubscribe(request);
 }
 
 void confirm(Conversation& from, const ApiRequest& request) {
-    is_worker(from) && !request.name ? by_groups<&Groups::confirm>(from, request)
+    is_worker(from) && !request.name ? by_groups<&QueueGroups::confirm>(from, request)
                                      : from.follower().confirm(request);
 }
 
@@ -102,8 +102,8 @@ ApiOperations api_operations() {
         {"subscribe", read, {"topics"}, subscribe},
         {"unsubscribe", inspect, {}, unsubscribe},
         {"confirm", inspect, {}, confirm},
-        {"extend", inspect, {}, by_groups<&Groups::extend>},
-        {"release", inspect, {}, by_groups<&Groups::release>},
+        {"extend", inspect, {}, by_groups<&QueueGroups::extend>},
+        {"release", inspect, {}, by_groups<&QueueGroups::release>},
         {"groups", inspect, {}, list_groups},
         {"events", inspect, {}, by_subscriber<&Subscriber::switch_events>},
         {"set", set, {"value", "key"}, by_values<&Values::set>, "values"},

@@ -51,14 +51,15 @@ void Group::serve(Now now) {
     follow_view(now);
     if (view_.contains(view_.self())) {
         workers_.handle_timeout(view_.other_workers() > 0, now);
-        jobs_.handle_timeout(now);
+        // Until the others have spoken, a job that seems to have expired may have been done.
+        if (view_.is_agreed()) jobs_.handle_timeout(now);
         if (view_.may_grant()) free_orphans(now);
         if (view_.may_grant()) answer_claims(now);
         workers_.hand_out(doubt_until_, now);
         claim_jobs(now);
         tell(now);
         wake_at(workers_.next_deadline(now.monotonic));
-        wake_at(jobs_.next_deadline(now));
+        if (view_.is_agreed()) wake_at(jobs_.next_deadline(now));
     }
     wake_at(view_.next_deadline());
 }

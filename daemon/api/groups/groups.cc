@@ -28,7 +28,7 @@ std::optional<ApiError> refuse_options(const ApiRequest& request) {
             R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
     if (request.since && *request.since < Duration::zero())
         return bad_request(R"("since" is a time that has passed: a negative one has not)");
-    if (request.limit && (*request.limit == 0 || *request.limit > Groups::kLimitMax))
+    if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))
         return bad_request(R"("limit" is from 1 to 8192 jobs)");
     if (request.timeout && (*request.timeout <= Duration::zero() || *request.timeout > kJobTimeMax))
         return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
@@ -40,8 +40,8 @@ std::optional<ApiError> refuse_options(const ApiRequest& request) {
 
 // ---- joining and leaving ------------------------------------------------------------------------
 
-std::optional<ApiError> Groups::refuse_request(const ApiRequest& request,
-                                               const Output& client) const {
+std::optional<ApiError> QueueGroups::refuse_request(const ApiRequest& request,
+                                                    const Output& client) const {
     const std::string& name = *request.group;
     if (auto error = refuse_options(request)) return error;
     if (const WorkerConnection* const worker = worker_of(client);
@@ -62,7 +62,7 @@ std::optional<ApiError> Groups::refuse_request(const ApiRequest& request,
     return std::nullopt;
 }
 
-std::optional<ApiError> Groups::join(const ApiRequest& request) {
+std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
     const std::string& name = *request.group;
     const Rosters rosters = read_rosters(node_);
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
@@ -81,7 +81,7 @@ std::optional<ApiError> Groups::join(const ApiRequest& request) {
     return error_of(*refusal);
 }
 
-void Groups::subscribe(const ApiRequest& request, Output& client) {
+void QueueGroups::subscribe(const ApiRequest& request, Output& client) {
     const std::string& name = *request.group;
     const bool is_new = !groups_.contains(name);
     TopicPatterns topics =
@@ -113,12 +113,12 @@ void Groups::subscribe(const ApiRequest& request, Output& client) {
     });
 }
 
-void Groups::enter(WorkerConnection& worker) {
+void QueueGroups::enter(WorkerConnection& worker) {
     if (!has_left_) worker.enter(groups_.at(worker.group()).group().workers());
     is_changed_ = true;
 }
 
-void Groups::unsubscribe(const ApiRequest& request, Output& client) {
+void QueueGroups::unsubscribe(const ApiRequest& request, Output& client) {
     WorkerConnection& worker = workers_.at(&client);
     if (!request.topics) worker.topics.clear();
     for (const std::string& pattern : request.topics.value_or(std::vector<std::string>()))
@@ -128,14 +128,14 @@ void Groups::unsubscribe(const ApiRequest& request, Output& client) {
     client.reply_result(request);
 }
 
-void Groups::stop_listening(const Output& client) {
+void QueueGroups::stop_listening(const Output& client) {
     const auto found = workers_.find(&client);
     if (found == workers_.end()) return;
     found->second.topics.clear();
     enter(found->second);
 }
 
-void Groups::remove(const Output& client) {
+void QueueGroups::remove(const Output& client) {
     const auto found = workers_.find(&client);
     if (found == workers_.end()) return;
     groups_.at(found->second.group()).group().workers().remove(found->second, now());
@@ -143,19 +143,19 @@ void Groups::remove(const Output& client) {
     is_changed_ = true;
 }
 
-void Groups::remove_if_drained(const Output& client) {
+void QueueGroups::remove_if_drained(const Output& client) {
     const auto found = workers_.find(&client);
     if (found != workers_.end() && found->second.topics.empty() &&
         !groups_.at(found->second.group()).group().workers().holds_jobs(found->second))
         remove(client);
 }
 
-const WorkerConnection* Groups::worker_of(const Output& client) const {
+const WorkerConnection* QueueGroups::worker_of(const Output& client) const {
     const auto found = workers_.find(&client);
     return found == workers_.end() ? nullptr : &found->second;
 }
 
-bool Groups::is_barred(const Output& client) const {
+bool QueueGroups::is_barred(const Output& client) const {
     const WorkerConnection* const worker = worker_of(client);
     return worker != nullptr && !worker->topics.empty() &&
            !may_join(node_.keeping(), node_.status().id, worker->group());
@@ -165,7 +165,7 @@ bool Groups::is_barred(const Output& client) const {
 
 // The request takes effect on all its jobs that are valid, even if the reply is an error.
 template <typename Act>
-void Groups::for_each_job(const ApiRequest& request, Output& client, const Act& act) {
+void QueueGroups::for_each_job(const ApiRequest& request, Output& client, const Act& act) {
     const auto found = workers_.find(&client);
     if (found == workers_.end())
         return client.reply_error(
@@ -190,15 +190,15 @@ void Groups::for_each_job(const ApiRequest& request, Output& client, const Act& 
                                                "; its time to confirm may be over"});
 }
 
-void Groups::confirm(const ApiRequest& request, Output& client) {
+void QueueGroups::confirm(const ApiRequest& request, Output& client) {
     for_each_job(request, client, std::mem_fn(&Workers::confirm));
 }
 
-void Groups::extend(const ApiRequest& request, Output& client) {
+void QueueGroups::extend(const ApiRequest& request, Output& client) {
     for_each_job(request, client, std::mem_fn(&Workers::extend));
 }
 
-void Groups::release(const ApiRequest& request, Output& client) {
+void QueueGroups::release(const ApiRequest& request, Output& client) {
     const Duration delay = request.delay.value_or(Duration{});
     if (delay < Duration::zero() || delay > kJobTimeMax)
         return client.reply_error(request, bad_request(R"("delay" is from 0 seconds to 30 days)"));
@@ -207,7 +207,7 @@ void Groups::release(const ApiRequest& request, Output& client) {
     });
 }
 
-std::vector<api::Group> Groups::list(bool only_own) {
+std::vector<api::Group> QueueGroups::list(bool only_own) {
     if (only_own && groups_.empty()) return {};
     Rosters rosters = read_rosters(node_);
     for (const auto& [name, group] : groups_)
@@ -237,7 +237,7 @@ std::vector<api::Group> Groups::list(bool only_own) {
 
 // ---- what the node says -------------------------------------------------------------------------
 
-bool Groups::take(const gossip::Delivery& delivery) {
+bool QueueGroups::take(const gossip::Delivery& delivery) {
     if (!delivery.topic.starts_with(api::kGroupPrefix)) return false;
     const auto found = groups_.find(std::string(delivery.topic.substr(api::kGroupPrefix.size())));
     if (found == groups_.end()) return true;
@@ -246,11 +246,12 @@ bool Groups::take(const gossip::Delivery& delivery) {
     return true;
 }
 
-void Groups::handle_event(const gossip::Event& event) {
+void QueueGroups::handle_event(const gossip::Event& event) {
     using enum gossip::EventKind;
     if (event.kind == link_up && links_.empty()) others_known_at_ = now().monotonic + kLearnTime;
     if (event.kind == link_up) links_.insert(event.member);
     if (event.kind == link_lost) links_.erase(event.member);
+    if (event.kind == link_lost || event.kind == member_suspected) return;
     if (event.kind == value_changed && !event.name.starts_with(api::kGroupPrefix)) return;
     for (auto& [name, local] : groups_) {
         if (event.kind == withdrawn) local.group().jobs().cancel(event.id, now());
@@ -259,11 +260,11 @@ void Groups::handle_event(const gossip::Event& event) {
     are_rosters_stale_ = is_changed_ = true;
 }
 
-void Groups::handle_reload() {
+void QueueGroups::handle_reload() {
     for (auto& [client, worker] : workers_) enter(worker);
 }
 
-void Groups::forget_unused() {
+void QueueGroups::forget_unused() {
     for (auto entry = groups_.begin(); entry != groups_.end();) {
         auto& [name, group] = *entry;
         std::set<std::string> in_use;
@@ -286,7 +287,7 @@ void Groups::forget_unused() {
     are_rosters_stale_ = is_changed_ = true;
 }
 
-void Groups::add_patterns_to(std::set<std::string>& patterns) const {
+void QueueGroups::add_patterns_to(std::set<std::string>& patterns) const {
     for (const auto& [name, group] : groups_)
         patterns.insert(group.patterns().begin(), group.patterns().end());
 }
@@ -294,11 +295,11 @@ void Groups::add_patterns_to(std::set<std::string>& patterns) const {
 // ---- one turn -----------------------------------------------------------------------------------
 
 // A first link brings old jobs, and only a moment later the news that others have done them.
-bool Groups::may_read() const {
+bool QueueGroups::may_read() const {
     return links_.empty() || has_left_ || now().monotonic >= others_known_at_;
 }
 
-bool Groups::has_work() const {
+bool QueueGroups::has_work() const {
     if (groups_.empty()) return false;
     return is_changed_ ||
            std::ranges::any_of(workers_,
@@ -310,7 +311,7 @@ bool Groups::has_work() const {
             }));
 }
 
-void Groups::follow_rosters() {
+void QueueGroups::follow_rosters() {
     const Rosters rosters = read_rosters(node_);
     const bool expects_others =
         !rosters.is_alone || !node_.config().discovery.seeds.empty() ||
@@ -322,7 +323,7 @@ void Groups::follow_rosters() {
                      now());
 }
 
-void Groups::serve() {
+void QueueGroups::serve() {
     if (groups_.empty()) return;
     is_changed_ = false;
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
@@ -335,7 +336,7 @@ void Groups::serve() {
     for (auto& [client, worker] : workers_) worker.had_room = worker.has_room();
 }
 
-std::optional<Instant> Groups::next_deadline() const {
+std::optional<Instant> QueueGroups::next_deadline() const {
     std::optional<Instant> next;
     if (!groups_.empty() && !may_read()) next = others_known_at_;
     for (const auto& [name, group] : groups_)
@@ -343,13 +344,13 @@ std::optional<Instant> Groups::next_deadline() const {
     return next;
 }
 
-void Groups::leave() {
+void QueueGroups::leave() {
     has_left_ = is_changed_ = true;
     for (auto& [name, group] : groups_) group.leave(now());
 }
 
 // A gap waits for the next worker if there is none.
-void Groups::tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap) {
+void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap) {
     if (gap.reason == gossip::ReplayGap::dropped && warn)
         warn("group " + name +
              ": messages left the store before they were read, and some may have been jobs");
@@ -368,8 +369,8 @@ void Groups::tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap
     }
 }
 
-void Groups::report(const std::string& group, std::string_view kind,
-                    std::vector<JobTable::Lost> jobs) {
+void QueueGroups::report(const std::string& group, std::string_view kind,
+                         std::vector<JobTable::Lost> jobs) {
     if (jobs.empty()) return;
     for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
         std::string line;
@@ -394,7 +395,7 @@ void Groups::report(const std::string& group, std::string_view kind,
 
 // ---- over a restart -----------------------------------------------------------------------------
 
-Bytes Groups::encode() const {
+Bytes QueueGroups::encode() const {
     Bytes content;
     ByteWriter writer(content);
     for (const auto& [name, group] : groups_) {
@@ -405,7 +406,7 @@ Bytes Groups::encode() const {
     return content;
 }
 
-bool Groups::decode(ByteView content) {
+bool QueueGroups::decode(ByteView content) {
     for (ByteReader reader(content); !reader.at_end();) {
         const std::string name(text_of(reader.bytes(reader.u8())));
         LocalGroup& group = groups_.try_emplace(name, node_, name, now().wall, now()).first->second;
@@ -418,7 +419,7 @@ bool Groups::decode(ByteView content) {
     return true;
 }
 
-std::uint64_t Groups::revision() const {
+std::uint64_t QueueGroups::revision() const {
     std::uint64_t sum = revision_;
     for (const auto& [name, group] : groups_) sum += group.group().jobs().revision();
     return sum;

@@ -7,7 +7,7 @@ namespace hearsay::host {
 
 // The queue groups of this host and the connections that work in them. It serves their operations,
 // and passes on what the node says. A host that is in no group does nothing here.
-class Groups {
+class QueueGroups {
 public:
     // A new group replaces none, since that would drop its jobs without a report.
     static constexpr std::size_t kCountMax = 64;
@@ -22,7 +22,7 @@ public:
     static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
     static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
 
-    Groups(NodeCommands& node, Feed& feed, MemberNames& names)
+    QueueGroups(NodeCommands& node, Feed& feed, MemberNames& names)
         : node_(node),
           feed_(feed),
           names_(names),

@@ -10,7 +10,8 @@ constexpr std::size_t kGroupsFileMax = std::size_t{1} << 30;
 
 }  // namespace
 
-GroupsFile::GroupsFile(Loop& loop, Groups& groups, std::string path, const StateWriter::Warn& warn)
+GroupsFile::GroupsFile(Loop& loop, QueueGroups& groups, std::string path,
+                       const StateWriter::Warn& warn)
     : groups_(groups),
       path_(std::move(path)),
       writer_(loop, warn),

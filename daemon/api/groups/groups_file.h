@@ -16,7 +16,7 @@ public:
     static constexpr Duration kPauseMax = std::chrono::hours(12);
 
     // Reads the file into `groups`.
-    GroupsFile(Loop& loop, Groups& groups, std::string path, const StateWriter::Warn& warn);
+    GroupsFile(Loop& loop, QueueGroups& groups, std::string path, const StateWriter::Warn& warn);
 
     // To be called in every turn.
     void save_if_due();
@@ -27,7 +27,7 @@ public:
 private:
     void save();
 
-    Groups& groups_;
+    QueueGroups& groups_;
     std::string path_;
     StateWriter writer_;
     Timer timer_;

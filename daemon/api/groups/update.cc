@@ -75,6 +75,7 @@ bool read_jobs(ByteReader& reader, JobRanges& ranges) {
         range.count = reader.u32();
         unfinished += range.state.is_finished() ? 0 : range.count;
         if (range.state.status > JobStatus::finished || range.count == 0 ||
+            range.ends_ms > INT64_MAX ||
             std::uint64_t{range.first.index} + range.count > JobRange::kIndexEnd ||
             unfinished > JobRange::kIndexEnd)
             return false;

@@ -66,7 +66,8 @@ public:
     std::vector<crypto::NodeId> other_hosts() const;
     std::uint64_t other_workers() const;
     MemberId coordinator() const { return members_.empty() ? 0 : members_.front().id; }
-    bool may_grant() const { return coordinator() == self_ && !agree_until_; }
+    bool is_agreed() const { return !agree_until_; }
+    bool may_grant() const { return coordinator() == self_ && is_agreed(); }
     // Of the hosts that were in the last agreed view, one sends all it knows in its snapshot.
     bool is_spokesman() const { return is_spokesman_; }
     // Spreads new jobs over the hosts, in proportion to their workers.
