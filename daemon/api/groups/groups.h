@@ -7,7 +7,7 @@ namespace hearsay::host {
 
 // The queue groups of this host and the connections that work in them. It serves their operations,
 // and passes on what the node says. A host that is in no group does nothing here.
-class Groups {
+class QueueGroups {
 public:
     // A new group replaces none, since that would drop its jobs without a report.
     static constexpr std::size_t kCountMax = 64;
@@ -22,7 +22,7 @@ public:
     static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
     static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
 
-    Groups(NodeCommands& node, Feed& feed, MemberNames& names)
+    QueueGroups(NodeCommands& node, Feed& feed, MemberNames& names)
         : node_(node),
           feed_(feed),
           names_(names),
@@ -47,6 +47,8 @@ public:
     // It gets no more jobs. Its requests that are still unread can confirm those that it has.
     void stop_listening(const Output& client);
     void remove(const Output& client);
+    // A worker that has unsubscribed and holds no job may become something else.
+    void remove_if_drained(const Output& client);
 
     // Returns true if the message is one between the hosts of a group, which no program gets.
     bool take(const gossip::Delivery& delivery);
