@@ -8,7 +8,9 @@
   revive(number)     starts a killed node again and waits until it is back; False where it is not done
   pids(), close()
 """
+import contextlib
 import json
+import pathlib
 import re
 import shutil
 import socket
@@ -21,6 +23,7 @@ from support.host import end_with_parent
 from support.waiting import eventually
 
 FORM_SECONDS = 60
+STOP_SECONDS = 5
 
 
 class Subscriber:
@@ -181,10 +184,24 @@ class Hearsay:
     def pids(self):
         return [host.process.pid for host in self.hosts]
 
+    def loopback_bytes(self):
+        """Of all IP packets between the nodes so far, if these have a namespace to themselves."""
+        lines = pathlib.Path(f"/proc/{self.pids()[0]}/net/dev").read_text().splitlines()
+        return next(int(line.split()[1]) for line in lines if line.split()[0] == "lo:")
+
+    def batches_published(self):
+        return sum(host.ask(op="status")["counters"]["batches_published"] for host in self.hosts)
+
     def close(self):
         """Their folders go too: the next system of the lab has the same names."""
+        running = [host.process for host in self.hosts if host.process]
+        for process in running:  # all at once, since each takes a moment to leave
+            process.terminate()
+        deadline = time.monotonic() + STOP_SECONDS
+        for process in running:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(max(0, deadline - time.monotonic()))
         for host in self.hosts:
-            host.stop(2)
             self.lab.remove_host(host)
 
 

@@ -60,7 +60,7 @@ void Subscriber::stop() {
 
 void Subscriber::deliver(const gossip::Delivery& delivery) {
     if (follower_.is_on()) return;
-    // A run is of one signed batch, so of one topic that has been admitted.
+    // A run is of one topic, which has been admitted.
     if (output_.continues_run(delivery))
         output_.offer_message(delivery, nullptr);
     else if (topics_.match(delivery.topic) && feed_.admits(delivery, output_))
