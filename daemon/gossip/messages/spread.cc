@@ -26,17 +26,23 @@ LinkMask Spread::lazy_for(const StoredBatch& message, Instant now) {
 }
 
 // A neighbour that has pruned a quiet publisher has it from two relays or from the publisher
-// itself.
-// The announcement seldom matters then, and waits for a heartbeat, which wakes both hosts anyway.
-// Where each host dials Overlay::kChosen others, it is enough that those announce.
+// itself. The announcement seldom matters then, and waits for a heartbeat, which wakes both hosts
+// anyway. It does not wait if the message came by repair: the tree has failed, and each hop would
+// add its delay. Nor at the publisher. Most hosts dial Overlay::kChosen others, and it is enough
+// that those announce. But the publisher's neighbours tell everybody: one of them may be alone in
+// having it, and in a full mesh a host may have dialled nobody.
 void Spread::announce(const StoredBatch& message, LinkMask to, Instant now) {
-    const bool may_wait = message.is_lone() && !message.is_history &&
-                          !tree_.has_single_parents(message.header.publisher, now);
+    const crypto::NodeId& publisher = message.header.publisher;
+    const bool may_wait = message.is_lone() && !message.is_history && publisher != core_.self_id &&
+                          (message.first_from & tree_.pruned(publisher)) == 0 &&
+                          !tree_.has_single_parents(publisher, now);
+    const bool tells_all =
+        membership_.alive_count() <= kFullMeshMax || links_.find(publisher) != nullptr;
     links_.for_each([&](Link& link) {
         if ((to & link.mask()) == 0) return;
         if (!may_wait || !link.is_clean(now)) {
             untold_ |= link.mask();
-        } else if (!link.is_chosen() || membership_.alive_count() <= kFullMeshMax) {
+        } else if (tells_all || !link.is_chosen()) {
             untold_until_heartbeat_ |= link.mask();
             link.send_heartbeat_by(now + kAnnounceDelayMax);
         }

@@ -1,3 +1,4 @@
+#include "daemon/gossip/neighbour/link.h"
 #include "tests/sim/bandwidth/scenario.h"
 
 // What hosts leave out while links lose nothing (docs/decisions/0072 and 0073), and that it costs
@@ -56,7 +57,7 @@ TEST_CASE("a lone message takes one datagram from a neighbour, and two from afar
     // With few messages on each link, many an ack finds no datagram to ride on.
     CHECK(Scenario::show("datagrams", each(network.traffic().datagrams - before.datagrams)) < 2.4);
     CHECK(Scenario::show("bytes", each(network.traffic().bytes - before.bytes)) <
-          (nodes == 6 ? 620 : 950));
+          (nodes == 6 ? 620 : 1050));
     CHECK(network.counter_sum(Counter::packets_lost) == resent);
     scenario.check_no_loss();
 }
@@ -108,6 +109,32 @@ TEST_CASE("whichever relay pauses, a lone message is half a second late at most"
             network.run_for(500ms);
             CHECK(network.nodes_reached(message) == network.size() - 1);
             network.resume(relay);
+        }
+    }
+}
+
+// With leaves there are more than nine members, and yet a full host may have dialled nobody.
+TEST_CASE("what a publisher has told one neighbour only reaches all in half a second",
+          "[sim][clean]") {
+    const std::size_t leaves = GENERATE(0U, 8U);
+    for (std::uint64_t i = 0; i < number_from_environment("HEARSAY_SIM_CLEAN", 2); ++i) {
+        INFO(replay_hint(base_seed() + i) << ", leaves " << leaves);
+        Options options = ethernet(12, base_seed() + i);
+        for (std::size_t node = 12 - leaves; node < 12; ++node) make_leaf(options, node, {"*"});
+        Scenario scenario(options);
+        Network& network = scenario.network;
+        for (const std::size_t told : network.neighbours(1)) {
+            if (network.is_leaf(told)) continue;
+            scenario.workload.start({.publisher = 1, .duration = 2s});
+            network.run_for(3s);
+            if (std::ranges::count(network.neighbours(1), told) == 0) continue;
+            for (const std::size_t other : network.neighbours(1))
+                if (other != told) network.fabric().block(1, other);
+            const Published message = network.publish(1, "by " + std::to_string(told));
+            network.run_for(500ms);
+            CHECK(network.nodes_reached(message) == network.size());
+            network.heal();
+            network.run_for(gossip::Link::kCleanAfterLoss + 2s);
         }
     }
 }
