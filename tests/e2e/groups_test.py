@@ -213,7 +213,8 @@ class OneHost(Groups):
         time.sleep(1.1)  # a daemon mixes no topics in its first second
         odd, even = self.worker(self.a, topics=["jobs/1"]), self.worker(self.a, topics=["jobs/0"])
         with self.a.api() as api:
-            api.sock.sendall(b"".join(b'{"op":"publish","topic":"jobs/%d","size":2}\n%02d' % (n % 3, n) for n in range(60)))
+            request = b'{"op":"publish","topic":"jobs/%d","size":2}\n%02d'
+            api.sock.sendall(b"".join(request % (n % 3, n) for n in range(60)))
             batches = {api.read()[0]["message"].split("/")[0] for _ in range(60)}
         self.assertLess(len(batches), 3)
         self.assert_done_once([even], range(0, 60, 3))
@@ -269,7 +270,7 @@ class SeveralHosts(Groups):
         for host in hosts:
             self.await_count(host, "workers", 4)
         publish(others[1], range(10_000))
-        eventually(lambda: all(len(worker.held) == 64 for worker in (doomed, lost, *survivors)), "all workers to be full")
+        eventually(lambda: all(len(worker.held) == 64 for worker in (doomed, lost, *survivors)), "full workers")
         doomed.kill()
         killed = time.monotonic()
         victim.stop(signal.SIGKILL)
@@ -320,7 +321,7 @@ class SeveralHosts(Groups):
         self.assertTrue(all(worker.done for worker in workers))
         self.await_count(b, "confirmed", 40)
         outside = listed(c)
-        self.assertEqual([(host["label"], host["held"]) for host in outside["hosts"]], [("alpha", None), ("beta", None)])
+        self.assertEqual({host["label"]: host["held"] for host in outside["hosts"]}, {"alpha": None, "beta": None})
         self.assertEqual((outside["topics"], outside["waiting"]), (["jobs/*"], None))
 
     def test_addressed_and_sealed_jobs_go_to_their_recipients_even_on_a_leaf(self):

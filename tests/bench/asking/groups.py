@@ -171,7 +171,8 @@ def start_hearsay(lab: Any, namespace: str, nodes: int) -> tuple[list[Any], Conn
 def start_nats(lab: Any, namespace: str) -> Connect:
     addresses = [f"127.0.0.{node + 1}" for node in range(NODES)]
     for node, address in enumerate(addresses):
-        lab.start_program(namespace, "nats-server", "-js", "-a", address, "-n", f"n{node}", "-sd", lab.folder / f"js{node}",
+        lab.start_program(namespace, "nats-server", "-js", "-a", address, "-n", f"n{node}",
+                          "-sd", lab.folder / f"js{node}",
                           "--cluster_name", "bench", "--cluster", f"nats://{address}:6222", "--cluster_advertise",
                           f"{address}:6222", "--routes", ",".join(f"nats://{each}:6222" for each in addresses))
 
@@ -215,7 +216,8 @@ class Processes:
     """Each runs a function with a client of its own, until the block ends."""
 
     def __init__(self, connect_to: Connect, nodes: range, function: Callable[[Any, int], None]) -> None:
-        self.all = [FORK.Process(target=lambda node=node: function(connect_to(node), node), daemon=True) for node in nodes]
+        self.all = [FORK.Process(target=lambda node=node: function(connect_to(node), node), daemon=True)
+                    for node in nodes]
 
     def __enter__(self) -> None:
         for process in self.all:
@@ -232,7 +234,7 @@ def run_jobs(connect_to: Connect, count: int, limit: int, job_seconds: list[floa
              publish: Callable[[], None] | None = None) -> tuple[float, float]:
     """The seconds from the first publish to the last confirmation, and the ideal for them."""
     figures = [FORK.RawArray("d", 3) for _ in job_seconds]
-    with Processes(connect_to, range(NODES), lambda client, node: work(client, limit, job_seconds[node], figures[node])):
+    with Processes(connect_to, range(NODES), lambda client, n: work(client, limit, job_seconds[n], figures[n])):
         begun = time.monotonic()
         publish() if publish else publish_all(connect_to, count, WINDOW)
         eventually(lambda: sum(each[0] for each in figures) >= count, "all jobs to be done", PATIENCE)
@@ -263,7 +265,8 @@ def jobs_per_second(connect_to: Connect, _: int) -> float:
 
 
 def time_over_ideal(connect_to: Connect, slow_node: int) -> float:
-    took, ideal = run_jobs(connect_to, int(12_000 * SCALE), 64, [0.01 if n == slow_node else 0.001 for n in range(NODES)])
+    job_seconds = [0.01 if node == slow_node else 0.001 for node in range(NODES)]
+    took, ideal = run_jobs(connect_to, int(12_000 * SCALE), 64, job_seconds)
     return took / ideal
 
 
@@ -296,7 +299,11 @@ def bystander(lab: Any, namespace: str) -> Iterator[Row]:
                 costs.append(spent())
                 publish_all(*load)
 
-            run_jobs(connect_to, count, 256, [0] * NODES, publish) if system == "group" else (publish(), time.sleep(0.2))
+            if system == "group":
+                run_jobs(connect_to, count, 256, [0] * NODES, publish)
+            else:
+                publish()
+                time.sleep(0.2)
             for unit, factor, before, after in zip(("CPU us/job", "bytes/job"), (1e6, 1), costs[0], spent()):
                 yield {"name": "groups", "case": f"bystander, {load}", "system": system, "unit": unit,
                        "median": factor * (after - before) / count}
