@@ -58,7 +58,7 @@ def tag_sets(count):
 
 
 SERIES = {
-    # PublishQueue::kOpenMax is 16, and the table of recent topics has 256.
+    # Releases before 0.3.0 keep 16 batches open, and the table of recent topics has 256.
     "topics": [*(Step(f"{count:,}", {"topics": count}) for count in (1, 10, 16, 17, 100, 256, 257, 1000, 10_000)),
                Step("100,000", {"topics": 100_000}, seconds_min=LONG_MESSAGES / RATE),
                Step("all distinct", {"topics": 1 << 32, "topic": "other"}, seconds_min=LONG_MESSAGES / RATE)],

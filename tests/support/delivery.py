@@ -86,8 +86,9 @@ def order_for_offline_host(lab, publish_meanwhile, host_count=3, **sections):
 def order_behind_many_batches(lab, count=70_000, **options):
     """More batches than a stream's window of 65,536 numbers."""
     def publish(source):
-        # A batch has one topic, so these are signed one by one without waiting for flood.batch_delay each time.
-        requests = [b'{"op":"publish","topic":"ticks/%d","lifetime":2,"size":1}\nx' % number for number in range(100)]
+        # A batch has one lifetime, so these are signed one by one without waiting for flood.batch_delay each time.
+        requests = [b'{"op":"publish","topic":"ticks/%d","lifetime":1.9%02d,"size":1}\nx' % (number, number)
+                    for number in range(100)]
         batches = set()
         with source.api(timeout=30) as api:
             for _ in range(count // len(requests)):
