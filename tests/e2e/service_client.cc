@@ -64,6 +64,9 @@ void work(const char* path) {
 
 }  // namespace
 
-int main(int, char** words) {
+int main(int, char** words) try {
     std::string_view(words[2]) == "talk" ? talk(words[1]) : work(words[1]);
+} catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
+    return 1;
 }

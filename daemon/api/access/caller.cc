@@ -50,8 +50,8 @@ std::vector<std::string> Caller::warn_of_missed(ApiRight right,
                            "reserves it for others");
     for (const std::string& pattern : patterns)
         if (const std::string own = with_own_wildcards(pattern); own != pattern)
-            warnings.push_back("in '" + pattern + "', >, # and + match only themselves: the " +
-                               "wildcard is *, as in '" + own + "'");
+            warnings.push_back(("in '" + pattern + "', >, # and + match only themselves: the ")
+                                   .append("wildcard is *, as in '" + own + "'"));
     return warnings;
 }
 

@@ -1,7 +1,5 @@
 #include "daemon/gossip/messages/mixing.h"
 
-#include <ranges>
-
 #include "config/text/glob.h"
 #include "daemon/gossip/messages/batch_content.h"
 
@@ -121,7 +119,7 @@ void Mixing::make_copies() {
             for (std::size_t i = section.begin; i < section.end; ++i)
                 copies.back().add(content.payloads[i]);
         }
-        std::ranges::move(copies | std::views::reverse, std::front_inserter(copies_));
+        std::move(copies.rbegin(), copies.rend(), std::front_inserter(copies_));
     }
 }
 

@@ -59,9 +59,9 @@ public:
     std::size_t size() const { return quick_size(false) + quick_size(true) + bulk_size(); }
     std::vector<Backlog> backlogs() const;
 
-    // Lost ones go first again, in their order.
+    // Lost ones go first again, in their order. Clang 14 cannot compile views::reverse here.
     void put_back(std::span<const ChunkRef> chunks) {
-        for (auto chunk = chunks.rbegin(); chunk != chunks.rend(); ++chunk)
+        for (auto chunk = chunks.rbegin(); chunk != chunks.rend(); ++chunk)  // NOLINT(*-convert)
             lane_of(*chunk).push_front(*chunk);
     }
 

@@ -26,7 +26,7 @@ public:
         if (key != keys_.end()) open_.at(key->second).known_by |= known_by;
         return key != keys_.end();
     }
-    // Precondition: join() has said false.
+    // Precondition: join() has said false. NOLINTNEXTLINE(*-value-param): the bytes are moved.
     void ask(Checked checked, const crypto::NodeId& signer, Bytes signed_bytes, Instant now) {
         if (is_full() || !desk_.ask(purpose_, ++last_key_, signer, std::move(signed_bytes),
                                     checked.statement.signature, now))

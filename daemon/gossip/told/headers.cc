@@ -44,8 +44,8 @@ std::optional<Refusal> broken_rule(const Headers& headers) {
 }  // namespace
 
 Result<Bytes, Refusal> encode_headers(Headers headers) {
-    for (auto& [name, value] : headers)
-        for (char& c : name)
+    for (auto& header : headers)
+        for (char& c : header.first)
             if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     if (auto rule = broken_rule(headers)) return *rule;
     Bytes bytes;

@@ -91,7 +91,7 @@ TEST_CASE("mixing loses nothing, doubles nothing, and keeps each topic's order",
                        ground::after(elapsed), pushed.letter,
                        static_cast<std::uint8_t>(random() % 3), pushed.is_alone, pushed.headers);
             audit.waiting[ticket] = std::move(pushed);
-            if (random() % (2 * seed) != 0) continue;
+            if (random() % (std::uint64_t{2} * seed) != 0) continue;
             elapsed += 1ms * (random() % 3);
             if (const auto draft = queue.take(1ms, kStart + elapsed, by_initial))
                 audit.check(*draft);

@@ -187,7 +187,7 @@ struct MixingStage : ground::Stage {
         for (const std::string& topic : topics) {
             Draft one{topic, lifetime_ms, now};
             one.add(bytes_of(topic));
-            draft.add(std::move(one));
+            draft.add(one);
         }
         mixing.note_mixed(draft);
         intake.publish(draft, now);
