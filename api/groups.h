@@ -67,12 +67,14 @@ struct Groups {
 // The value under kGroupPrefix and a group's name, by which a host belongs to that group.
 struct GroupRecord {
     std::uint64_t epoch = 0;  // of the daemon that has set it
+    std::uint64_t left = 0;   // groups that it had left before, so one that returns is a new member
     std::uint64_t began = 0;  // when the group was created, in milliseconds since 1970
     std::uint64_t workers = 0;
     Texts topics;  // as many of its patterns as fit
 
     static void fields(auto& field, auto& self) {
         field.required("epoch", self.epoch);
+        field.defaulted("left", self.left);
         field.required("began", self.began);
         field.required("workers", self.workers);
         field.required("topics", self.topics);

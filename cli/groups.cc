@@ -1,4 +1,5 @@
 // Queue groups, as this host knows them.
+#include <algorithm>
 #include <cstdio>
 
 #include "api/groups.h"
@@ -9,6 +10,11 @@
 
 namespace hearsay::client {
 namespace {
+
+struct GroupsOptions {
+    bool is_json = false;
+    std::optional<std::string> leave;
+};
 
 std::string group_count_text(const api::GroupCount& count) {
     return count ? std::to_string(*count) : "-";
@@ -38,14 +44,30 @@ void list_groups(const Globals& globals, bool is_json) {
         std::fputs(table.text(globals.paint).c_str(), stdout);
 }
 
+void leave_group(const Globals& globals, const std::string& name) {
+    Visit visit(globals);
+    const std::vector<api::Group> groups = visit.ask<api::Groups>().groups;
+    visit.ask("group.leave", {{"group", name}});
+    const auto group = std::ranges::find(groups, name, &api::Group::name);
+    if (group != groups.end() && group->hosts.size() <= 1 && group->waiting.value_or(0) > 0)
+        advise("No other host is in this group. Jobs that were waiting and will not be done: " +
+               std::to_string(*group->waiting) + "\n");
+}
+
 }  // namespace
 
 void add_groups(CLI::App& app, Globals& globals) {
-    auto is_json = std::make_shared<bool>(false);
+    auto options = std::make_shared<GroupsOptions>();
     CLI::App& verb =
         *app.add_subcommand("groups", "List queue groups, their workers and their jobs");
-    add_json_flag(verb, *is_json);
-    on_run(verb, is_json, [&globals](bool chosen) { list_groups(globals, chosen); });
+    add_json_flag(verb, options->is_json);
+    verb.add_option("--leave", options->leave,
+                    "Take this host out of a group that has no workers here")
+        ->type_name("NAME")
+        ->excludes("--json");
+    on_run(verb, options, [&globals](const GroupsOptions& chosen) {
+        chosen.leave ? leave_group(globals, *chosen.leave) : list_groups(globals, chosen.is_json);
+    });
 }
 
 }  // namespace hearsay::client

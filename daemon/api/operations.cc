@@ -105,6 +105,7 @@ ApiOperations api_operations() {
         {"extend", inspect, {}, by_groups<&QueueGroups::extend>},
         {"release", inspect, {}, by_groups<&QueueGroups::release>},
         {"groups", inspect, {}, list_groups},
+        {"group.leave", administer, {"group"}, by_groups<&QueueGroups::leave_group>},
         {"events", inspect, {}, by_subscriber<&Subscriber::switch_events>},
         {"set", set, {"value", "key"}, by_values<&Values::set>, "values"},
         {"unset", set, {"key"}, by_values<&Values::unset>, "values"},

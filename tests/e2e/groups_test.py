@@ -150,8 +150,10 @@ class OneHost(Groups):
         time.sleep(0.1)
         extended = time.monotonic()
         worker.call("extend", message=job)
-        self.assertEqual(next_try(), (job, 3, True))
+        self.await_count(self.a, "waiting", 1)
         self.assertGreater(time.monotonic() - extended, 0.4 * SLACK)
+        self.assert_refused("no_such_message", worker, "release", message=job)
+        self.assertEqual(next_try(), (job, 3, True))
         for listener in worker, events:
             report = listener.next_event("job_failed")[0]
             self.assertEqual((report["group"], report["message"], report["text"]), ("workers", job, "jobs/a"))
@@ -168,6 +170,47 @@ class OneHost(Groups):
         slow.call("confirm", message=job)
         other.call("confirm", message=job)
         self.assertEqual(listed(self.a)["confirmed"], 1)
+
+    def test_a_lone_worker_that_is_late_gets_no_job_twice(self):
+        late = self.worker(self.a, confirms=0, timeout=0.05, attempts=2)
+        publish(self.a, range(3))
+        self.await_count(self.a, "waiting", 3)
+        time.sleep(0.2)
+        self.assertEqual(len(late.held), 3)
+        late.send(op="confirm", messages=[job.head["id"] for job in late.held])
+        self.await_count(self.a, "confirmed", 3)
+
+    def test_only_a_worker_that_could_get_a_job_confirms_it(self):
+        holder, stranger = self.by_hand(self.a), self.by_hand(self.a, topics=["other/*"])
+        publish(self.a, [1])
+        job = holder.next_event("message")[0]["id"]
+        self.assert_refused("no_such_message", stranger, "confirm", message=job)
+        holder.close()
+        self.await_count(self.a, "waiting", 1)
+        self.assert_refused("no_such_message", stranger, "confirm", message=job)
+
+    def test_a_backlog_that_nobody_takes_or_that_is_gone_blocks_no_other_job(self):
+        self.worker(self.a, topics=["idle/*"]).leave()
+        publish(self.a, range(101_000), topic="idle/a", lifetime=3600)
+        first = self.worker(self.a)
+        publish(self.a, range(3))
+        self.assert_done_once([first], range(3))
+        self.await_count(self.a, "confirmed", 3)
+        self.restart(self.a)
+        second = self.worker(self.a, topics=["*"])
+        publish(self.a, range(3, 6))
+        self.assert_done_once([second], range(3, 6))
+
+    def test_each_job_that_left_the_store_is_counted_in_a_gap(self):
+        small = self.daemon("small", '[limits]\nstore = "16MiB"\n').start()
+        small.call("network.create", name="small")
+        self.worker(small).leave()
+        for count in range(1, 25):
+            small.call("publish", bytes(1 << 20), topic="jobs/a")
+            self.await_count(small, "waiting", count)
+        worker = self.worker(small)
+        eventually(lambda: len(worker.done) + sum(gap["messages"] for gap in worker.events) == 24, "a gap")
+        self.assertEqual({(gap["event"], gap["reason"]) for gap in worker.events}, {("gap", "dropped")})
 
     def test_jobs_wait_for_a_worker_and_are_reported_when_they_expire(self):
         self.worker(self.a).leave()
@@ -258,6 +301,11 @@ class OneHost(Groups):
         for number in range(63):
             self.a.call("subscribe", topics=["t"], group=f"g{number}")
         self.assert_refused("too_many_groups", self.a, "subscribe", topics=["t"], group="one-more")
+        self.assertEqual(self.a.call("get")["values"], [])
+        self.a.command("groups", "--leave", "g0")
+        self.assert_refused("no_such_group", self.a, "group.leave", group="g0")
+        self.by_hand(self.a, group="one-more")
+        self.assert_refused("group_in_use", self.a, "group.leave", group="one-more")
 
 
 class SeveralHosts(Groups):
@@ -359,6 +407,44 @@ class SeveralHosts(Groups):
         publish(a, range(20, 30))
         self.restart(c)
         self.assert_done_once([first, second, self.worker(c)], range(30))
+
+    def test_a_host_leaves_a_group_and_joins_it_again(self):
+        a, b = self.network_of("alpha", "beta")
+        workers = [self.worker(a)]
+        for turn in range(3):
+            workers.append(self.worker(b))
+            self.await_count(a, "workers", 2)
+            publish(a, range(20 * turn, 20 * turn + 20))
+            self.assert_done_once(workers, range(20 * turn + 20))
+            workers[-1].leave()
+            self.await_count(b, "workers", 1)
+            b.call("group.leave", group="workers")
+        eventually(lambda: len(listed(a)["hosts"]) == 1, "beta to have left")
+        self.assertFalse([job for worker in workers for job in worker.done if job.head["repeat"]])
+
+    def test_the_jobs_of_a_host_that_has_gone_are_reported_and_keep_their_attempts(self):
+        a, b = self.network_of("alpha", "beta")
+        other, stopped = self.worker(a, topics=["other/*"]), self.worker(b, confirms=0, attempts=1)
+        self.await_count(a, "workers", 2)
+        publish(a, [1])
+        eventually(lambda: stopped.held, "the job on beta")
+        b.stop()
+        publish(a, [2], lifetime=1)
+        eventually(lambda: other.events, "a report")
+        self.assertEqual([event["event"] for event in other.events], ["job_expired"])
+        job, = eventually(lambda worker=self.worker(a): worker.done, "the job on alpha")
+        self.assertEqual((job.payload, job.head["attempt"], job.head["repeat"]), (b"1", 1, True))
+
+    def test_a_new_group_on_a_new_host_takes_no_earlier_message(self):
+        a, = self.network_of("alpha")
+        publish(a, [1], lifetime=DAY)
+        publish(a, [2])
+        b = self.daemon("beta").start()
+        worker = self.worker(b)
+        b.call("network.join", token=a.call("network.token")["token"], seeds=[a.address()])
+        eventually(lambda: b.call("kept")["kept"], "beta to catch up")
+        publish(a, [3])
+        self.assert_done_once([worker], [3])
 
     def test_an_acl_says_which_hosts_may_join(self):
         a, b = self.network_of("alpha", "beta")

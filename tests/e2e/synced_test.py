@@ -115,7 +115,7 @@ class Synced(RunCase):
 
     def test_the_table_has_every_operation(self):
         defined = re.findall(r'^ {8}\{"([a-z.]+)",', (ROOT / "daemon/api/operations.cc").read_text(), re.M)
-        self.assertEqual({op for op, _, _ in OPERATIONS} | set(WORKER_OPERATIONS), set(defined))
+        self.assertEqual({op for op, _, _ in OPERATIONS} | {*WORKER_OPERATIONS, "group.leave"}, set(defined))
 
     def test_each_operation_syncs_what_it_promises_and_writes_nothing_else(self):
         a, b, c, _ = self.network_of("alpha", "beta", "gamma", "delta")
@@ -154,6 +154,10 @@ class Synced(RunCase):
             job = worker.next_event("message")[0]["id"]
             for op in WORKER_OPERATIONS:
                 worker.call(op, message=job)
+            worker.call("unsubscribe")
+            worker.call("subscribe", topics=["jobs"])
+            with self.promise(disk, "group.leave", "alpha/state/groups"):
+                worker.call("group.leave", group="workers")
             self.assertNotIn(a.process.pid, [thread for thread, _ in disk.read().syncs])
 
     def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):

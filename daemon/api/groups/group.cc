@@ -97,9 +97,9 @@ void Group::resume_after_restart(Now now) {
     const Stop stop = *std::exchange(last_stop_, std::nullopt);
     // Those that were there may have gone on, and there is no word of what they did.
     if (stop == Stop::among_others && !view_.lists_others()) doubt_until_ = now.wall;
-    // The others have done or reported what has ended meanwhile, and no longer say which.
+    // The others may have done what has ended meanwhile, and no longer say which.
     if (!is_alone && stop != Stop::alone)
-        jobs_.forget_if([&](const Job& job) {
+        jobs_.forgotten += jobs_.forget_if([&](const Job& job) {
             return job.ends_ms + FinishedJobs::kMarginMs / 2 <= now.wall.ms &&
                    !job.message.is_addressed;
         });
@@ -112,8 +112,9 @@ void Group::free_orphans(Now now) {
     for (auto& [id, job] : jobs_.open()) {
         if (job.state.status != JobStatus::held || view_.contains(job.state.holder)) continue;
         // A host that stops hands back all that it has, so this grant never reached it.
-        const bool has_failed = !view_.has_said_farewell(job.state.holder);
-        jobs_.hand_back(job, {}, has_failed, now);
+        const bool has_stopped = view_.has_said_farewell(job.state.holder);
+        jobs_.hand_back(job, has_stopped ? JobTable::Return::unstarted : JobTable::Return::failed,
+                        now);
     }
 }
 
@@ -144,6 +145,9 @@ std::uint32_t Group::grant(const JobClaim& claim, MemberId member, Now now) {
     std::uint32_t count = 0;
     for (const JobRange& range : claim.candidates)
         for (std::uint32_t i = 0; i < range.count && count < claim.wanted; ++i) {
+            // This host may have dropped a job that it cannot read, and with it the version.
+            if (range.state.version > 0)
+                jobs_.merge({range.at(i), 1, range.ends_ms, range.state}, now);
             Job* const job = jobs_.find_or_make(range.at(i), range.ends_ms);
             if (job == nullptr || job->state.status != JobStatus::waiting ||
                 job->state.due_ms > now.wall.ms)
@@ -194,7 +198,8 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
         for (const auto& [order, job] : queue.ready) {
             if (count == demand.jobs + spare || claim.candidates.size() == kCandidateRangesMax)
                 break;
-            if (job->ends_ms <= now.wall.ms) continue;
+            if (job->ends_ms <= now.wall.ms || !workers_.would_take(key, job->id, now.monotonic))
+                continue;
             if (looks-- == 0) break;
             const Instant due = job->changed_at + if_busy +
                                 (view_.is_preferred_for(job->id) ? Duration{} : kHeadStart);
@@ -202,7 +207,7 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
                 wake_at(due);
                 continue;
             }
-            append_jobs(claim.candidates, {job->id, 1, job->ends_ms});
+            append_jobs(claim.candidates, job->range());
             ++count;
         }
         if (count == 0) continue;

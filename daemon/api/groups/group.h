@@ -47,7 +47,8 @@ public:
     void serve(Now now);
     // As of the last serve().
     std::optional<Instant> next_deadline() const { return deadline_; }
-    // The daemon stops: all jobs go back, and the others are told. serve() must not follow.
+    // This host leaves or stops: all jobs go back, and the others are told. serve() must not
+    // follow.
     void leave(Now now);
 
     // What outlasts the daemon. restore() returns false if that is damaged.

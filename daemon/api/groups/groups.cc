@@ -53,9 +53,9 @@ std::optional<ApiError> QueueGroups::refuse_request(const ApiRequest& request,
     if (!may_join(node_.keeping(), node_.status().id, name)) return no_role_for(name);
     const auto known = groups_.find(name);
     if (known == groups_.end() && groups_.size() >= kCountMax)
-        return ApiError{"too_many_groups",
-                        "this host is in 64 groups already, and leaves one a week after its last "
-                        "worker: see `hearsay groups`"};
+        return ApiError{
+            "too_many_groups",
+            "this host is already in 64 groups; leave one with `hearsay groups --leave NAME`"};
     if (known != groups_.end() &&
         known->second.patterns().size() + request.topics->size() > kPatternsMax)
         return ApiError{"too_many_topics", "a group has at most 1024 patterns on one host"};
@@ -70,7 +70,7 @@ std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
     if (!rosters.by_group.contains(name))
         began.ms -=
             std::min(began.ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
-    LocalGroup& group = groups_.try_emplace(name, node_, name, began, now()).first->second;
+    LocalGroup& group = groups_.try_emplace(name, node_, name, began, left_, now()).first->second;
     group.add_patterns(*request.topics, now());
     group.follow(rosters, others_known_at_, now());
     are_rosters_stale_ = true;
@@ -126,6 +126,35 @@ void QueueGroups::unsubscribe(const ApiRequest& request, Output& client) {
     enter(worker);
     client.flush_batch();  // no job may follow the reply
     client.reply_result(request);
+}
+
+// Jobs that wait stay in the stores, so the group's other hosts still do them.
+void QueueGroups::leave_group(const ApiRequest& request, Output& client) {
+    const std::string& name = *request.group;
+    const auto found = groups_.find(name);
+    if (found == groups_.end())
+        return client.reply_error(request,
+                                  {"no_such_group", "this host is not in the group " + name});
+    if (std::ranges::any_of(workers_, [&](const auto& one) { return one.second.group() == name; }))
+        return client.reply_error(
+            request,
+            {"group_in_use", "the group " + name + " has workers on this host; stop them first"});
+    found->second.leave(now());
+    erase(name);
+    awaiting_disk_.add([id = request.id, send = client.defer()](const std::string& problem) {
+        std::string line;
+        problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
+        send(line);
+    });
+}
+
+void QueueGroups::erase(const std::string& name) {
+    node_.unset_value(group_key(name));
+    // The sum of all revisions must not fall.
+    revision_ += groups_.at(name).group().jobs().revision() + 1;
+    groups_.erase(name);
+    ++left_;
+    feed_.note_patterns_changed();
 }
 
 void QueueGroups::stop_listening(const Output& client) {
@@ -222,7 +251,7 @@ std::vector<api::Group> QueueGroups::list(bool only_own) {
         for (const GroupMember& member : roster.members) {
             if (!member.is_alive) continue;
             // This host's value may lag behind a worker that has just come or gone.
-            const bool is_here = member.id == rosters.self && own != groups_.end();
+            const bool is_here = member.host == rosters.self && own != groups_.end();
             const std::uint64_t workers =
                 is_here ? own->second.group().workers().count() : member.workers;
             group.hosts.push_back(
@@ -265,8 +294,8 @@ void QueueGroups::handle_reload() {
 }
 
 void QueueGroups::forget_unused() {
-    for (auto entry = groups_.begin(); entry != groups_.end();) {
-        auto& [name, group] = *entry;
+    std::vector<std::string> unused;
+    for (auto& [name, group] : groups_) {
         std::set<std::string> in_use;
         bool has_connection = false;
         for (const auto& [client, worker] : workers_) {
@@ -275,14 +304,9 @@ void QueueGroups::forget_unused() {
             for (std::string& pattern : worker.topics.texts()) in_use.insert(std::move(pattern));
         }
         if (group.keep_patterns(in_use, now().wall)) ++revision_;
-        if (has_connection || !group.patterns().empty()) {
-            ++entry;
-            continue;
-        }
-        node_.unset_value(group_key(name));
-        revision_ += group.group().jobs().revision();  // so that the sum does not fall
-        entry = groups_.erase(entry);
+        if (!has_connection && group.patterns().empty()) unused.push_back(name);
     }
+    for (const std::string& name : unused) erase(name);
     // A restart of another host and a change of network are not always events.
     are_rosters_stale_ = is_changed_ = true;
 }
@@ -329,9 +353,13 @@ void QueueGroups::serve() {
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
     for (auto& [name, group] : groups_) {
         tell_gap(name, group, {});
-        tell_gap(name, group, group.serve(may_read(), now()));
-        report(name, "job_failed", std::exchange(group.group().jobs().failed, {}));
-        report(name, "job_expired", std::exchange(group.group().jobs().expired, {}));
+        if (now().monotonic < others_known_at_ + kCatchUpTime) group.reader().note_catching_up();
+        const JobReader::Gap gap = group.serve(may_read(), now());
+        if (gap.reason == gossip::ReplayGap::dropped && warn)
+            warn("group " + name +
+                 ": messages left the store before they were read, and some may have been jobs");
+        tell_gap(name, group, gap);
+        report_losses(name, group);
     }
     for (auto& [client, worker] : workers_) worker.had_room = worker.has_room();
 }
@@ -351,9 +379,6 @@ void QueueGroups::leave() {
 
 // A gap waits for the next worker if there is none.
 void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap) {
-    if (gap.reason == gossip::ReplayGap::dropped && warn)
-        warn("group " + name +
-             ": messages left the store before they were read, and some may have been jobs");
     if (gap.reason != gossip::ReplayGap::none)
         group.untold_gap = {gap.reason, group.untold_gap.missed + gap.missed};
     if (group.untold_gap.reason == gossip::ReplayGap::none || group.group().workers().count() == 0)
@@ -367,6 +392,23 @@ void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, JobReader
             worker.output().add_gap(gap.reason, gap.missed);
         worker.output().wake();
     }
+}
+
+void QueueGroups::report_losses(const std::string& name, LocalGroup& group) {
+    JobTable& jobs = group.group().jobs();
+    report(name, "job_failed", std::exchange(jobs.failed, {}));
+    report(name, "job_expired", std::exchange(jobs.expired, {}));
+    const auto tell = [&](std::uint64_t count, gossip::ReplayGap reason, const char* what) {
+        if (count == 0) return;
+        if (warn)
+            warn("group " + name + ": " + std::to_string(count) +
+                 (count == 1 ? " job " : " jobs ") + what);
+        tell_gap(name, group, {reason, count});
+    };
+    tell(std::exchange(jobs.dropped, 0), gossip::ReplayGap::dropped,
+         "did not fit into this host's memory, and can only be done elsewhere; see limits.store");
+    tell(std::exchange(jobs.forgotten, 0), gossip::ReplayGap::restarted,
+         "expired while this daemon was stopped, and may not have been done");
 }
 
 void QueueGroups::report(const std::string& group, std::string_view kind,
@@ -409,7 +451,8 @@ Bytes QueueGroups::encode() const {
 bool QueueGroups::decode(ByteView content) {
     for (ByteReader reader(content); !reader.at_end();) {
         const std::string name(text_of(reader.bytes(reader.u8())));
-        LocalGroup& group = groups_.try_emplace(name, node_, name, now().wall, now()).first->second;
+        LocalGroup& group =
+            groups_.try_emplace(name, node_, name, now().wall, left_, now()).first->second;
         if (NamedReaders::is_valid_name(name) && group.restore(reader, now())) continue;
         groups_.clear();
         return false;

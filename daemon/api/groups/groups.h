@@ -21,6 +21,8 @@ public:
     // start it waits for that link, but not for ever.
     static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
     static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
+    // So long after that it may still be fetching older messages (docs/DELIVERY.md).
+    static constexpr Duration kCatchUpTime = std::chrono::seconds(5);
 
     QueueGroups(NodeCommands& node, Feed& feed, MemberNames& names)
         : node_(node),
@@ -37,6 +39,7 @@ public:
     void confirm(const ApiRequest& request, Output& client);
     void extend(const ApiRequest& request, Output& client);
     void release(const ApiRequest& request, Output& client);
+    void leave_group(const ApiRequest& request, Output& client);
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 
@@ -79,9 +82,11 @@ private:
     void enter(WorkerConnection& worker);
     template <typename Act>
     void for_each_job(const ApiRequest& request, Output& client, const Act& act);
+    void erase(const std::string& name);
     void follow_rosters();
     bool may_read() const;
     void tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap);
+    void report_losses(const std::string& name, LocalGroup& group);
     void report(const std::string& group, std::string_view kind, std::vector<JobTable::Lost> jobs);
 
     NodeCommands& node_;
@@ -93,6 +98,7 @@ private:
     std::set<crypto::NodeId> links_;
     Instant others_known_at_;
     std::uint64_t revision_ = 0;
+    std::uint64_t left_ = 0;  // groups, since the daemon started
     bool are_rosters_stale_ = true;
     bool is_changed_ = true;
     bool has_left_ = false;

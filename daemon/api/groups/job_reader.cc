@@ -12,6 +12,15 @@ constexpr std::size_t kReadPerTurn = 2048;
 constexpr Duration kWholeStore = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
 // The store has a message for some seconds even if its publisher's clock is far behind.
 constexpr std::uint64_t kJobLifetimeMsMin = 1000;
+// A queue with so many jobs needs no more from the second reader: twice the largest `limit`.
+constexpr std::size_t kAheadMax = 16'384;
+// The second reader leaves so much of the table to jobs that other hosts tell of.
+constexpr std::size_t kAheadReadableMax = JobTable::kReadableMax * 3 / 2;
+
+bool is_job(const std::vector<std::string>& patterns, std::string_view topic) {
+    return !topic.starts_with(api::kGroupPrefix) &&
+           std::ranges::any_of(patterns, [&](const auto& one) { return glob_matches(one, topic); });
+}
 
 template <typename Matches>
 gossip::ReplayFilter filter_by_topic(const Matches& matches) {
@@ -28,25 +37,52 @@ gossip::ReplayFilter filter_by_topic(const Matches& matches) {
 void JobReader::rewind(WallTime began, Now now) {
     gaps_from_ =
         std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : place_.number);
+    began_ = began;
     const bool is_older = began < node_.status().started_wall;
-    created_from_ = is_older ? began : WallTime{};
+    if (is_older) note_catching_up();
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     place_ = node_.begin_replay({std::nullopt, is_older ? kWholeStore : age, false});
     place_.gap = gossip::ReplayGap::none;
+    ahead_for_.clear();
+}
+
+bool JobReader::has_more_ahead() const {
+    if (jobs_.readable_count() >= kAheadReadableMax) return false;
+    return std::ranges::any_of(jobs_.queues(), [&](const auto& entry) {
+        const auto& [key, queue] = entry;
+        return ahead_for_.contains(key) ? queue.ready.size() < kAheadMax && node_.has_more(ahead_)
+                                        : queue.ready.empty();
+    });
+}
+
+// The second reader has passed the jobs of other queues, so it starts again for each new one.
+void JobReader::choose_queues_ahead() {
+    std::erase_if(ahead_for_, [&](const std::string& key) {
+        const auto queue = jobs_.queues().find(key);
+        return queue == jobs_.queues().end() || queue->second.ready.size() >= kAheadMax;
+    });
+    for (const auto& [key, queue] : jobs_.queues())
+        if (queue.ready.empty() && ahead_for_.insert(key).second) ahead_ = place_;
 }
 
 JobReader::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
-    const auto is_job = [&](std::string_view topic) {
-        return !topic.starts_with(api::kGroupPrefix) &&
-               std::ranges::any_of(patterns,
-                                   [&](const auto& one) { return glob_matches(one, topic); });
+    const auto matches = [&](std::string_view topic) { return is_job(patterns, topic); };
+    const gossip::ReplayFilter wants = filter_by_topic(matches);
+    const Accepts is_awaited = [&](const JobMessage& message) {
+        return std::ranges::any_of(
+            ahead_for_, [&](const auto& key) { return jobs_.queues().at(key).accepts(message); });
     };
-    const gossip::ReplayFilter wants = filter_by_topic(is_job);
     Gap gap;
     for (std::size_t count = 0; count < kReadPerTurn && has_more(); ++count) {
+        std::size_t looks = 1;
+        if (is_full()) {
+            choose_queues_ahead();
+            const auto messages = node_.replay(ahead_, wants, looks).messages;
+            count += add_jobs(messages, ahead_, patterns, is_awaited, now);
+            continue;
+        }
         const std::uint64_t log = place_.log;
         const bool is_news = place_.number >= gaps_from_;
-        std::size_t looks = 1;
         const gossip::ReplayStep step = node_.replay(place_, wants, looks);
         if (place_.log != log) gaps_from_ = 0;  // this host has joined a network
         if (!is_news) {
@@ -55,22 +91,31 @@ JobReader::Gap JobReader::read(const std::vector<std::string>& patterns, Now now
         } else if (step.gap != gossip::ReplayGap::none) {
             gap = {step.gap, gap.missed + step.missed};
         }
-        bool is_wanted = false;
-        for (const gossip::Delivery& one : step.messages) {
-            if (one.changes_topic || &one == &step.messages.front())
-                is_wanted = is_job(one.topic) && one.created >= created_from_;
-            place_.index = one.id.index + 1;
-            ++count;
-            if (!is_wanted) continue;
-            const bool is_sealed = one.letter != nullptr && one.letter->is_sealed;
-            const bool is_addressed = one.letter != nullptr && !one.letter->to.empty();
-            jobs_.add(
-                one.id,
-                {std::string(one.topic), one.created.ms, place_.number, is_addressed, is_sealed},
-                std::max(one.created.ms + one.lifetime_ms, now.wall.ms + kJobLifetimeMsMin), now);
-        }
+        count += add_jobs(step.messages, place_, patterns, {}, now);
     }
     return gap;
+}
+
+// Moves `place` behind the messages that it has dealt with, and returns their number.
+std::size_t JobReader::add_jobs(std::span<const gossip::Delivery> messages,
+                                gossip::ReplayPlace& place,
+                                const std::vector<std::string>& patterns, const Accepts& accepts,
+                                Now now) {
+    bool is_wanted = false;
+    for (const gossip::Delivery& one : messages) {
+        if (one.changes_topic || &one == &messages.front()) is_wanted = is_job(patterns, one.topic);
+        const bool is_early = place.number < caught_up_from_ && one.created < began_;
+        if (is_wanted && (!is_early || jobs_.find(one.id) != nullptr)) {
+            JobMessage message{std::string(one.topic), one.created.ms, place.number,
+                               one.letter != nullptr && !one.letter->to.empty(),
+                               one.letter != nullptr && one.letter->is_sealed};
+            const std::uint64_t ends_ms =
+                std::max(one.created.ms + one.lifetime_ms, now.wall.ms + kJobLifetimeMsMin);
+            if (!accepts || accepts(message)) jobs_.add(one.id, std::move(message), ends_ms, now);
+        }
+        place.index = one.id.index + 1;
+    }
+    return messages.size();
 }
 
 void JobReader::read_broadcasts(std::string_view topic,

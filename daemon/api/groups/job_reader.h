@@ -20,7 +20,9 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(WallTime began, Now now);
-    bool has_more() const { return jobs_.open().size() < JobTable::kOpenMax && has_unread(); }
+    // What has arrived so far may be old, since this host has just started or found its network.
+    void note_catching_up() { caught_up_from_ = node_.begin_replay({}).number; }
+    bool has_more() const { return is_full() ? has_more_ahead() : has_unread(); }
     bool has_unread() const { return node_.has_more(place_); }
     // Reads on, as far as one turn may take. Returns what was missing on the way.
     Gap read(const std::vector<std::string>& patterns, Now now);
@@ -33,11 +35,24 @@ public:
     void forget_found() { found_ = {}; }
 
 private:
+    using Accepts = std::function<bool(const JobMessage&)>;
+
+    bool is_full() const { return jobs_.readable_count() >= JobTable::kReadableMax; }
+    bool has_more_ahead() const;
+    void choose_queues_ahead();
+    std::size_t add_jobs(std::span<const gossip::Delivery> messages, gossip::ReplayPlace& place,
+                         const std::vector<std::string>& patterns, const Accepts& accepts, Now now);
+
     NodeMessages& node_;
     JobTable& jobs_;
     gossip::ReplayPlace place_;
+    // While the table is full of jobs that nobody takes, a second reader goes on for the queues
+    // that have run empty. The first reads the same messages later, and reports the gaps.
+    gossip::ReplayPlace ahead_;
+    std::set<std::string> ahead_for_;
     std::uint64_t gaps_from_ = 0;  // gaps before this place are not news
-    WallTime created_from_;
+    WallTime began_;
+    std::uint64_t caught_up_from_ = 0;  // before this place, the time of arrival means nothing
     std::span<const gossip::Delivery> found_;  // the batch that find() has read last
 };
 

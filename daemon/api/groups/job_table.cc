@@ -1,6 +1,7 @@
 #include "daemon/api/groups/job_table.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::host {
 namespace {
@@ -29,7 +30,7 @@ Job* JobTable::find(const JobId& id) {
 
 Job* JobTable::find_or_make(const JobId& id, std::uint64_t ends_ms) {
     if (Job* const known = find(id)) return known;
-    if (finished_.contains(id) || open_.size() >= 2 * kOpenMax) return nullptr;
+    if (finished_.contains(id) || open_.size() >= kOpenMax) return nullptr;
     Job& job = open_[id];
     job.id = id;
     job.ends_ms = ends_ms;
@@ -39,14 +40,42 @@ Job* JobTable::find_or_make(const JobId& id, std::uint64_t ends_ms) {
 }
 
 void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, Now now) {
+    if (finished_.contains(id)) return;
+    if (open_.size() >= kOpenMax && !open_.contains(id)) make_room(now);
     Job* const job = find_or_make(id, ends_ms);
-    if (job == nullptr) return;
+    if (job == nullptr) return void(++dropped);
     dequeue(*job);
+    if (job->message.place != 0) --readable_count_;
+    if (message.place != 0) ++readable_count_;
     job->message = std::move(message);
     job->ends_ms = std::max(job->ends_ms, ends_ms);
     job->changed_at = now.monotonic;
     ++revision_;
     if (is_available(*job)) enqueue(*job, now);
+}
+
+// Jobs that can be done here go before those that cannot, which are reported before their end.
+void JobTable::make_room(Now now) {
+    if (std::exchange(room_made_at_, now.monotonic) == now.monotonic) return;  // once in a turn
+    forget_if([&](const Job& job) {
+        if (job.message.place != 0 || job.state.status != JobStatus::waiting) return false;
+        if (job.message.topic.empty()) return true;
+        expired.push_back({job.id, job.message.topic});
+        ++counts_.expired;
+        return true;
+    });
+}
+
+void JobTable::lose_message(Job& job) {
+    job.message.place = 0;
+    --readable_count_;
+    ++dropped;
+}
+
+JobTable::Entry JobTable::erase(Entry entry) {
+    dequeue(entry->second);
+    if (entry->second.message.place != 0) --readable_count_;
+    return open_.erase(entry);
 }
 
 void JobTable::merge(const JobRange& jobs, Now now) {
@@ -65,11 +94,11 @@ void JobTable::decide(Job& job, JobState state, Now now) {
     state.is_finished() ? finish(range, true, now) : set_state(job, state, now);
 }
 
-void JobTable::hand_back(Job& job, Duration delay, bool has_failed, Now now) {
+void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     const auto delay_ms = static_cast<std::uint64_t>(delay / std::chrono::milliseconds(1));
     decide(job,
-           {.attempts = job.state.attempts - (has_failed ? 0 : 1),
-            .is_repeat = job.state.is_repeat || has_failed,
+           {.attempts = job.state.attempts - (why == Return::failed ? 0 : 1),
+            .is_repeat = job.state.is_repeat || why != Return::unstarted,
             .due_ms = delay_ms == 0 ? 0 : now.wall.ms + delay_ms},
            now);
 }
@@ -99,10 +128,8 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
 void JobTable::finish(const JobRange& jobs, bool is_own, Now now) {
     const bool has_failed = jobs.state.status == JobStatus::failed;
     auto job = open_.lower_bound(jobs.first);
-    for (; job != open_.end() && job->first < jobs.at(jobs.count); job = open_.erase(job)) {
-        dequeue(job->second);
+    for (; job != open_.end() && job->first < jobs.at(jobs.count); job = erase(job))
         if (has_failed) failed.push_back({job->first, job->second.message.topic});
-    }
     const std::uint64_t count = finished_.add(jobs, is_own, now.wall);
     if (has_failed) counts_.failed += count;
     if (jobs.state.status == JobStatus::confirmed) counts_.confirmed += count;
@@ -155,8 +182,7 @@ void JobTable::sweep(Now now) {
             if (is_waiting) expired.push_back({job.id, job.message.topic});
             counts_.expired += is_waiting ? 1 : 0;
             ++revision_;
-            dequeue(job);
-            open_.erase(std::prev(entry));
+            erase(std::prev(entry));
             continue;
         }
         first_end_ms_ = std::min(first_end_ms_, job.ends_ms);
@@ -176,12 +202,12 @@ std::optional<Instant> JobTable::next_deadline(Now now) const {
     return next == Instant::max() ? std::nullopt : std::optional(next);
 }
 
-void JobTable::forget_if(const std::function<bool(const Job&)>& is_forgotten) {
-    std::erase_if(open_, [&](const auto& entry) {
-        if (!is_forgotten(entry.second)) return false;
-        dequeue(entry.second);
-        return true;
-    });
+std::uint64_t JobTable::forget_if(const std::function<bool(const Job&)>& is_forgotten) {
+    const std::size_t before = open_.size();
+    for (auto entry = open_.begin(); entry != open_.end();)
+        entry = is_forgotten(entry->second) ? erase(entry) : std::next(entry);
+    revision_ += before - open_.size();
+    return before - open_.size();
 }
 
 JobRanges JobTable::open_states() const {

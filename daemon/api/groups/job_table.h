@@ -35,9 +35,10 @@ struct Job {
 // those that are finished. It merges what other hosts say, and collects what they have to be told.
 class JobTable {
 public:
-    // With so many open jobs no more are read: the rest wait in the store. Other hosts may add as
-    // many again.
-    static constexpr std::size_t kOpenMax = 100'000;
+    // With so many open jobs that can be read here, the rest wait in the store.
+    static constexpr std::size_t kReadableMax = 100'000;
+    // This includes jobs that were read ahead, and those whose message this host does not have.
+    static constexpr std::size_t kOpenMax = 2 * kReadableMax;
     // A job is reported so long after its end, as another host may have taken it just before.
     static constexpr std::uint64_t kExpiryMarginMs = 1000;
     // A job can be held past its end. Its host then says so again and again, and the others forget
@@ -49,6 +50,8 @@ public:
         std::function<bool(const JobMessage&)> accepts;
         std::map<std::uint64_t, Job*> ready;
     };
+    // Why a held job waits again. Only a failure uses up an attempt.
+    enum class Return : std::uint8_t { unstarted, interrupted, failed };
     struct Lost {
         JobId id;
         std::string topic;
@@ -63,12 +66,13 @@ public:
     void set_self(MemberId self) { self_ = self; }
     // This host has the message. Nothing happens if the job is finished.
     void add(const JobId& id, JobMessage message, std::uint64_t ends_ms, Now now);
+    // The message of a held job has left the store. Another host may still have it.
+    void lose_message(Job& job);
     // Takes what another host says, as far as it is newer.
     void merge(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
     void decide(Job& job, JobState state, Now now);
-    // Decides that a held job waits again. The attempt counts only if it has failed.
-    void hand_back(Job& job, Duration delay, bool has_failed, Now now);
+    void hand_back(Job& job, Return why, Now now, Duration delay = {});
     // Finishes a job without a word, here and for whoever gets a snapshot.
     void cancel(const JobId& id, Now now);
     void set_leased(Job& job, bool is_leased, Now now);
@@ -85,14 +89,15 @@ public:
     // Queues the jobs whose delay is over, and reports those that have expired.
     void handle_timeout(Now now);
     std::optional<Instant> next_deadline(Now now) const;
-    // Drops the jobs for which this returns true, without a report.
-    void forget_if(const std::function<bool(const Job&)>& is_forgotten);
+    // Drops the jobs for which this returns true, and returns their number.
+    std::uint64_t forget_if(const std::function<bool(const Job&)>& is_forgotten);
 
     // All that differs from a job that nobody has touched.
     JobRanges open_states() const;
     const FinishedJobs& finished() const { return finished_; }
     std::map<JobId, Job>& open() { return open_; }
     const std::map<JobId, Job>& open() const { return open_; }
+    std::size_t readable_count() const { return readable_count_; }
     const Counts& counts() const { return counts_; }
     // Rises with every change that is worth saving.
     std::uint64_t revision() const { return revision_; }
@@ -102,8 +107,14 @@ public:
     std::vector<JobId> granted;  // to this host, and with no worker yet
     std::vector<Lost> failed;
     std::vector<Lost> expired;
+    std::uint64_t dropped = 0;    // jobs whose message has left the store, or that found no room
+    std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
 
 private:
+    using Entry = std::map<JobId, Job>::iterator;
+
+    Entry erase(Entry entry);
+    void make_room(Now now);
     void set_state(Job& job, const JobState& state, Now now);
     void finish(const JobRange& jobs, bool is_own, Now now);
     void enqueue(Job& job, Now now);
@@ -115,9 +126,11 @@ private:
     FinishedJobs finished_;
     std::map<std::string, Queue> queues_;
     std::set<std::pair<std::uint64_t, JobId>> delayed_;  // by due_ms
+    std::size_t readable_count_ = 0;
     std::uint64_t last_order_ = 0;
     std::uint64_t first_end_ms_ = UINT64_MAX;  // no open job ends before
     Instant swept_at_{};
+    Instant room_made_at_{};
     Instant forget_at_{};
     Counts counts_;
     std::uint64_t revision_ = 0;

@@ -4,25 +4,37 @@
 
 namespace hearsay::host {
 
-LocalGroup::LocalGroup(NodeCommands& node, std::string name, WallTime began, Now now)
+LocalGroup::LocalGroup(NodeCommands& node, std::string name, WallTime began, std::uint64_t left,
+                       Now now)
     : node_(node),
       name_(std::move(name)),
       began_(began),
+      left_(left),
       group_([this](const auto& to, ByteView update) { return send(to, update); }),
+      made_at_(now.wall),
       announced_at_(now.monotonic - kAnnouncePause) {}
 
 bool LocalGroup::add_patterns(const std::vector<std::string>& patterns, Now now) {
     const std::size_t count = patterns_.size();
     for (const std::string& pattern : patterns)
         if (used_at_.insert_or_assign(pattern, now.wall).second) patterns_.push_back(pattern);
-    if (patterns_.size() == count) return false;
-    reader_.rewind(began_, now);
-    return true;
+    track_patterns(now);
+    return patterns_.size() != count;
+}
+
+void LocalGroup::track_patterns(Now now) {
+    std::set<std::string> all = announced_patterns_;
+    all.insert(patterns_.begin(), patterns_.end());
+    if (!std::ranges::includes(tracked_, all)) reader_.rewind(began_, now);
+    tracked_.assign(all.begin(), all.end());
 }
 
 bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now) {
     const Duration keep = in_use.empty() ? kKeep : kKeepBesideOthers;
     for (const std::string& pattern : in_use) used_at_[pattern] = now;
+    // However long the daemon was away, its workers have time to come back.
+    if (std::chrono::milliseconds(now.ms - std::min(made_at_, now).ms) < kKeepBesideOthers)
+        return false;
     return std::erase_if(patterns_, [&](const std::string& pattern) {
                const std::chrono::milliseconds unused(now.ms - std::min(used_at_[pattern], now).ms);
                return unused > keep && used_at_.erase(pattern) > 0;
@@ -33,7 +45,7 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 
 std::optional<Refusal> LocalGroup::announce(Now now) {
     announce_at_.reset();
-    api::GroupRecord record{epoch_, began_.ms, group_.workers().count(), patterns_};
+    api::GroupRecord record{epoch_, left_, began_.ms, group_.workers().count(), patterns_};
     const std::string key = group_key(name_);
     std::string text = api::to_json(record);
     for (; key.size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
@@ -53,7 +65,7 @@ std::optional<Refusal> LocalGroup::announce(Now now) {
 }
 
 void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now) {
-    self_ = rosters.self;
+    self_ = member_id(rosters.self, rosters.epoch, left_);
     epoch_ = rosters.epoch;
     const auto found = rosters.by_group.find(name_);
     const Roster roster = found == rosters.by_group.end() ? Roster{} : found->second;
@@ -61,6 +73,8 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
         began_ = roster.began;
         reader_.rewind(began_, now);
     }
+    announced_patterns_ = roster.topics;
+    track_patterns(now);
     members_ = roster.members;
     if (std::ranges::count(members_, self_, &GroupMember::id) == 0) {
         // This host has no network or no role, or somebody has unset its value.
@@ -88,7 +102,7 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
                                 [&](ByteView update) { group_.handle_update(update, now); });
         group_.set_members(self_, members_, now);
     }
-    const JobReader::Gap gap = may_read ? reader_.read(patterns_, now) : JobReader::Gap{};
+    const JobReader::Gap gap = may_read ? reader_.read(tracked_, now) : JobReader::Gap{};
     has_unread_ = reader_.has_unread();
     if (has_left_) return gap;
     announce(now);
@@ -141,17 +155,13 @@ void LocalGroup::save(ByteWriter& writer) const {
 }
 
 bool LocalGroup::restore(ByteReader& reader, Now now) {
-    // However long the daemon was away, its workers have an hour to come back.
-    const auto kept_ms =
-        static_cast<std::uint64_t>((kKeep - kKeepBesideOthers) / std::chrono::milliseconds(1));
-    const WallTime used_since{now.wall.ms - std::min(now.wall.ms, kept_ms)};
     began_.ms = reader.u64();
     if (reader.u8() != 0) untold_gap.reason = gossip::ReplayGap::restarted;
     for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left) {
         patterns_.emplace_back(text_of(reader.bytes(reader.u8())));
-        used_at_[patterns_.back()] = std::max(WallTime{reader.u64()}, used_since);
+        used_at_[patterns_.back()] = WallTime{reader.u64()};
     }
-    reader_.rewind(began_, now);
+    track_patterns(now);
     return group_.restore(reader, now);
 }
 

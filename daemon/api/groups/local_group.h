@@ -26,12 +26,14 @@ public:
     // So long the value of a host outlasts it, and so long do the jobs live that are not durable.
     static constexpr Duration kFarewellLifetime = std::chrono::hours(1);
 
-    LocalGroup(NodeCommands& node, std::string name, WallTime began, Now now);
+    // `left`: see api::GroupRecord.
+    LocalGroup(NodeCommands& node, std::string name, WallTime began, std::uint64_t left, Now now);
 
     // Returns whether any is new here.
     bool add_patterns(const std::vector<std::string>& patterns, Now now);
     // Forgets patterns that have not been among these for too long. Returns whether it has.
     bool keep_patterns(const std::set<std::string>& in_use, WallTime now);
+    // Those of this host's own workers.
     const std::vector<std::string>& patterns() const { return patterns_; }
 
     // Sets the value, if it has changed.
@@ -56,15 +58,21 @@ public:
     JobReader::Gap untold_gap;  // waits for a worker
 
 private:
+    void track_patterns(Now now);
     bool send(const std::vector<crypto::NodeId>& to, ByteView update);
 
     NodeCommands& node_;
     std::string name_;
     WallTime began_;
+    std::uint64_t left_;
     Group group_;
     JobReader reader_{node_, group_.jobs()};
     std::vector<std::string> patterns_;
     std::map<std::string, WallTime> used_at_;  // of each of them
+    WallTime made_at_;
+    std::set<std::string> announced_patterns_;  // by any host of the group
+    // Both together. So the jobs of a host that has gone are still reported.
+    std::vector<std::string> tracked_;
     MemberId self_ = 0;
     std::uint64_t epoch_ = 0;
     std::vector<GroupMember> members_;

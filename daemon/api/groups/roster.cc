@@ -6,13 +6,10 @@
 #include "daemon/api/lines/glob.h"
 
 namespace hearsay::host {
-namespace {
 
-MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch) {
-    return std::max<MemberId>(gossip::first_bytes_of(host) + epoch, 1);
+MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left) {
+    return std::max<MemberId>(gossip::first_bytes_of(host) + epoch + (left << 48), 1);
 }
-
-}  // namespace
 
 std::string group_key(std::string_view group) {
     return std::string(api::kGroupPrefix).append(group);
@@ -32,8 +29,7 @@ Rosters read_rosters(const NodeValues& node) {
     const gossip::Snapshot snapshot = node.snapshot();
     // A value that was set before its host lost a role still stands.
     const gossip::KeepingSnapshot keeping = node.keeping();
-    Rosters rosters{
-        {}, member_id(snapshot.self, snapshot.epoch), snapshot.epoch, snapshot.members.size() <= 1};
+    Rosters rosters{{}, snapshot.self, snapshot.epoch, snapshot.members.size() <= 1};
     for (const gossip::Value* const value : node.values()) {
         if (!value->key.starts_with(api::kGroupPrefix)) continue;
         const std::string name = value->key.substr(api::kGroupPrefix.size());
@@ -45,7 +41,7 @@ Rosters read_rosters(const NodeValues& node) {
             continue;
         Roster& roster = rosters.by_group[name];
         roster.members.push_back({.host = value->host,
-                                  .id = member_id(value->host, record.epoch),
+                                  .id = member_id(value->host, record.epoch, record.left),
                                   .stamp = value->since_ms,
                                   .workers = std::min<std::uint64_t>(record.workers, UINT16_MAX),
                                   .is_leaf = host->is_leaf && !host->is_auto_leaf,

@@ -15,11 +15,12 @@ struct Roster {
 
 struct Rosters {
     std::map<std::string, Roster> by_group;
-    MemberId self = 0;
+    crypto::NodeId self;
     std::uint64_t epoch = 0;
     bool is_alone = true;  // no other host is known, alive or not
 };
 
+MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left);
 // Takes time in the number of values and members.
 Rosters read_rosters(const NodeValues& node);
 // Whether the ACLs of the network let that host into that group.

@@ -10,7 +10,7 @@
 namespace hearsay::host {
 
 using JobId = gossip::MessageId;
-// One host from the start of its daemon to the end. It is never 0.
+// One host until its daemon ends or it leaves the group. It is never 0.
 using MemberId = std::uint64_t;
 
 enum class JobStatus : std::uint8_t {
@@ -32,6 +32,7 @@ struct JobState {
     std::uint64_t due_ms = 0;    // it is not handed out before this Unix time
 
     bool is_finished() const { return status >= JobStatus::confirmed; }
+    // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
     auto operator<=>(const JobState&) const = default;
 };
 
@@ -78,9 +79,9 @@ struct GroupUpdate {
     };
 
     MemberId sender = 0;
-    std::uint64_t serial = 0;  // counts the sender's updates from 1
+    std::uint64_t serial = 0;    // counts the sender's updates from 1
     std::uint64_t doubt_ms = 0;  // jobs created until then may have been started by a failed host
-    bool is_farewell = false;  // its daemon stops, and has handed everything back
+    bool is_farewell = false;    // it leaves or stops, and has handed everything back
     std::optional<Marker> marker;
     std::vector<MemberId> asked;  // for a snapshot
     std::vector<Answer> answers;

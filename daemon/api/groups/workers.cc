@@ -6,6 +6,8 @@
 
 namespace hearsay::host {
 
+using Return = JobTable::Return;
+
 std::uint64_t Workers::Worker::room(Instant now) const {
     if (queue.empty() || now < rests_until) return 0;
     return options.limit - std::min<std::uint64_t>(options.limit, leases.size());
@@ -23,6 +25,7 @@ void Workers::set(WorkerPort& port, const std::string& queue,
     drain(port);
     Worker& worker = at(port);
     worker.queue = queue;
+    worker.accepts = accepts;
     worker.options = options;
     jobs_.set_queue(queue, std::move(accepts));
 }
@@ -32,25 +35,27 @@ void Workers::drain(WorkerPort& port) {
     if (std::ranges::count(workers_, queue, &Worker::queue) == 0) jobs_.remove_queue(queue);
 }
 
-void Workers::remove(WorkerPort& port, Now now) {
+void Workers::remove(WorkerPort& port, Now now, Return why) {
     drain(port);
     const Worker& worker = at(port);
-    for (const auto& [id, deadline] : worker.leases) end_lease(worker, id, {}, true, now);
+    for (const auto& [id, deadline] : worker.leases) end_lease(worker, id, why, now);
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
 
 void Workers::remove_all(Now now) {
-    while (!workers_.empty()) remove(*workers_.back().port, now);
+    while (!workers_.empty()) remove(*workers_.back().port, now, Return::interrupted);
     hand_out({}, now);
 }
 
 bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
-    const bool was_leased = worker.leases.erase(id) > 0;
+    const bool was_handed = worker.leases.erase(id) + worker.overdue.erase(id) > 0;
     Job* const job = jobs_.find(id);
-    if (job == nullptr) return was_leased || jobs_.is_finished(id);
-    if (job->state.version == 0) return false;
+    if (job == nullptr) return was_handed || jobs_.is_finished(id);
+    if (!was_handed && (job->state.version == 0 || job->message.topic.empty() || !worker.accepts ||
+                        !worker.accepts(job->message)))
+        return false;
     jobs_.decide(*job, {.status = JobStatus::confirmed}, now);
     return true;
 }
@@ -68,8 +73,9 @@ bool Workers::extend(WorkerPort& port, const JobId& id, Now now) {
 bool Workers::release(WorkerPort& port, const JobId& id, Duration delay, bool has_failed, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
+    worker.overdue.erase(id);
     if (worker.leases.erase(id) == 0) return false;
-    end_lease(worker, id, delay, has_failed, now);
+    end_lease(worker, id, has_failed ? Return::failed : Return::unstarted, now, delay);
     return true;
 }
 
@@ -78,29 +84,32 @@ bool Workers::is_own(const Job& job) const {
 }
 
 // The job may have been finished or taken over meanwhile, if this host was believed dead.
-void Workers::end_lease(const Worker& worker, const JobId& id, Duration delay, bool has_failed,
-                        Now now) {
+void Workers::end_lease(const Worker& worker, const JobId& id, Return why, Now now,
+                        Duration delay) {
     Job* const job = jobs_.find(id);
     if (job == nullptr) return;
     jobs_.set_leased(*job, false, now);
     if (!is_own(*job)) return;
-    if (has_failed && job->state.attempts >= worker.options.attempts)
+    if (why == Return::failed && job->state.attempts >= worker.options.attempts)
         jobs_.decide(*job, {.status = JobStatus::failed}, now);
     else
-        jobs_.hand_back(*job, delay, has_failed, now);
+        jobs_.hand_back(*job, why, now, delay);
 }
 
 void Workers::handle_timeout(bool has_others, Now now) {
     for (Worker& worker : workers_) {
         if (now.monotonic < worker.first_deadline) continue;
         worker.first_deadline = Instant::max();
+        std::erase_if(worker.overdue, [&](const JobId& id) { return jobs_.find(id) == nullptr; });
         const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
             const auto& [id, deadline] = lease;
-            if (deadline <= now.monotonic)
-                end_lease(worker, id, {}, true, now);
-            else
+            if (deadline > now.monotonic) {
                 worker.first_deadline = std::min(worker.first_deadline, deadline);
-            return deadline <= now.monotonic;
+                return false;
+            }
+            worker.overdue.insert(id);
+            end_lease(worker, id, Return::failed, now);
+            return true;
         });
         if (overdue > 0 && (has_others || count() > 1))
             worker.rests_until = now.monotonic + worker.options.timeout;
@@ -114,8 +123,8 @@ Workers::Worker* Workers::choose(const Job& job, Instant now) {
     };
     Worker* best = nullptr;
     for (Worker& worker : workers_)
-        if (worker.room(now) > 0 && (best == nullptr || load(worker) < load(*best)) &&
-            jobs_.queues().at(worker.queue).accepts(job.message))
+        if (worker.would_take(job.id, now) && (best == nullptr || load(worker) < load(*best)) &&
+            worker.accepts(job.message))
             best = &worker;
     return best;
 }
@@ -126,14 +135,14 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
         if (job == nullptr || job->is_leased || !is_own(*job)) continue;
         Worker* const worker = job->message.place == 0 ? nullptr : choose(*job, now.monotonic);
         if (worker == nullptr) {
-            jobs_.hand_back(*job, {}, false, now);
+            jobs_.hand_back(*job, Return::unstarted, now);
         } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
             jobs_.decide(*job, {.status = JobStatus::failed}, now);
         } else if (!worker->port->has_room()) {
             if (now.monotonic < job->changed_at + kUnreadMax)
                 jobs_.granted.push_back(id);
             else
-                jobs_.hand_back(*job, {}, false, now);
+                jobs_.hand_back(*job, Return::unstarted, now);
         } else if (worker->port->hand(
                        *job, job->state.is_repeat || job->message.created_ms <= doubt_until.ms)) {
             const Instant deadline = now.monotonic + worker->options.timeout;
@@ -142,8 +151,8 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
             worker->first_deadline = std::min(worker->first_deadline, deadline);
             worker->last_turn = ++turn_;
         } else {
-            job->message.place = 0;  // another host may still have it; else it expires
-            jobs_.hand_back(*job, {}, false, now);
+            jobs_.lose_message(*job);
+            jobs_.hand_back(*job, Return::unstarted, now);
         }
     }
 }
@@ -156,6 +165,12 @@ Workers::Demand Workers::demand(const std::string& queue, Instant now) const {
         demand.is_idle |= worker.leases.empty();
     }
     return demand;
+}
+
+bool Workers::would_take(const std::string& queue, const JobId& id, Instant now) const {
+    return std::ranges::any_of(workers_, [&](const Worker& worker) {
+        return worker.would_take(id, now) && worker.queue == queue;
+    });
 }
 
 std::optional<Instant> Workers::next_deadline(Instant now) const {

@@ -42,11 +42,12 @@ public:
     // It gets no more jobs, and keeps those that it has.
     void drain(WorkerPort& port);
     // Its jobs go to others, as repeats.
-    void remove(WorkerPort& port, Now now);
+    void remove(WorkerPort& port, Now now, JobTable::Return why = JobTable::Return::failed);
+    // The daemon stops, which costs no job an attempt.
     void remove_all(Now now);
 
-    // Each returns false if the worker does not hold the job. A job that it once held can always be
-    // confirmed.
+    // Each returns false if the worker does not hold the job. As it may have lost the job by a
+    // timeout or with its connection, it can confirm any that was handed out and that it accepts.
     bool confirm(WorkerPort& port, const JobId& id, Now now);
     bool extend(WorkerPort& port, const JobId& id, Now now);
     bool release(WorkerPort& port, const JobId& id, Duration delay, bool has_failed, Now now);
@@ -57,6 +58,8 @@ public:
     // Jobs that were created until `doubt_until` may have been started elsewhere.
     void hand_out(WallTime doubt_until, Now now);
     Demand demand(const std::string& queue, Instant now) const;
+    // Whether a worker of that queue has room, and is not still busy with this job.
+    bool would_take(const std::string& queue, const JobId& id, Instant now) const;
     std::optional<Instant> next_deadline(Instant now) const;
     bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
     // Those that take new jobs.
@@ -67,7 +70,11 @@ private:
     struct Worker {
         WorkerPort* port = nullptr;
         std::string queue;  // empty: it is draining
+        std::function<bool(const JobMessage&)> accepts;
         WorkerOptions options;
+        // Jobs that it has let time out. It may still be doing them, so it does not get them again
+        // unless it releases them.
+        std::set<JobId> overdue;
         std::map<JobId, Instant> leases;          // with their deadlines
         Instant first_deadline = Instant::max();  // none is before
         // One that has let a job time out may hang, and would use up the attempts of its next ones.
@@ -76,12 +83,16 @@ private:
         std::uint64_t last_turn = 0;
 
         std::uint64_t room(Instant now) const;
+        bool would_take(const JobId& id, Instant now) const {
+            return room(now) > 0 && !overdue.contains(id);
+        }
     };
 
     Worker& at(WorkerPort& port);
     Worker* choose(const Job& job, Instant now);
     bool is_own(const Job& job) const;
-    void end_lease(const Worker& worker, const JobId& id, Duration delay, bool has_failed, Now now);
+    void end_lease(const Worker& worker, const JobId& id, JobTable::Return why, Now now,
+                   Duration delay = {});
 
     JobTable& jobs_;
     MemberId self_ = 0;

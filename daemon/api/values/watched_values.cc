@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/json/writer.h"
+#include "api/names.h"
 
 namespace hearsay::host {
 
@@ -10,7 +11,9 @@ std::vector<const gossip::Value*> find_values(const NodeValues& target, const To
                                               const Caller& caller) {
     std::vector<const gossip::Value*> values = target.values();
     std::erase_if(values, [&](const gossip::Value* value) {
-        if (value->key == api::kRespondersKey && !wanted.names(value->key)) return true;
+        const bool is_internal =
+            value->key == api::kRespondersKey || value->key.starts_with(api::kGroupPrefix);
+        if (is_internal && !wanted.names(value->key)) return true;
         return (!wanted.empty() && !wanted.match(value->key)) ||
                !caller.may(ApiRight::get, value->key);
     });

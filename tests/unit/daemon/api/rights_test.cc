@@ -107,6 +107,7 @@ constexpr RightsRow kRightsRows[] = {
     {"tags.set", R"("tags":["a=b"])", kAdministrators},
     {"tags.remove", R"("tags":["a"])", kAdministrators},
     {"member.ping", R"("member":"alpha")", kAnybody},
+    {"group.leave", R"("group":"g")", kAdministrators},
     {"member.forget", R"("member":"alpha")", kAdministrators},
     {"connect", R"("address":"h")", kAdministrators},
     {"disconnect", R"("member":"alpha")", kAdministrators},

@@ -146,6 +146,31 @@ TEST_CASE("a slow worker gets fewer jobs, wherever it is", "[groups]") {
     }
 }
 
+TEST_CASE("jobs that end while all hosts are stopped are counted afterwards", "[groups]") {
+    World world(1);
+    for (std::size_t number = 0; number < 2; ++number) world.start_host(number);
+    world.run_for(1s);
+    world.publish(5, 3s);
+    world.run_for(200ms);
+    for (std::size_t number = 0; number < 2; ++number) world.stop_host(number);
+    world.run_for(20s);
+    for (std::size_t number = 0; number < 2; ++number) world.start_host(number);
+    world.run_for(5s);
+    for (const Host& host : world.hosts)
+        CHECK(host.group->jobs().forgotten + host.group->jobs().counts().expired == 5);
+}
+
+TEST_CASE("a table that is full of jobs without a message reports them to make room", "[groups]") {
+    const Now now{Instant(1h), {1'800'000'000'000}};
+    JobTable jobs;
+    for (JobId id; id.index < JobTable::kOpenMax; ++id.index)
+        jobs.add(id, {.topic = "gone"}, now.wall.ms + 1000, now);
+    const JobId readable{{{1}}, 0};
+    jobs.add(readable, {.topic = "here", .place = 1}, now.wall.ms + 1000, now);
+    CHECK(jobs.find(readable) != nullptr);
+    CHECK(jobs.expired.size() == JobTable::kOpenMax);
+}
+
 TEST_CASE("an update is read back, and refused if it is cut short or out of bounds", "[groups]") {
     const JobRange held{{{{7}}, 3}, 2, 99, {5, JobStatus::held, 11, 2, true, 17}};
     GroupUpdate update{1, 2, 3, true, {{3, 4}}, {5}, {{6, 7}}, {{8, {held}}}, {held}};

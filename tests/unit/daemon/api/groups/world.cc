@@ -1,7 +1,5 @@
 #include "tests/unit/daemon/api/groups/world.h"
 
-#include "base/insist.h"
-
 namespace hearsay::host::group_sim {
 namespace {
 

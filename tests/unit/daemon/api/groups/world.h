@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <list>
 #include <memory>
 #include <random>
 
+#include "base/insist.h"
 #include "daemon/api/groups/group.h"
 
 // Hosts of one queue group and their workers, on a simulated clock. The network below them is a
@@ -37,6 +39,7 @@ struct Worker final : WorkerPort {
 
     bool has_room() const override { return taken.size() < 200; }
     bool hand(const Job& job, bool is_repeat) override {
+        INSIST(std::ranges::count(taken, job.id, &Taken::id) == 0);
         taken.push_back({job.id, is_repeat});
         return true;
     }
