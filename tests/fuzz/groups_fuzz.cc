@@ -1,0 +1,137 @@
+#include <algorithm>
+
+#include "base/insist.h"
+#include "daemon/api/groups/group.h"
+#include "tests/fuzz/program.h"
+
+// One host of a queue group, whose other members say anything while its worker does anything.
+namespace hearsay::host {
+namespace {
+
+constexpr MemberId kSelf = 2;
+constexpr std::size_t kMembers = 3;
+
+struct Port final : WorkerPort {
+    bool has_room() const override { return true; }
+    bool hand(const Job& job, bool) override {
+        if (is_store_empty) return false;
+        INSIST(unanswered.insert(job.id).second);
+        return true;
+    }
+
+    std::set<JobId> unanswered;
+    bool is_store_empty = false;
+};
+
+JobId any_id(fuzz::Program& program) {
+    const auto batch = static_cast<std::uint8_t>(program.below(2));
+    return {{{batch}}, static_cast<std::uint32_t>(program.below(8))};
+}
+
+JobRange any_range(fuzz::Program& program, Now now) {
+    JobRange range{any_id(program), static_cast<std::uint32_t>(1 + program.below(4))};
+    range.ends_ms = program.coin() ? now.wall.ms + program.below(5000) : program.number();
+    range.state.status = static_cast<JobStatus>(program.below(5));
+    if (range.state.is_finished()) return range;
+    range.state.version = static_cast<std::uint32_t>(program.number());
+    range.state.holder = program.below(kMembers + 2);
+    range.state.attempts = static_cast<std::uint32_t>(program.number());
+    range.state.due_ms = program.coin() ? 0 : program.number();
+    return range;
+}
+
+GroupUpdate any_update(fuzz::Program& program, const Group& group, Now now) {
+    GroupUpdate update;
+    update.sender = 1 + program.below(kMembers + 1);
+    update.serial = program.number();
+    update.doubt_ms = program.number();
+    update.is_farewell = program.below(8) == 0;
+    if (program.coin()) update.marker = {group.view().id(), update.serial};
+    if (program.coin()) update.answers.push_back({kSelf, program.number()});
+    if (program.coin()) update.claims.push_back({program.byte(), {any_range(program, now)}});
+    if (program.coin()) update.jobs.push_back(any_range(program, now));
+    return update;
+}
+
+void set_any_members(fuzz::Program& program, Group& group, Now now) {
+    std::vector<GroupMember> members;
+    for (MemberId id = 1; id <= kMembers; ++id)
+        if (id == kSelf || program.coin())
+            members.push_back({.host = {{static_cast<std::uint8_t>(id)}},
+                               .id = id,
+                               .workers = program.below(2),
+                               .is_alive = id == kSelf || program.coin()});
+    group.set_members(kSelf, members, now);
+}
+
+void answer_any(fuzz::Program& program, Workers& workers, Port& port, Now now) {
+    const JobId id = any_id(program);
+    port.unanswered.erase(id);
+    if (program.coin())
+        workers.confirm(port, id, now);
+    else
+        workers.release(port, id, std::chrono::milliseconds(program.byte()), program.coin(), now);
+}
+
+void check_table(const JobTable& jobs) {
+    const auto is_readable = [](const auto& entry) { return entry.second.message.place != 0; };
+    INSIST(std::ranges::count_if(jobs.open(), is_readable) ==
+           static_cast<std::ptrdiff_t>(jobs.readable_count()));
+    for (const auto& [key, queue] : jobs.queues())
+        for (const auto& [order, job] : queue.ready)
+            INSIST(job->state.status == JobStatus::waiting && !jobs.is_finished(job->id));
+}
+
+void run(ByteView bytes) {
+    if (const auto update = decode_update(bytes))
+        INSIST(decode_update(encode_update(*update)) == update);
+    fuzz::Program program(bytes);
+    Now now{Instant(std::chrono::hours(1)), {1'800'000'000'000}};
+    Port port;
+    Group group([](const auto&, ByteView) { return true; });
+    set_any_members(program, group, now);
+    group.workers().set(port, "all", [](const JobMessage&) { return true; },
+                        {2, std::chrono::seconds(1), 3});
+    while (!program.is_over()) {
+        switch (program.below(6)) {
+            case 0:
+                group.handle_update(encode_update(any_update(program, group, now)), now);
+                break;
+            case 1:
+                set_any_members(program, group, now);
+                break;
+            case 2:
+                answer_any(program, group.workers(), port, now);
+                break;
+            case 3:
+                port.is_store_empty = program.below(4) == 0;
+                break;
+            case 4:
+                group.jobs().add(any_id(program), {"t", now.wall.ms, 1}, now.wall.ms + 60'000, now);
+                break;
+            default: {
+                const std::size_t step_ms = program.below(1400);
+                now.monotonic += std::chrono::milliseconds(step_ms);
+                now.wall.ms += step_ms;
+            }
+        }
+        group.serve(now);
+        check_table(group.jobs());
+        // An id that was dropped and is used again names another job.
+        std::erase_if(port.unanswered,
+                      [&](const JobId& id) { return group.jobs().find(id) == nullptr; });
+    }
+    Bytes saved;
+    ByteWriter writer(saved);
+    group.save(writer);
+    ByteReader reader(saved);
+    INSIST(Group({}).restore(reader, now));
+}
+
+}  // namespace
+}  // namespace hearsay::host
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    hearsay::host::run({data, size});
+    return 0;
+}
