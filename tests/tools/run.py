@@ -21,7 +21,7 @@ from sanitizer_reports import UNKNOWN_TEST, SanitizerReports
 
 SKIPPED = 77
 CORES = len(os.sched_getaffinity(0))
-SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
+SIDE_BY_SIDE = min(4 * CORES, 12)  # such a test uses about a sixth of a core
 SLACK = 5  # times as long as alone may anything take beside others
 PROGRAMS, TESTS = "build programs", "build tests"
 USUAL_SECONDS = pathlib.Path(__file__).with_name("seconds.json")
@@ -73,6 +73,12 @@ def chosen(tests: list[Job], words: list[str], is_long: bool) -> list[Job]:
         return [test for test in tests if is_long or not test.labels & {"long", "later"}]
     return [test for test in tests if test.name in words or (
         test.labels & set(words) and (is_long or "long" in words or "long" not in test.labels))]
+
+
+def left_out(known: list[Job]) -> str:
+    """What a run without names does not cover, and the commands that do."""
+    later, long = (sum(label in test.labels for test in known) for label in ("later", "long"))
+    return f"tests left to later steps: {later} (./dev test later); long tests: {long} (./dev test --long)"
 
 
 def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
@@ -131,7 +137,7 @@ class Run:
         (build / "logs").mkdir(exist_ok=True)
         self.sanitizers = SanitizerReports(build)
 
-    def run(self) -> bool:
+    def run(self, note: str) -> bool:
         try:
             self.work()
             self.try_alone()
@@ -139,7 +145,7 @@ class Run:
             self.interrupt()
             stray_reports = self.sanitizers.take()
             self.sanitizers.close()
-        return self.report(stray_reports)
+        return self.report(stray_reports, note)
 
     def work(self) -> None:
         while (self.queue or self.running) and not any(job.verdict == "FAILED" for job in self.builds):
@@ -259,7 +265,7 @@ class Run:
         done = sum(bool(test.verdict) for test in self.tests)
         print(f"[{done:3}/{len(self.tests)}, about {minutes(self.seconds_left())} left] {verdict:7} {text}", flush=True)
 
-    def report(self, stray_reports: str) -> bool:
+    def report(self, stray_reports: str, note: str) -> bool:
         jobs = self.builds + self.tests
         seconds = {job.name: round(job.seconds) for job in jobs if job.verdict == "ok"}
         (self.build / USUAL_SECONDS.name).write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")
@@ -278,6 +284,8 @@ class Run:
             print(f"{stray_reports}FAILED {UNKNOWN_TEST}: the sanitizer reports above")
         if "" in verdicts:
             print(f"{verdicts.count('')} not run")
+        if note:
+            print(note)
         failed = sum(job.verdict == "FAILED" for job in jobs) + bool(stray_reports)
         skipped = sum(test.skipped for test in self.tests)
         print(f"{minutes(time.monotonic() - self.began)} on {CORES} cores, {sum(os.times()[:4]):.0f} s of a core")
@@ -293,14 +301,16 @@ def main() -> int:
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--again", default="./dev test", help="what is typed before the name of a failed test")
     options = parser.parse_intermixed_args()
-    tests = chosen(known_tests(options.build), options.words, options.long or options.list)
+    known = known_tests(options.build)
+    tests = chosen(known, options.words, options.long or options.list)
     if options.list:
         print(*(f"{test.name:36} {' '.join(sorted(test.labels))}" for test in tests), sep="\n")
         return 0
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
     builds_all = options.long and not options.words
-    return 0 if Run(options.build.resolve(), tests, options.long, options.again, builds_all).run() else 1
+    note = "" if options.words or options.long else left_out(known)
+    return 0 if Run(options.build.resolve(), tests, options.long, options.again, builds_all).run(note) else 1
 
 
 if __name__ == "__main__":

@@ -72,7 +72,9 @@ class Runner(InFolder):
     def test_what_a_later_step_of_ci_runs_is_left_out_unless_it_is_asked_for(self):
         tests = dict(good=("unit", "true"), bad=('"fuzz;later"', "false"))
         self.assertEqual(self.run_tests(**tests), (0, "1 passed, 0 failed"))
+        self.assertIn("left to later steps: 1 (./dev test later)", self.said)
         self.assertEqual(self.run_tests("fuzz", **tests), (1, "0 passed, 1 failed"))
+        self.assertNotIn("left to later steps", self.said)
         self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 1 failed"))
 
     def test_only_tests_in_real_time_get_a_second_run_and_it_is_told(self):
