@@ -1,4 +1,4 @@
-# What README.md, docs/API.md and docs/examples show, exactly as it stands there; exit code 77 where a
+# What README.md, the tutorial, docs/API.md and docs/examples show, exactly as it stands there; exit code 77 where a
 # language is missing.
 function(example_test NAME)
   hearsay_script("examples_${NAME}" e2e ${ARGN})
@@ -20,6 +20,7 @@ foreach(HEADING ${HEADINGS})
   example_test("${NAME}" examples_test.py "${HEADING}")
 endforeach()
 example_test(readme readme_test.py)
+example_test(tutorial tutorial_test.py)
 example_test(answers answers_test.py)
 example_test(asking asking_test.py)
 example_test(scripts scripts_test.py)

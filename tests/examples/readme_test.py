@@ -5,42 +5,51 @@ import re
 import time
 import unittest
 
-from support.documents import printed
+from support.documents import blocks, printed
 from support.handlers import Handlers
 from support.sharing import FileHost
 from support.typed import Typed
 from support.waiting import eventually
 
 
-# What each command of "Common commands" prints, and which go on until they are stopped.
+# What everyday commands print, in the order in which they are typed. Those of README.md are among them.
 EVERYDAY = {
     "hearsay status": "office",
+    "hearsay doctor": "",
+    "hearsay members": "gamma",
     "hearsay members --watch": "gamma",
     "hearsay links": "beta",
+    "hearsay events": "member_updated gamma",
+    "hearsay events --exec ./notify": "member_updated gamma",
+    "hearsay tags set app=web": "",
     "echo done | hearsay publish jobs/17": "",
     "tail -f app.log | hearsay publish logs --lines": "",
     "hearsay subscribe 'jobs/*' --json": '"payload":"done"',
+    "hearsay subscribe 'jobs/*' --group workers --exec ./resize": "resized done",
+    "hearsay publish jobs/resize cat.jpg": "",
+    "hearsay groups": "workers",
     "hearsay subscribe deploy --since 10min": "v2 is out",
     "hearsay subscribe deploy --follow=jobs": "",
+    "hearsay publish deploy v3 --to app=web": "",
     "hearsay publish deploy v3 --lifetime 7d": "",
     "hearsay kept": "deploy",
-    "hearsay publish deploy v3 --to app=web": "",
     "hearsay answer load --exec uptime": "",
     "hearsay ask load": "beta: ",
-    "hearsay run --to app=web -- uptime": "load average",
-    "hearsay tags set app=web": "",
     "hearsay set db/primary db3": "",
     "hearsay get 'db/*'": "db3",
-    "hearsay share lab.img": "3 hosts have it",
-    "hearsay files": "lab.img",
-    "hearsay handlers": "",
-    "hearsay events": "member_updated gamma",
-    "hearsay services": "No host offers",
     "hearsay once backup -- echo my turn": "my turn",
     "hearsay wait --members 3 --timeout 30s": "",
     "hearsay check --members 3": "3",
     "hearsay config check": "",
+    "hearsay handlers": "",
+    "hearsay run --to app=web -- uptime": "load average",
+    "hearsay share lab.img": "3 hosts have it",
+    "hearsay files": "lab.img",
+    "hearsay services": "No host offers",
 }
+# Never typed here: tests/package/rolling.sh reboots containers with these options.
+REBOOT = "hearsay run --to app=web --at-once 1 --wait-reboot -- reboot"
+SCRIPTS = {"notify": 'echo "$HEARSAY_EVENT $HEARSAY_NAME"', "resize": 'echo "resized $(cat)"'}
 ENDLESS = re.compile(r"--watch|tail -f|hearsay subscribe|hearsay events|hearsay answer")
 
 
@@ -64,9 +73,13 @@ class Readme(Typed):
     def test_everyday(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         a.call("publish", b"v2 is out", topic="deploy")
-        lines = [line.split("  #")[0].rstrip()
-                 for line in printed("README.md", "Common commands").splitlines()]
-        self.assertEqual(sorted(lines), sorted(EVERYDAY), "say what it prints, in this file")
+        shown = [block for language, block in blocks("README.md", "hearsay") if language == "sh"]
+        shown.append(printed("README.md", "Common commands"))
+        lines = {line.split("  #")[0].rstrip() for line in "".join(shown).splitlines()}
+        self.assertEqual(lines - set(EVERYDAY), {REBOOT}, "say what it prints, in this file")
+        for name, line in SCRIPTS.items():
+            (a.folder / name).write_text(f"#!/bin/sh\n{line}\n")
+            (a.folder / name).chmod(0o755)
         (a.folder / "app.log").write_text("one line\n")
         (a.folder / "lab.img").write_text("an image")
         for host in map(FileHost, (a, b, c)):
@@ -83,18 +96,20 @@ class Readme(Typed):
         self.type(b, "hearsay answer load --exec uptime")
         eventually(lambda: a.command("ask", "load").returncode == 0, "beta to answer")
         with b.api() as listener:
-            listener.call("subscribe", topics=["jobs/17", "logs", "deploy"])
-            for line in lines:
+            listener.call("subscribe", topics=["jobs/17", "jobs/resize", "logs", "deploy"])
+            for line in EVERYDAY:
                 with self.subTest(line):
                     process = self.type(a, line)
                     if ENDLESS.search(line):
                         eventually(lambda: self.is_said(a, c, EVERYDAY[line]), "its output")
                         self.assertIsNone(process.poll(), self.said(a))
+                    elif line == "hearsay doctor":  # it also judges this machine's firewall and buffers
+                        self.assertIn(process.wait(40), (0, 1), self.said(a))
                     else:
                         self.assertIn(EVERYDAY[line], self.finish(a, process, line))
                     if "publish" in line:
                         self.assertIn(listener.next_event("message")[1],
-                                      (b"done\n", b"one line", b"v3"))
+                                      (b"done\n", b"one line", b"cat.jpg", b"v3"))
                     self.end(process)
 
     def test_everyday_over_a_restart_of_the_daemon(self):
@@ -105,6 +120,8 @@ class Readme(Typed):
         with b.api() as listener:
             listener.call("subscribe", topics=["logs"])
             for line in filter(ENDLESS.search, EVERYDAY):
+                if "--exec ./" in line:
+                    continue  # they need the scripts of the test above
                 with self.subTest(line):
                     process = self.type(a, line)
                     eventually(lambda: self.is_working(a, b, line, listener), "it to work")
