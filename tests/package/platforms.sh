@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# Tries what the table in docs/PLATFORMS.md says was tried, on the rows of these releases and architectures, and prints
+# Tries what the table in decision 0046 says was tried, on the rows of these releases and architectures, and prints
 # the table with a verdict for each row. What has passed at this commit is noted in build/tried and not done again.
 # Usage: platforms.sh FOLDER "RELEASE..." "ARCH..." [KEY] (as root; TRIALS=REGEX: only those that match)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 folder=$1 releases=$2 arches=$3 key=${4:-}
 here=tests/package notes=$PWD/build/tried/$(git rev-parse --short HEAD)
+plan=docs/decisions/0046-packages-are-cross-compiled.md
 mkdir -p "$notes"
 
-rows() { sed -n '/^| release | architecture |/,/^$/{/^| /{s/ *| */|/g;p}}' docs/PLATFORMS.md | tail -n +2; }
+rows() { sed -n '/^| release | architecture |/,/^$/{/^| /{s/ *| */|/g;p}}' "$plan" | tail -n +2; }
 
 # read_row LINE: sets what the functions below speak of. What is no Debian is served by the packages of the oldest.
 read_row() {
@@ -61,7 +62,7 @@ try() {
         "portable archive on an old system") "$here/folder.sh" "$folder"/hearsay-*-"$arch.tar.gz" old ;;
         "FetchContent and pip") on_its_processor "${in_root[@]}" "$here/libraries.sh" "$built" "$arch" ;;
         "one network") "$here/world.sh" python3 "$here/mixed.py" "$release" ;;
-        *) echo "docs/PLATFORMS.md names a trial that $0 does not know"; return 1 ;;
+        *) echo "$plan names a trial that $0 does not know"; return 1 ;;
     esac
 }
 
@@ -103,7 +104,7 @@ for row in "${table[@]}"; do
     read_row "$row"
     if is_wanted; then wanted+=("$row"); fi
 done
-[ ${#wanted[@]} -gt 0 ] || { echo "platforms: docs/PLATFORMS.md has no row for $releases on $arches; add one" >&2; exit 1; }
+[ ${#wanted[@]} -gt 0 ] || { echo "platforms: $plan has no row for $releases on $arches; add one" >&2; exit 1; }
 for row in "${wanted[@]}"; do
     read_row "$row"
     for each in $arch; do packages "$release" "$each"; done
