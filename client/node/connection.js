@@ -3,6 +3,7 @@
 const { once, setMaxListeners } = require("node:events");
 const net = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { inspect } = require("node:util");
 const { HearsayError } = require("./errors");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/API.md. */
@@ -48,8 +49,12 @@ class Connection {
   send(request, payload = NO_PAYLOAD) {
     // The daemon would take the payload of a line that it cannot read for further requests.
     const line = Buffer.from(JSON.stringify(request, (key, value) => {
-      if (typeof value === "string" && /\p{Surrogate}/u.test(value) || Number.isNaN(value)) {
-        throw new HearsayError("bad_request", `"${key}" is NaN, or text with half a surrogate pair`);
+      if (typeof value === "string" && /\p{Surrogate}/u.test(value)) {
+        throw new HearsayError("bad_request", `"${key}" is text with half a surrogate pair`);
+      }
+      // JSON would turn these into null or leave them out, and the daemon would use its default.
+      if (typeof value === "number" ? !Number.isFinite(value) : ["function", "symbol"].includes(typeof value)) {
+        throw new HearsayError("bad_request", `"${key}" cannot be ${inspect(value)}`);
       }
       return value;
     }) + "\n");

@@ -1,6 +1,9 @@
 /// <reference types="node" />
 
-/** Returns a client once the daemon of this host has answered. docs/API.md describes the operations. */
+/**
+ * Returns a client once the daemon of this host has answered. docs/API.md describes the operations.
+ * In every call, an unknown option or one of the wrong type is a TypeError.
+ */
 export function connect(options?: ConnectOptions): Promise<Client>;
 
 export interface Abortable {
@@ -45,6 +48,11 @@ export interface Addressed extends Abortable {
   headers?: HeadersInit;
   /** Hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows, "!WORD" leaves out. */
   to?: string | string[];
+  /**
+   * Only the hosts of `to` can read it: keys, roles and names that the keeper has signed, but no tags. A host that is
+   * too old to open it is left out, and named in a warning or in `tooOld`.
+   */
+  sealed?: boolean;
 }
 
 export interface PublishOptions extends Addressed {
@@ -59,7 +67,7 @@ export interface SubscribeOptions extends Abortable {
   name?: string;
   /** First replays what this host has received in that time. */
   sinceMs?: number;
-  /** First replays what this host has received after the message with this id. */
+  /** First replays what this host has received after the message with this id. Not together with `sinceMs`. */
   after?: string;
   /** Each publisher's messages come in the order of publishing. */
   ordered?: boolean;

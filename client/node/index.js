@@ -5,6 +5,7 @@ const { setMaxListeners } = require("node:events");
 const { inspect, types } = require("node:util");
 const { Connection, Multiplexer, abortable } = require("./connection");
 const { HearsayError } = require("./errors");
+const { checkOptions } = require("./options");
 const { usualSocket } = require("./socket");
 const { Stream, check, seconds } = require("./stream");
 const { subscribe } = require("./subscription");
@@ -18,9 +19,11 @@ const { Worker } = require("./worker");
 // Each open question has a connection, and the daemon allows 256 to all programs together.
 const ASKS_MAX = 32;
 const ANSWER_MAX = 1 << 20;
+const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
 
 /** @type {import("./index").connect} */
 async function connect(options = {}) {
+  checkOptions(options, "socket", "startWaitMs", "restartWaitMs", "onWarning", "signal");
   const { socket = usualSocket(), startWaitMs = 0, signal } = options;
   const client = new Client({ ...options, socket }, await Connection.open(socket, startWaitMs, signal));
   await client.call("ping", {}, { signal }).catch(async (error) => {
@@ -53,11 +56,12 @@ class Client {
 
   /** @type {Api["publish"]} */
   async publish(topic, payload, options = {}) {
-    const { to, headers, lifetimeMs, wait, signal } = options;
+    checkOptions(options, "to", "sealed", "headers", "lifetimeMs", "wait", "signal");
+    const { to, sealed, headers, lifetimeMs, wait, signal } = options;
     const bytes = bytesOf(payload);
     const request = {
-      op: "publish", topic, size: bytes.length, headers: headersOf(headers), lifetime: seconds(lifetimeMs), wait,
-      ...selection(to),
+      op: sealed ? "publish.sealed" : "publish", topic, size: bytes.length, headers: headersOf(headers),
+      lifetime: seconds(lifetimeMs), wait, ...selection(to, sealed),
     };
     const reply = await this.#call("publishing", request, bytes, signal);
     if (reply.too_old?.length) this.#context.warn(`too old for this message, and left out: ${reply.too_old}`);
@@ -80,11 +84,13 @@ class Client {
 
   /** @type {Api["ask"]} */
   async ask(topic, payload = "", options = {}) {
+    checkOptions(options, ...ASK_OPTIONS);
     return this.#ask({ topic }, payload, options);
   }
 
   /** @type {Api["askOne"]} */
   async askOne(topic, payload = "", options = {}) {
+    checkOptions(options, ...ASK_OPTIONS, "retry");
     const { retry } = options;
     const { answers: [answer] } = await this.#ask({ topic, one: true, retry }, payload, options);
     if (!answer || answer.status === "nobody") throw new HearsayError("no_responders", `no program answers ${topic}`);
@@ -95,6 +101,7 @@ class Client {
 
   /** @type {Api["answer"]} */
   async answer(topics, handler, options = {}) {
+    checkOptions(options, "signal");
     const { signal } = options;
     const request = { op: "answer", topics: [topics].flat() };
     return this.#register(request, signal, (frame, connection) => {
@@ -108,6 +115,7 @@ class Client {
 
   /** @type {Api["set"]} */
   async set(key, value, options = {}) {
+    checkOptions(options, "lifetimeMs", "signal");
     const { lifetimeMs, signal } = options;
     await this.call("set", { key, value, lifetime: seconds(lifetimeMs) }, { signal });
   }
@@ -119,6 +127,7 @@ class Client {
 
   /** @type {Api["hold"]} */
   async hold(key, value, options = {}) {
+    checkOptions(options, "signal");
     const { signal } = options;
     return this.#register({ op: "set", key, value, while_connected: true }, signal, () => {});
   }
@@ -130,6 +139,7 @@ class Client {
 
   /** @type {Api["watch"]} */
   async watch(pattern, options = {}) {
+    checkOptions(options, "signal");
     const { signal } = options;
     const stream = new Stream(this.#context, () => ({ op: "get", keys: [pattern], watch: true }), signal);
     const loop = changes(stream, await stream.start());
@@ -143,6 +153,7 @@ class Client {
 
   /** @type {Api["call"]} */
   async call(op, keys = {}, options = {}) {
+    checkOptions(options, "signal");
     const { signal } = options;
     return this.#call("control", { ...keys, op }, undefined, signal);
   }
@@ -174,11 +185,11 @@ class Client {
   }
 
   /** @param {Line} keys @param {import("./index").Payload} payload @param {import("./index").AskOptions} options */
-  #ask(keys, payload, { to, headers, timeoutMs, signal }) {
+  #ask(keys, payload, { to, sealed, headers, timeoutMs, signal }) {
     const bytes = bytesOf(payload);
     const request = {
-      op: "ask", ...keys, size: bytes.length, headers: headersOf(headers), timeout: seconds(timeoutMs),
-      ...selection(to),
+      op: sealed ? "ask.sealed" : "ask", ...keys, size: bytes.length, headers: headersOf(headers),
+      timeout: seconds(timeoutMs), ...selection(to, sealed),
     };
     return abortable(this.#inTurn(() => collect(new Stream(this.#context, () => request, signal), bytes)), signal);
   }
@@ -301,14 +312,16 @@ function bytesOf(payload) {
 function headersOf(headers = {}) {
   const entries = Symbol.iterator in headers ? /** @type {Map<string, string>} */ (headers) : Object.entries(headers);
   const given = [...entries].filter(([, value]) => value !== undefined);
+  if (new Map(given).size < given.length) throw new HearsayError("bad_headers", "a header is given twice");
   return given.length > 0 ? Object.fromEntries(given) : undefined;
 }
 
 /**
  * Separate keys, which an older daemon refuses instead of selecting more hosts.
- * @param {string | string[]} [to]
+ * @param {string | string[]} [to] @param {boolean} [sealed]
  */
-function selection(to) {
+function selection(to, sealed) {
+  if (sealed && !to?.length) throw new HearsayError("bad_request", "`sealed` needs its recipients in `to`");
   // The daemon would take it for all hosts.
   if (to?.length === 0) throw new HearsayError("bad_request", "`to` is empty; leave it out for all hosts");
   /** @type {Record<string, string[]>} */

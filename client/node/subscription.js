@@ -2,6 +2,7 @@
 
 const { abortable } = require("./connection");
 const { HearsayError } = require("./errors");
+const { checkOptions } = require("./options");
 const { Stream } = require("./stream");
 
 /** @typedef {import("./connection").Line} Line */
@@ -78,7 +79,11 @@ class Receipts {
  * @returns {Promise<import("./index").Subscription>}
  */
 async function subscribe(context, topics, options, confirm, onClosed) {
+  checkOptions(options, "name", "sinceMs", "after", "ordered", "onGap", "signal");
   const { name, ordered, sinceMs, onGap = warnOfGap } = options;
+  if (sinceMs !== undefined && options.after !== undefined) {
+    throw new HearsayError("bad_request", "`sinceMs` and `after` do not go together");
+  }
   const receipts = new Receipts((message) => confirm({ message, name, alone: true }));
   let after = options.after;
   /** @type {number | undefined} When the first request was made. */

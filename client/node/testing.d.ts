@@ -25,7 +25,7 @@ export interface Host {
   readonly socket: string;
   /** What the daemon has logged, in all its runs. */
   readonly log: string;
-  connect(options?: ConnectOptions): Promise<Client>;
+  connect(options?: Omit<ConnectOptions, "socket">): Promise<Client>;
   /** Runs it again, and returns when all running hosts see each other. */
   start(): Promise<void>;
   /** Ends it in order, as for an upgrade. */

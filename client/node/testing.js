@@ -6,11 +6,13 @@ const fs = require("node:fs");
 const os = require("node:os");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { connect } = require("./index");
+const { checkOptions } = require("./options");
 
 const PATIENCE_MS = 30000; // a start takes a hundredth of that unless the machine is overloaded
 
 /** @type {import("./testing").startNetwork} */
 async function startNetwork(options = {}) {
+  checkOptions(options, "hosts", "config");
   const { hosts: count = 1, config = "" } = options;
   // A socket's path has at most 107 bytes.
   const root = fs.mkdtempSync(`${os.tmpdir().length > 60 ? "/tmp" : os.tmpdir()}/hearsay-`);
@@ -54,7 +56,8 @@ class Host {
   }
 
   /** @param {import("./index").ConnectOptions} [options] */
-  async connect(options) {
+  async connect(options = {}) {
+    checkOptions(options, "startWaitMs", "restartWaitMs", "onWarning", "signal");
     const client = await connect({ ...options, socket: this.socket });
     this.clients.push(client);
     return client;

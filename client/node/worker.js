@@ -2,6 +2,8 @@
 
 const { once } = require("node:events");
 const { inspect } = require("node:util");
+const { HearsayError } = require("./errors");
+const { checkOptions } = require("./options");
 const { Stream, seconds } = require("./stream");
 const { messageOf } = require("./subscription");
 
@@ -9,6 +11,8 @@ const { messageOf } = require("./subscription");
 /** @typedef {import("./connection").Line} Line */
 /** @typedef {import("./index").Job} Job */
 /** @typedef {import("./index").Worker} Api */
+
+const DELAY_MAX_MS = 30 * 24 * 3600 * 1000;
 
 /**
  * A member of a queue group. The id of a request on its connection says what the reply answers.
@@ -32,10 +36,15 @@ class Worker {
    * @param {(job: Job) => unknown} handler @param {import("./index").WorkOptions} options
    */
   constructor(context, group, topics, handler, options) {
+    checkOptions(options, "concurrency", "timeoutMs", "attempts", "retryDelayMs", "sinceMs", "onGap", "signal");
     const { concurrency = 1, timeoutMs, attempts, retryDelayMs = 1000, sinceMs, onGap, signal } = options;
     // Without a group, the daemon would take the request for a plain subscription.
-    if (typeof group !== "string" || typeof handler !== "function" || !(retryDelayMs >= 0)) {
-      throw new TypeError("work() takes a group's name, topics, a function, and no negative retryDelayMs");
+    if (typeof group !== "string" || typeof handler !== "function") {
+      throw new TypeError("work() takes a group's name, topics and a function");
+    }
+    // The daemon would refuse it only when a job has failed.
+    if (retryDelayMs < 0 || retryDelayMs > DELAY_MAX_MS) {
+      throw new HearsayError("bad_request", "`retryDelayMs` is from 0 to 30 days");
     }
     // The time to confirm also runs while a job waits here, so take no more than can run.
     const request = {

@@ -136,6 +136,63 @@ withHosts("bad input sends nothing", 1, async (client) => {
   assert.deepEqual(await client.values("*"), []);
 });
 
+withHosts("an option is honoured or refused", 1, async (client, alpha) => {
+  const calls = {
+    connect: (options) => alpha.connect(options),
+    startNetwork: (options) => startNetwork(options).then((network) => network.close()),
+    publish: (options) => client.publish("t", "", options),
+    subscribe: (options) => client.subscribe("t", options),
+    work: (options) => client.work("workers", "t", () => {}, options),
+    ask: (options) => client.ask("t", "", options),
+    askOne: (options) => client.askOne("t", "", options),
+    answer: (options) => client.answer("t", () => "", options),
+    set: (options) => client.set("k", "v", options),
+    unset: (options) => client.unset("k", options),
+    hold: (options) => client.hold("k", "v", options),
+    values: (options) => client.values("*", options),
+    watch: (options) => client.watch("*", options),
+    members: (options) => client.members(options),
+    call: (options) => client.call("ping", {}, options),
+  };
+  const methods = Object.getOwnPropertyNames(Object.getPrototypeOf(client));
+  assert.deepEqual(methods.filter((name) => !Object.hasOwn(calls, name)), ["constructor", "close"]);
+  for (const [name, call] of Object.entries(calls)) {
+    await assert.rejects(call({ lifetime: 5 }), /TypeError: unknown option "lifetime"/, name);
+    await assert.rejects(call(5000), /TypeError: the options are an object/, name);
+    await assert.rejects(call(new AbortController().signal), /TypeError: the options are an object/, name);
+  }
+  const numbers = {
+    publish: ["lifetimeMs"], subscribe: ["sinceMs"], ask: ["timeoutMs"], askOne: ["timeoutMs"], set: ["lifetimeMs"],
+    work: ["concurrency", "timeoutMs", "attempts", "retryDelayMs", "sinceMs"],
+  };
+  for (const [name, option] of Object.entries(numbers).flatMap(([call, all]) => all.map((one) => [call, one]))) {
+    for (const value of [Infinity, -Infinity, -1]) {
+      await assert.rejects(calls[name]({ [option]: value }), { code: /^bad_/ }, `${name} ${option} ${value}`);
+    }
+    for (const value of [NaN, null, "5s"]) await assert.rejects(calls[name]({ [option]: value }), TypeError);
+  }
+  await assert.rejects(calls.ask({ retry: true }), /unknown option "retry"/);
+  await assert.rejects(calls.publish({ headers: [["a", "1"], ["a", "2"]] }), { code: "bad_headers" });
+  await assert.rejects(calls.publish({ headers: { a: () => "1" } }), { code: "bad_request" });
+  await assert.rejects(calls.publish({ sealed: true }), /needs its recipients/);
+  const after = await calls.publish({ lifetimeMs: undefined });
+  await assert.rejects(calls.subscribe({ after, sinceMs: 1 }), /do not go together/);
+  assert.deepEqual([await calls.values(), (await client.call("groups")).groups], [[], []]);
+});
+
+withHosts("sealed messages and questions", 2, async (client, _, beta) => {
+  const other = await beta.connect();
+  const options = { to: (await other.members())[0].id, sealed: true };
+  await other.answer("q", ({ sealed, payload }) => `${sealed} ${payload}`);
+  const messages = await other.subscribe("t");
+  await client.publish("t", "secret", options);
+  const { sealed, payload } = await next(messages);
+  assert.equal(`${sealed} ${payload}`, "true secret");
+  assert.equal(`${(await client.ask("q", "all", options)).answers[0].payload}`, "true all");
+  while ((await client.values("hearsay/answers")).length === 0) await sleep(10);
+  assert.equal(`${(await client.askOne("q", "one", options)).payload}`, "true one");
+});
+
 withHosts("without a daemon", 1, async (client, alpha) => {
   await alpha.stop();
   await assert.rejects(connect({ socket: alpha.socket }), { code: "unavailable", retryable: true });

@@ -1,5 +1,6 @@
 """What scenarios_test.py does not cover of Python's queue groups, ask_one() and headers."""
 import asyncio
+import math
 import os
 import pickle
 import threading
@@ -48,6 +49,19 @@ class Python(unittest.IsolatedAsyncioTestCase):
         self.assertTrue({job.id: job.repeat for job in again}[first])
         self.assertEqual([job.attempt for job in again if job.id in others], [1, 1])
         self.assertEqual({pickle.loads(pickle.dumps(job)) for job in again}, set(again))
+
+    async def test_a_number_that_cannot_be_honoured_is_refused(self):
+        for number in (math.inf, math.nan, -1):
+            for option in ("limit", "timeout", "attempts", "since"):
+                with self.subTest(option=option, number=number), self.assertRaises((ValueError, hearsay.Refused)):
+                    self.jobs(**{option: number}).close()
+            with self.jobs() as jobs, self.assertRaisesRegex(ValueError, "retry_delay"):
+                jobs.drain()
+                jobs.run(print, retry_delay=number)
+            async with self.jobs(hearsay.jobs_async) as jobs:
+                with self.assertRaisesRegex(ValueError, "retry_delay"):
+                    jobs.drain()
+                    await jobs.run(print, retry_delay=number)
 
     def test_extend_keeps_a_job(self):
         with self.jobs(timeout=1, limit=2) as jobs:

@@ -19,6 +19,8 @@ type AskOptions struct {
 	Headers Headers
 	// To selects hosts, as in PublishOptions.
 	To []string
+	// Sealed encrypts the question and its answers end to end, as in PublishOptions.
+	Sealed bool
 	// Timeout is how long a host may be silent. The default is 10 seconds.
 	Timeout time.Duration
 	// Retry lets AskOne try another responder although the first may have started.
@@ -82,7 +84,7 @@ func (c *Client) ask(ctx context.Context, r request, payload []byte, o AskOption
 		r["retry"] = true
 	}
 	var answers Answers
-	if err := r.setRecipients(o.To); err != nil {
+	if err := r.setRecipients(o.To, o.Sealed); err != nil {
 		return answers, err
 	}
 	if err := c.collect(ctx, r, payload, &answers); err != nil {

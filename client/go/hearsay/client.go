@@ -90,6 +90,9 @@ type PublishOptions struct {
 	// To selects hosts by tag ("app=web"), name, pattern or role ("@db"). "&WORD" narrows the
 	// selection and "!WORD" leaves hosts out. Nil means all hosts, and an empty list is refused.
 	To []string
+	// Sealed lets only the hosts of To read it: keys, roles and names that the keeper has signed,
+	// but no tags. A host that is too old to open it is left out, and logged.
+	Sealed bool
 	// Lifetime defaults to the daemon's, a minute. Over an hour, hosts store the message on disk.
 	Lifetime time.Duration
 	// NoWait fails with the code "busy" instead of waiting under backpressure.
@@ -103,7 +106,7 @@ func (c *Client) Publish(ctx context.Context, topic string, payload []byte, opti
 	r := request{"op": "publish", "topic": topic, "size": len(payload), "wait": !o.NoWait}
 	r.setSeconds("lifetime", o.Lifetime)
 	r.setHeaders(o.Headers)
-	if err := r.setRecipients(o.To); err != nil {
+	if err := r.setRecipients(o.To, o.Sealed); err != nil {
 		return "", err
 	}
 	var reply struct {
@@ -244,7 +247,14 @@ func (r request) setHeaders(headers Headers) {
 }
 
 // setRecipients uses separate keys, which an older daemon refuses instead of selecting more hosts.
-func (r request) setRecipients(words []string) error {
+// For the same reason a sealed request is another operation.
+func (r request) setRecipients(words []string, sealed bool) error {
+	if sealed && len(words) == 0 {
+		return &Error{"bad_request", "Sealed needs its recipients in To"}
+	}
+	if sealed {
+		r["op"] = fmt.Sprint(r["op"], ".sealed")
+	}
 	if words != nil && len(words) == 0 { // the daemon would take it for all hosts
 		return &Error{"bad_request", "To is empty; nil means all hosts"}
 	}

@@ -213,6 +213,21 @@ func TestAReleasedJobHasNotFailedAndAClosedWorkerLosesItsJob(t *testing.T) {
 	equal(t, []any{again.ID, again.Repeat}, []any{id, true})
 }
 
+func TestSealedMessagesAndQuestions(t *testing.T) {
+	ctx, hosts := begin(t, 2)
+	client, other := hosts[0].Client(), hosts[1].Client()
+	to := []string{must(other.Members(ctx))[0].ID}
+	must(other.Answer(ctx, []string{"q"}, func(_ context.Context, question *hearsay.Question) ([]byte, error) {
+		return []byte(fmt.Sprint(question.Sealed)), nil
+	}, nil))
+	messages := must(other.Subscribe(ctx, []string{"t"}, nil))
+	must(client.Publish(ctx, "t", []byte("secret"), &hearsay.PublishOptions{To: to, Sealed: true}))
+	message := must(messages.Next(ctx))
+	equal(t, []any{message.Sealed, string(message.Payload)}, []any{true, "secret"})
+	answers := must(client.Ask(ctx, "q", nil, &hearsay.AskOptions{To: to, Sealed: true}))
+	equal(t, string(answers.Answers[0].Payload), "true")
+}
+
 func TestBadInputSendsNothing(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client := hosts[0].Client()
@@ -220,6 +235,13 @@ func TestBadInputSendsNothing(t *testing.T) {
 	_, err := client.Publish(ctx, strings.Repeat("t", 70_000), payload, nil)
 	equal(t, code(err), "line_too_long")
 	_, err = client.Publish(ctx, "t", payload, &hearsay.PublishOptions{To: []string{}})
+	equal(t, code(err), "bad_request")
+	_, err = client.Publish(ctx, "t", payload, &hearsay.PublishOptions{Sealed: true})
+	equal(t, code(err), "bad_request")
+	after := must(client.Publish(ctx, "t", nil, nil))
+	_, err = client.Subscribe(ctx, []string{"t"}, &hearsay.SubscribeOptions{Since: time.Second, After: after})
+	equal(t, code(err), "bad_request")
+	_, err = client.Work(ctx, "workers", []string{"t"}, nil, &hearsay.WorkOptions{RetryDelay: 1000 * time.Hour})
 	equal(t, code(err), "bad_request")
 	equal(t, code(client.Set(ctx, "k", "\xff", nil)), "bad_request")
 	equal(t, hearsay.Retryable(err), false)

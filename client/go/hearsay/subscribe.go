@@ -43,6 +43,7 @@ type SubscribeOptions struct {
 	// Since first replays what this host has received in that time.
 	Since time.Duration
 	// After first replays what this host has received after the message with this id.
+	// It does not go with Since.
 	After string
 	// Ordered delivers each publisher's messages in the order of publishing.
 	Ordered bool
@@ -66,6 +67,9 @@ type Subscription struct {
 // characters and ? matches one.
 func (c *Client) Subscribe(ctx context.Context, topics []string, options *SubscribeOptions) (*Subscription, error) {
 	s := &Subscription{topics: append([]string{}, topics...), options: orZero(options), items: make(chan any)}
+	if s.options.Since != 0 && s.options.After != "" {
+		return nil, &Error{"bad_request", "Since and After do not go together"}
+	}
 	s.stream = stream{client: c, request: s.request, handle: s.handle}
 	if s.options.Name != "" {
 		s.receipts = newReceipts(c, s.options.Name)

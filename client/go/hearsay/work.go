@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+const delayMax = 30 * 24 * time.Hour
+
 // Job is a message that a queue group has given to this worker. After a fault another worker may
 // get it too, so doing it twice must be harmless.
 type Job struct {
@@ -94,8 +96,11 @@ func (c *Client) Work(ctx context.Context, group string, topics []string, handle
 	if o.RetryDelay == 0 {
 		o.RetryDelay = time.Second
 	}
-	if o.Concurrency < 0 || o.RetryDelay < 0 {
-		return nil, &Error{"bad_request", "Concurrency and RetryDelay must not be negative"}
+	if o.RetryDelay < 0 || o.RetryDelay > delayMax { // the daemon would say so only when a job has failed
+		return nil, &Error{"bad_request", "RetryDelay is from 0 to 30 days"}
+	}
+	if o.Concurrency < 0 {
+		return nil, &Error{"bad_request", "Concurrency must not be negative"}
 	}
 	// The time to confirm also runs while a job waits here, so take no more than can run.
 	r := request{"op": "subscribe", "topics": append([]string{}, topics...), "group": group, "limit": o.Concurrency}

@@ -12,6 +12,7 @@ from . import (ANSWER_TIMEOUT, Closed, Error, Message, _AsyncListener, _Connecti
                _Listener, _log, _message_of, _messages_in, _words)
 
 _LEAVE_TIMEOUT = 5.0  # seconds for the daemon to answer the last confirmations
+_DELAY_MAX = 30 * 24 * 3600.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -144,6 +145,12 @@ class _Worker(_Feed[Job]):
             self.close()
 
 
+def _check_retry_delay(seconds: float) -> None:
+    """The daemon would refuse it only when a job has failed."""
+    if not 0 <= seconds <= _DELAY_MAX:
+        raise ValueError(f"`retry_delay` is from 0 seconds to 30 days, not {seconds}")
+
+
 @contextlib.contextmanager
 def _attempt(job: Job, retry_delay: float) -> Iterator[None]:
     try:
@@ -169,6 +176,7 @@ class Jobs(_Worker, _Listener[Job]):
 
         What it raises is logged and counts as a failed attempt. The next follows after `retry_delay` seconds.
         """
+        _check_retry_delay(retry_delay)
         for job in self:
             with _attempt(job, retry_delay):
                 if isinstance(result := function(job), Awaitable):
@@ -187,6 +195,7 @@ class AsyncJobs(_Worker, _AsyncListener[Job]):
         """As Jobs.run(), with up to `limit` tasks at a time. After drain() it waits for them; if it is cancelled,
         so are they."""
         import asyncio
+        _check_retry_delay(retry_delay)
         running: set[asyncio.Task[None]] = set()
 
         async def attempt(job: Job) -> None:
