@@ -1,5 +1,7 @@
 """`ask` with "one", on the socket of real daemons: who is chosen, and when another is tried."""
 import collections
+import fnmatch
+import itertools
 import select
 import signal
 import time
@@ -12,6 +14,10 @@ from support.waiting import eventually
 KEY = "hearsay/answers"
 
 
+def is_announced(topic, announcement):
+    return any(fnmatch.fnmatchcase(topic, pattern) for pattern in announcement.splitlines())
+
+
 class OneReply(Case):
     def connection(self, daemon):
         api = daemon.api()
@@ -22,7 +28,8 @@ class OneReply(Case):
         api = self.connection(daemon)
         api.call("answer", topics=list(topics))
         api.name = daemon.name
-        eventually(lambda: daemon.name in self.announcers(seen_by), "the announcement")
+        eventually(lambda: any(value["name"] == daemon.name and is_announced(topics[0], value["value"])
+                               for value in seen_by.call("get", keys=[KEY])["values"]), "the announcement")
         return api
 
     def announcers(self, daemon):
@@ -109,6 +116,59 @@ class OneReply(Case):
             self.assertNotEqual(second.name, first.name)
             second.call("reply", b"no", question=question["question"], failed=True)
             self.assertEqual(self.outcome(asker, reply), ("error", second.name, b"no"))
+
+    def test_retry_reaches_a_second_responder_of_the_same_host(self):
+        a, b = self.network_of("a", "b")
+        asker = self.connection(a)
+        for (host, op), ends in itertools.product(((a, "ask"), (b, "ask.sealed")), (True, False)):
+            with self.subTest(host=host.name, op=op, ends=ends):
+                keys = {"topic": f"{host.name}/{op}/{ends}", "one": True, "retry": True, "to": [key_of(host)]}
+                responders = [self.responder(host, a, [keys["topic"]]) for _ in range(2)]
+                reply = asker.call(op, b"?", timeout=10 if ends else 2, **keys)
+                first, _ = self.taker(responders)
+                responders.remove(first)
+                if ends:
+                    first.close()
+                second, question = self.taker(responders)
+                second.call("reply", b"7", question=question["question"])
+                self.assertEqual(self.outcome(asker, reply), ("ok", host.name, b"7"))
+
+    def test_retry_never_gives_a_lone_responder_a_second_copy(self):
+        a, b = self.network_of("a", "b")
+        asker, lone = self.connection(a), self.responder(b, a)
+        reply = asker.call("ask", b"", topic="price", one=True, retry=True, timeout=0.6)
+        self.taker([lone])
+        self.assertEqual(self.outcome(asker, reply), ("silent", "b", b""))
+        self.assertTrue(lone.is_silent(0.02))
+        reply = asker.call("ask", b"", topic="price", one=True, retry=True)
+        self.taker([lone])
+        lone.close()
+        self.assertEqual(self.outcome(asker, reply), ("error", "b", b"the program that answers has ended"))
+
+    def test_a_responder_that_hangs_gets_no_more_while_another_is_idle(self):
+        a, b, c = self.network_of("a", "b", "c")
+        for hosts, ending in (((b, c), "timeout"), ((b, c), "retry"), ((b, c), "hang-up"), ((b, b), "timeout")):
+            with self.subTest(hosts=[host.name for host in hosts], ending=ending):
+                topic = f"{hosts[1].name}/{ending}"
+                keys = {"topic": topic, "one": True}
+                responders = [self.responder(host, a, [topic]) for host in hosts]
+                asker = self.connection(a)
+                asker.call("ask", b"", timeout=0.5 if ending == "timeout" else 2, retry=ending == "retry", **keys)
+                hung, _ = self.taker(responders)
+                (good,) = (api for api in responders if api is not hung)
+                if ending == "retry":
+                    good.call("reply", b"7", question=good.next_event("question")[0]["question"])
+                if ending != "hang-up":
+                    asker.next_event("asked")
+                asker.close()
+                self.assertTrue(hung.is_silent(0.1))  # its own daemon has given the question up by then
+                asker = self.connection(a)
+                for _ in range(6):
+                    reply = asker.call("ask", b"", **keys)
+                    taker, question = self.taker(responders)
+                    self.assertIs(taker, good)
+                    good.call("reply", b"7", question=question["question"])
+                    self.assertEqual(self.outcome(asker, reply)[0], "ok")
 
     def test_a_host_that_cannot_take_it_is_passed_over(self):
         a, b, c = self.network_of("a", "b", "c")

@@ -181,11 +181,12 @@ void Publisher::ask_one() {
     request.send = [this, topic = request.topic, is_sealed = request.is_sealed,
                     model = *publish_->letter,
                     text = Bytes(reader_.payload().begin(), reader_.payload().end())](
-                       const MeantHost& host, Duration patience,
+                       const MeantHost& host, Duration patience, bool is_again,
                        OneReplyQuestions::OnSent on_sent) -> std::optional<Refusal> {
         SealedLetter sent{model, {}};
         sent.letter.to = {crypto::to_text(host.id)};
         sent.letter.is_for_one = true;
+        sent.letter.is_again = is_again;
         sent.letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
         if (is_sealed) {
             const NodeStatus status = node_.status();

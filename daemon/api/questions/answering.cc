@@ -47,6 +47,30 @@ std::size_t Answering::waiting_for(const Output* program) const {
         given_, [&](const auto& entry) { return entry.second.program == program; }));
 }
 
+// Each attempt has an id of its own, so a copy is known by its content.
+bool Answering::has_copy(const Output* program, const Question& question) const {
+    return std::ranges::any_of(given_, [&](const auto& entry) {
+        const Question& other = entry.second.question;
+        return entry.second.program == program && other.asker == question.asker &&
+               other.topic == question.topic && other.payload == question.payload;
+    });
+}
+
+Output* Answering::idlest_of(const std::vector<Output*>& programs, const std::string& topic,
+                             Instant now) {
+    Output* idlest = nullptr;
+    ResponderLoad least;
+    for (Output* const program : programs) {
+        const std::size_t waiting = waiting_for(program);
+        if (waiting >= kWaitingMax) continue;
+        const ResponderLoad load = unanswered_.load_of(program, waiting, topic, now);
+        if (idlest != nullptr && load >= least) continue;
+        least = load;
+        idlest = program;
+    }
+    return idlest;
+}
+
 bool Answering::has_room_for(const Question& question) const {
     std::size_t bytes = question.payload.size();
     for (const auto& [id, given] : given_) bytes += given.question.payload.size();
@@ -113,14 +137,10 @@ void Answering::ask(Question question, Instant now) {
         return say(question, untaken,
                    "the program that answers may not read sealed questions: it has to run as "
                    "root, or be named in `read` of an [[api.topic]] table of that host");
-    Output* idlest = nullptr;
-    std::size_t fewest = kWaitingMax;
-    for (Output* const program : listeners) {
-        const std::size_t waiting = waiting_for(program);
-        if (waiting >= fewest) continue;
-        fewest = waiting;
-        idlest = program;
-    }
+    if (question.is_again)
+        std::erase_if(listeners, [&](const Output* one) { return has_copy(one, question); });
+    if (listeners.empty()) return say(question, untaken, "");
+    Output* const idlest = idlest_of(listeners, question.topic, now);
     if (idlest == nullptr || !has_room_for(question) ||
         !idlest->hand(line_of(question, now), question.payload))
         return say(question, untaken, "busy: too many questions wait for the program that answers");
@@ -135,6 +155,7 @@ std::optional<Answering::Answer> Answering::take(const gossip::MessageId& id,
     const Question& question = found->second.question;
     Answer answer{letter_for(question, gossip::Letter::Outcome::answered), {}, question.until};
     answer.letter.is_sealed = question.is_sealed;
+    unanswered_.note_answer(&program, question.topic);
     given_.erase(found);
     return answer;
 }
@@ -154,6 +175,7 @@ void Answering::say_again(const gossip::MessageId& question) {
 
 void Answering::remove(const Output& program, Instant now) {
     std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
+    unanswered_.remove(&program);
     std::vector<Question> left;
     std::erase_if(given_, [&](auto& entry) {
         if (entry.second.program != &program) return false;
@@ -169,7 +191,11 @@ void Answering::remove(const Output& program, Instant now) {
 }
 
 void Answering::handle_timeout(Instant now) {
-    std::erase_if(given_, [&](const auto& entry) { return entry.second.question.until <= now; });
+    std::erase_if(given_, [&](const auto& entry) {
+        const auto& [program, question] = entry.second;
+        if (question.until <= now) unanswered_.add(program, question.topic, now);
+        return question.until <= now;
+    });
     std::erase_if(said_, [&](const auto& entry) { return entry.second.until <= now; });
 }
 

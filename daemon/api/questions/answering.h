@@ -8,6 +8,7 @@
 
 #include "daemon/api/answers/output.h"
 #include "daemon/api/lines/glob.h"
+#include "daemon/api/questions/unanswered.h"
 #include "daemon/gossip/told/outputs.h"
 #include "wire/limits.h"
 
@@ -48,6 +49,7 @@ public:
         // Its asker decides whether a second program gets it, and needs to know if none has.
         bool is_for_one = false;
         std::string headers = {};  // as JSON; empty: none
+        bool is_again = false;     // its asker wants a second program to get it
     };
     // What this host has to say to a question.
     struct Answer {
@@ -94,11 +96,15 @@ private:
     // Those that listen for it and may answer its topic.
     std::vector<Output*> listeners_for(const Question& question) const;
     std::size_t waiting_for(const Output* program) const;
+    bool has_copy(const Output* program, const Question& question) const;
+    // nullptr: all are full.
+    Output* idlest_of(const std::vector<Output*>& programs, const std::string& topic, Instant now);
     bool has_room_for(const Question& question) const;
     void say(const Question& question, gossip::Letter::Outcome outcome, std::string_view text);
 
     std::map<Output*, TopicPatterns> programs_;
     std::map<gossip::MessageId, Given> given_;
+    Unanswered<const Output*> unanswered_;
     std::vector<Answer> answers_;
     std::map<gossip::MessageId, Answer> said_;
 };

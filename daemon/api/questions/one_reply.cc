@@ -30,15 +30,21 @@ void OneReplyQuestions::ask(Request request) {
 
 // Equally loaded hosts take turns. The count is scrambled (Fibonacci hashing), or questions of
 // several topics in a fixed order would each meet the same host every time.
-const MeantHost& OneReplyQuestions::least_loaded(const std::vector<MeantHost>& hosts) const {
-    std::map<crypto::NodeId, std::size_t> loads;
+const MeantHost& OneReplyQuestions::least_loaded(const std::vector<MeantHost>& hosts,
+                                                 const std::string& topic) {
+    std::map<crypto::NodeId, std::size_t> open;
     for (const Open& question : questions_)
-        for (const Attempt& attempt : question->open) ++loads[attempt.host];
+        for (const Attempt& attempt : question->open) ++open[attempt.host];
+    const Instant now = now_().monotonic;
     const std::size_t first = (((turn_ * 0x9e3779b97f4a7c15) >> 32) * hosts.size()) >> 32;
     const MeantHost* best = &hosts[first];
-    for (std::size_t i = 1; i < hosts.size() && loads[best->id] > 0; ++i) {
+    ResponderLoad least = unanswered_.load_of(best->id, open[best->id], topic, now);
+    for (std::size_t i = 1; i < hosts.size() && least != ResponderLoad{}; ++i) {
         const MeantHost& host = hosts[(first + i) % hosts.size()];
-        if (loads[host.id] < loads[best->id]) best = &host;
+        const ResponderLoad load = unanswered_.load_of(host.id, open[host.id], topic, now);
+        if (load >= least) continue;
+        least = load;
+        best = &host;
     }
     return *best;
 }
@@ -48,7 +54,7 @@ void OneReplyQuestions::try_next(const Open& question) {
     const Instant now = now_().monotonic;
     const ApiError nobody{"no_responders", "no program answers " + request.topic + " now"};
     question->try_at.reset();
-    if (question->tried.size() >= kAttemptsMax || (question->id && now >= question->until))
+    if (question->attempts >= kAttemptsMax || (question->id && now >= question->until))
         return give_up(question, nobody);
     auto found = responders_.find(request.topic, request.words, request.is_sealed, question->tried);
     if (found.error) return give_up(question, *found.error);
@@ -63,9 +69,9 @@ void OneReplyQuestions::try_next(const Open& question) {
         return pause_until(*question->doubt_until, error);
     }
     ++turn_;
-    const MeantHost& host = least_loaded(found.hosts);
+    const MeantHost& host = least_loaded(found.hosts, request.topic);
     const auto refusal =
-        request.send(host, question->until - now,
+        request.send(host, question->until - now, question->tried.hosts.contains(host.id),
                      [this, weak = std::weak_ptr(question), host](const gossip::MessageId& id) {
                          if (const Open open = weak.lock()) handle_sent(open, host, id);
                      });
@@ -73,7 +79,8 @@ void OneReplyQuestions::try_next(const Open& question) {
         return pause_until(question->asked + kUnsentMax, error_of(*refusal));
     if (refusal) return give_up(question, error_of(*refusal));
     question->warnings = std::move(found.warnings);
-    question->tried.insert(host.id);
+    ++question->attempts;
+    question->tried.hosts.insert(host.id);
     question->open.push_back({host.id, std::nullopt});
 }
 
@@ -81,7 +88,9 @@ void OneReplyQuestions::handle_sent(const Open& question, const MeantHost& host,
                                     const gossip::MessageId& id) {
     const Request& request = question->request;
     const Instant now = now_().monotonic;
-    std::ranges::find(question->open, host.id, &Attempt::host)->id = id;
+    std::ranges::find_if(question->open, [&](const Attempt& attempt) {
+        return attempt.host == host.id && !attempt.id;
+    })->id = id;
     if (!question->id) {
         question->id = id;
         std::string line;
@@ -93,24 +102,31 @@ void OneReplyQuestions::handle_sent(const Open& question, const MeantHost& host,
         reply.end();
         request.asker->reply(line);
     }
-    // Silence for half of the time that is left brings in a second host; the first answer counts.
+    // Silence for half of the time that is left brings in a second responder. The first answer
+    // counts.
     if (request.may_retry && question->open.size() == 1)
         question->try_at = now + (question->until - now) / 2;
     asked_.begin(id, request.topic, *request.asker, {host}, now, question->until,
                  {*question->id, question->asked,
-                  [this, question, host](std::string_view status, ByteView payload) {
-                      return is_final(question, host, status, payload);
+                  [this, question, host, id](std::string_view status, ByteView payload) {
+                      return is_final(question, host, id, status, payload);
                   }});
 }
 
 // Called while the node delivers, so the next attempt is left to serve().
 bool OneReplyQuestions::is_final(const Open& question, const MeantHost& host,
-                                 std::string_view status, ByteView payload) {
-    std::erase_if(question->open, [&](const Attempt& attempt) { return attempt.host == host.id; });
+                                 const gossip::MessageId& id, std::string_view status,
+                                 ByteView payload) {
+    std::erase_if(question->open, [&](const Attempt& attempt) { return attempt.id == id; });
     const std::string_view text = text_of(payload);
     const bool is_unstarted = status == "nobody";
     const bool is_lost = status == "gone" || (status == "error" && text == Answering::kEnded);
-    responders_.note(host.id, question->request.topic, status == "ok" || status == "error");
+    const std::string& topic = question->request.topic;
+    const bool has_answered = status == "ok" || status == "error";
+    responders_.note(host.id, topic, has_answered);
+    if (has_answered) unanswered_.note_answer(host.id, topic);
+    if (status == "silent") unanswered_.add(host.id, topic, now_().monotonic);
+    if (!has_answered) question->tried.exhausted.insert(host.id);
     if (!is_unstarted && !(is_lost && question->request.may_retry)) {
         end(question);
         return true;
@@ -139,7 +155,14 @@ void OneReplyQuestions::give_up(const Open& question, const ApiError& error) {
     end(question);
 }
 
+// Another attempt was faster, or the asker has stopped waiting.
+void OneReplyQuestions::note_abandoned(const Question& question) {
+    for (const Attempt& attempt : question.open)
+        unanswered_.add(attempt.host, question.request.topic, now_().monotonic);
+}
+
 void OneReplyQuestions::end(const Open& question) {
+    note_abandoned(*question);
     for (const Attempt& attempt : question->open)
         if (attempt.id) asked_.cancel(*attempt.id);
     question->try_at.reset();
@@ -155,7 +178,10 @@ std::size_t OneReplyQuestions::unsent_of(const Output& asker) const {
 }
 
 void OneReplyQuestions::remove(const Output& asker) {
-    questions_.remove_if([&](const Open& question) { return question->request.asker == &asker; });
+    questions_.remove_if([&](const Open& question) {
+        if (question->request.asker == &asker) note_abandoned(*question);
+        return question->request.asker == &asker;
+    });
 }
 
 void OneReplyQuestions::serve() {

@@ -4,15 +4,16 @@
 
 #include "daemon/api/questions/asked.h"
 #include "daemon/api/questions/responders.h"
+#include "daemon/api/questions/unanswered.h"
 
 namespace hearsay::host {
 
 // Questions for one responder of many: `ask` with "one". Each attempt is an ordinary question to
-// one host, the one with the fewest open questions from here. Another host is tried only if no
+// one host, the one with the fewest open questions from here. Another attempt follows only if no
 // program can have started on the question, or if the asker allows it. docs/decisions/0077.
 class OneReplyQuestions {
 public:
-    // Hosts that one question goes to. It matters where many run a release that announces nothing.
+    // Of one question. It matters where many hosts run a release that announces nothing.
     static constexpr std::size_t kAttemptsMax = 32;
     // Of the payloads of all open questions, which are kept for further attempts.
     static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
@@ -29,7 +30,8 @@ public:
         bool may_retry = false;
         bool may_wait = true;  // for room to publish
         // Publishes the question for this host, which has so long to answer.
-        std::function<std::optional<Refusal>(const MeantHost&, Duration, OnSent)> send = nullptr;
+        std::function<std::optional<Refusal>(const MeantHost&, Duration, bool is_again, OnSent)>
+            send = nullptr;
     };
 
     OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
@@ -61,7 +63,8 @@ private:
         std::optional<Instant> doubt_until = {};
         std::optional<gossip::MessageId> id = {};  // of the first attempt: the asker knows no other
         std::vector<Attempt> open = {};
-        std::set<crypto::NodeId> tried = {};
+        std::size_t attempts = 0;
+        Responders::Tried tried = {};
         std::optional<Failure> failure =
             {};  // the outcome, unless a later attempt has a better one
         std::vector<std::string> warnings = {};
@@ -69,17 +72,19 @@ private:
     using Open = std::shared_ptr<Question>;
 
     void try_next(const Open& question);
-    const MeantHost& least_loaded(const std::vector<MeantHost>& hosts) const;
+    const MeantHost& least_loaded(const std::vector<MeantHost>& hosts, const std::string& topic);
     void handle_sent(const Open& question, const MeantHost& host, const gossip::MessageId& id);
-    bool is_final(const Open& question, const MeantHost& host, std::string_view status,
-                  ByteView payload);
+    bool is_final(const Open& question, const MeantHost& host, const gossip::MessageId& id,
+                  std::string_view status, ByteView payload);
     void give_up(const Open& question, const ApiError& error);
     void end(const Open& question);
+    void note_abandoned(const Question& question);
 
     AskedQuestions& asked_;
     Responders& responders_;
     const ApiClock& now_;
     std::list<Open> questions_;
+    Unanswered<crypto::NodeId> unanswered_;
     std::uint64_t turn_ = 0;
 };
 

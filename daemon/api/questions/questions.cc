@@ -38,6 +38,7 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.user = delivery.letter->user;
     question.is_sealed = delivery.letter->is_sealed;
     question.is_for_one = delivery.letter->is_for_one;
+    question.is_again = delivery.letter->is_again;
     question.headers = headers_json(delivery.headers());
     questions_.push_back(std::move(question));
 }

@@ -1,6 +1,7 @@
 #include "daemon/api/questions/responders.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "api/names.h"
 #include "api/values.h"
@@ -114,7 +115,7 @@ Responders::Knowledge Responders::knowledge_of(const KnownHosts::Host& host,
 }
 
 Responders::Candidates Responders::find(const std::string& topic, const SelectionWords& words,
-                                        bool is_sealed, const std::set<crypto::NodeId>& tried) {
+                                        bool is_sealed, const Tried& tried) {
     const KnownHosts known(node_);
     Candidates found;
     std::vector<MeantHost> meant;
@@ -131,16 +132,19 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
     if (found.error) return found;
     read_announcements();
     const gossip::KeepingSnapshot keeping = node_.keeping();
-    std::pair best(Knowledge::does_not_answer, false);
+    std::tuple best(Knowledge::does_not_answer, false, false);
     for (MeantHost& one : meant) {
-        if (one.is_away() || !one.reads_letters || tried.contains(one.id)) continue;
+        if (one.is_away() || !one.reads_letters || tried.exhausted.contains(one.id)) continue;
         const KnownHosts::Host& host = *known.with_key(one.id);
+        const bool is_again = tried.hosts.contains(one.id);
+        // An older release would give it to the same program twice.
+        if (is_again && !host.member.is_self && !host.member.reads_headers) continue;
         if (!host.member.is_self)
             found.doubt =
                 std::max({found.doubt, kDoubtOfResponder, kDoubtOfMember - host.member.age});
-        const std::pair rank(knowledge_of(host, topic, keeping),
-                             one.state == gossip::MemberState::suspect);
-        if (rank.first == Knowledge::does_not_answer || rank > best) continue;
+        const Knowledge knowledge = knowledge_of(host, topic, keeping);
+        const std::tuple rank(knowledge, is_again, one.state == gossip::MemberState::suspect);
+        if (knowledge == Knowledge::does_not_answer || rank > best) continue;
         if (rank < best) found.hosts.clear();
         best = rank;
         found.hosts.push_back(std::move(one));

@@ -22,6 +22,12 @@ public:
         std::optional<ApiError> error;  // of the selection
     };
 
+    // The hosts that a question has gone to.
+    struct Tried {
+        std::set<crypto::NodeId> hosts;
+        std::set<crypto::NodeId> exhausted;  // those of them that have no further program for it
+    };
+
     Responders(NodeValues& node, const ApiClock& now) : node_(node), now_(now) {}
 
     // The patterns of all programs of this host.
@@ -29,8 +35,9 @@ public:
     void serve();
     std::optional<Instant> next_deadline() const { return due_; }
 
+    // A host that has been tried comes after those that have not.
     Candidates find(const std::string& topic, const SelectionWords& words, bool is_sealed,
-                    const std::set<crypto::NodeId>& tried);
+                    const Tried& tried);
     // What a host that announces nothing has shown when it was asked.
     void note(const crypto::NodeId& host, const std::string& topic, bool has_responder);
 

@@ -13,6 +13,8 @@ constexpr std::uint8_t kLetterFlagMoreHosts = 2;
 constexpr std::uint8_t kLetterFlagNamed = 4;
 constexpr std::uint8_t kLetterFlagHeaders = 8;
 constexpr std::uint8_t kLetterFlagForOne = 16;
+// `is_again` of a question: its asker has sent it to this host before. An answer has a byte for it.
+constexpr std::uint8_t kLetterFlagAgain = 32;
 
 void write_letter_hosts(ByteWriter& writer, const std::vector<std::uint64_t>& hosts) {
     writer.u16(static_cast<std::uint16_t>(hosts.size()));
@@ -38,11 +40,13 @@ void write_letter_names(ByteWriter& writer, const std::vector<Letter::Named>& na
 }
 
 void write_letter_tail(ByteWriter& writer, const Letter& letter) {
+    const bool is_asked_again = letter.kind == Letter::Kind::question && letter.is_again;
     const int flags = (letter.is_sealed ? kLetterFlagSealed : 0) |
                       (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
                       (letter.named.empty() ? 0 : kLetterFlagNamed) |
                       (letter.headers.empty() ? 0 : kLetterFlagHeaders) |
-                      (letter.is_for_one ? kLetterFlagForOne : 0);
+                      (letter.is_for_one ? kLetterFlagForOne : 0) |
+                      (is_asked_again ? kLetterFlagAgain : 0);
     if (flags == 0 && letter.user.empty()) return;
     writer.u8(static_cast<std::uint8_t>(flags));
     write_user_name(writer, letter.user);
@@ -75,6 +79,8 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
     letter.is_sealed = has_flag && reader.ok() &&
                        (letter.kind == Letter::Kind::answer || letter.to == sealed_words());
     letter.is_for_one = (flags & kLetterFlagForOne) != 0 && reader.ok();
+    if (letter.kind == Letter::Kind::question)
+        letter.is_again = letter.is_for_one && (flags & kLetterFlagAgain) != 0;
     if (has_flag) {
         if (!letter.is_sealed ||
             !read_letter_hosts(reader, kSealedRecipientsMax, letter.recipients))
