@@ -1,6 +1,8 @@
 #include "daemon/dev_host.h"
 
+#include <fcntl.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <array>
@@ -49,6 +51,18 @@ std::string dev_config(const std::string& folder, const std::string& name) {
            config::toml_string(folder + "/hearsay.sock") + "\n";
 }
 
+// The lock on the state comes too late: by then the configuration has been written.
+os::FileDescriptor lock_dev_folder(const std::string& folder) {
+    os::FileDescriptor lock(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!lock.is_open())
+        throw StartupError(kExitCannotCreate,
+                           "cannot open " + folder + ": " + std::strerror(errno));
+    if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        throw StartupError(kExitUnavailable, "--dir: another hearsayd uses " + folder +
+                                                 "; stop it, or choose another folder");
+    return lock;
+}
+
 void stop_when_stdin_ends() {
     std::array<char, 256> ignored{};
     for (;;) {
@@ -83,7 +97,8 @@ DevHost::Folder::~Folder() {
     if (is_temporary) std::filesystem::remove_all(path, ignored);
 }
 
-DevHost::DevHost(DevOptions options) : options_(std::move(options)), folder_(options_.folder) {
+DevHost::DevHost(DevOptions options)
+    : options_(std::move(options)), folder_(options_.folder), lock_(lock_dev_folder(folder_.path)) {
     if (std::filesystem::exists(config_file()) && first_line_of(config_file()) != kDevHeader)
         throw StartupError(
             kExitConfig, "--dir: " + config_file() + " is not from --dev and would be overwritten");

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "daemon/node/node.h"
+#include "os/file_descriptor.h"
 
 namespace hearsay::host {
 
@@ -42,6 +43,7 @@ private:
 
     DevOptions options_;
     Folder folder_;
+    os::FileDescriptor lock_;  // of the folder
 };
 
 }  // namespace hearsay::host

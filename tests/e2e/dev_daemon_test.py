@@ -73,6 +73,18 @@ class Dev(Case):
                 self.assertIn(words, done.stderr)
                 self.assertEqual((os.listdir(self.folder), own.read_text()), (["hearsay.toml"], "# mine\n"))
 
+    def test_a_second_one_in_the_same_folder_changes_nothing(self):
+        def files():
+            return [(file.stat().st_ino, file.read_text()) for file in (folder / "hearsay.toml", folder / "address")]
+
+        folder = pathlib.Path(self.folder, "host")
+        _, path = self.start("--dir", folder, "--name", "first")
+        before = files()
+        done = subprocess.run([HEARSAYD, "--dev", "--dir", folder], capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual((done.returncode, done.stdout), (69, ""))
+        self.assertIn("another hearsayd uses", done.stderr)
+        self.assertEqual((files(), call(path, "reload")["needs_restart"]), (before, []))
+
     def test_the_fixture_brings_each_host_back_with_its_key(self):
         with testing.Network(3, config='[node]\ntags = {app = "web"}') as network:
             for host, end in zip(network.hosts, (testing.Host.kill, testing.Host.stop)):
