@@ -3,8 +3,10 @@ import contextlib
 import getpass
 import json
 import os
+import pathlib
 import pty
 import signal
+import socket
 import subprocess
 import unittest
 
@@ -193,6 +195,21 @@ class Share(SharingCase):
         alpha.do("share", self.original("z.img", b"last"))
         eventually(lambda: "last" in seen.read_text(), "the handler")
         self.assertEqual(seen.read_text(), f"alpha {beta.folder}/$(a) b.img first\nalpha {beta.folder}/z.img last\n")
+
+    def test_a_closed_connection_leaves_no_thread_behind(self):
+        def stacks():  # each has a guard page, also that of a thread that has ended and is not joined
+            return pathlib.Path(f"/proc/{host.service.pid}/maps").read_text().count(" ---p ")
+
+        (host,) = self.hosts(alpha=None)
+        host.start("env", "GLIBC_TUNABLES=glibc.pthread.stack_cache_size=0")
+        before = stacks()
+        lines = [self.enterContext(socket.socket(socket.AF_UNIX)) for _ in range(30)]
+        for line in lines:
+            line.connect(str(host.folder / ".hearsay/socket"))
+        eventually(lambda: stacks() > before + 20, "a thread for each connection")
+        for line in lines:
+            line.close()
+        eventually(lambda: stacks() < before + 10, "their stacks to be freed")
 
     def test_the_service_outlasts_its_daemon_and_follows_a_new_folder(self):
         alpha, beta = self.hosts(alpha={}, beta={})
