@@ -9,6 +9,7 @@ options, and answers each of these lines with one: `ok`, `refused CODE`, `cancel
     confirm                     the last message, and waits until that is saved
     cancel                      waits for a message, and cancels that as the language does
     work PATTERN GROUP          joins a queue group that gives a job up after two attempts
+    hurry PATTERN GROUP         the same, with 100 ms to confirm each
     job                         waits for a job: `TOPIC ATTEMPT REPEAT TRACEPARENT`, with 0 or 1, and - for none
     done, fail                  confirms that job, or ends it as a failed attempt
     drain                       leaves the group in order
@@ -22,6 +23,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 
 from support.documents import ROOT
@@ -224,6 +226,21 @@ class Scenarios(unittest.TestCase):
         self.publish("t/good")
         self.assertEqual(worker("job"), "t/good 1 0 -")
         self.assertRegex(worker.log, "job_failed.*t/bad")
+
+    def test_group_runs_each_job_of_a_slow_worker_once(self):
+        self.start_hosts(1)
+        worker = Program(self, self.host)
+        self.assertEqual(worker("hurry t/* workers"), "ok")
+        topics = self.publish("t/0", "t/1", "t/2")
+        self.assertEqual(worker("job"), "t/0 1 0 -")
+        time.sleep(1)  # longer than both attempts of all three jobs
+        self.assertEqual(worker("done"), "ok")
+        got = [(worker("job").split()[0], worker("done")) for _ in topics[1:]]
+        self.assertEqual(sorted(got), [("t/1", "ok"), ("t/2", "ok")])
+        self.publish("t/last")
+        self.assertEqual((worker("job").split()[0], worker("done")), ("t/last", "ok"))
+        eventually(lambda: self.publisher.groups()[0]["confirmed"] == 4, "all jobs to be confirmed")
+        self.assertEqual(self.publisher.groups()[0]["failed"], 0)
 
     def test_group_is_joined_again_after_a_restart(self):
         self.start_hosts(2)

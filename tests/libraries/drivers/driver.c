@@ -86,8 +86,9 @@ int main(void) {
             free(payload);
         } else if (strcmp(verb, "confirm") == 0) {
             report(reader, hearsay_confirm(reader, NULL));
-        } else if (strcmp(verb, "work") == 0) {
-            const hearsay_group_options options = {.attempts = 2};
+        } else if (strcmp(verb, "work") == 0 || strcmp(verb, "hurry") == 0) {
+            const hearsay_group_options options = {
+                .timeout_ms = strcmp(verb, "hurry") == 0 ? 100 : 0, .attempts = 2};
             report(reader, hearsay_join_group(reader, word, &topic, 1, &options));
         } else if (strcmp(verb, "done") == 0) {
             report(reader, hearsay_confirm(reader, job));

@@ -20,9 +20,10 @@ async function main() {
     } else if (verb === "confirm") {
       last.confirm();
       await subscription.flush();
-    } else if (verb === "work") {
+    } else if (verb === "work" || verb === "hurry") {
       const handler = (job) => new Promise((done, fail) => jobs.write({ job, done, fail }));
-      worker = await client.work(word, topic, handler, { attempts: 2, retryDelayMs: 10 });
+      const timeoutMs = verb === "hurry" ? 100 : undefined;
+      worker = await client.work(word, topic, handler, { timeoutMs, attempts: 2, retryDelayMs: 10 });
     } else if (verb === "job") {
       atHand = (await nextJob.next()).value;
       const { job } = atHand;

@@ -15,8 +15,8 @@ for line in sys.stdin:
             client.publish(words[0], bytes(int(words[1])))
         elif verb == "confirm":
             messages.confirm()
-        elif verb == "work":
-            jobs = hearsay.jobs(words[0], group=words[1], attempts=2)
+        elif verb in ("work", "hurry"):
+            jobs = hearsay.jobs(words[0], group=words[1], attempts=2, timeout=0.1 if verb == "hurry" else None)
         elif verb == "job":
             job = next(jobs)
             said = f"{job.topic} {job.attempt} {job.repeat:d} {job.headers.get('traceparent', '-')}"

@@ -52,8 +52,11 @@ func (d *driver) obey(verb, topic, word string) (said string, err error) {
 	case "confirm":
 		d.last.Confirm()
 		err = d.subscription.Flush(ctx)
-	case "work":
+	case "work", "hurry":
 		options := &hearsay.WorkOptions{Attempts: 2, RetryDelay: 10 * time.Millisecond}
+		if verb == "hurry" {
+			options.Timeout = 100 * time.Millisecond
+		}
 		d.worker, err = d.client.Work(ctx, word, []string{topic}, d.work, options)
 	case "job":
 		return describe(<-d.jobs), nil
