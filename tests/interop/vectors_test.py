@@ -454,6 +454,9 @@ class Headers(unittest.TestCase):
         letter = letters.Letter(letters.QUESTION, 5000, ("@ops",), headers=self.headers, is_for_one=True)
         self.assertEqual(letter.encoded(), self.vectors["question.letter"])
         self.assertEqual(letters.Letter.decoded(self.vectors["question.letter"]), letter)
+        again = letters.Letter(letters.QUESTION, 5000, ("@ops",), is_for_one=True, is_again=True)
+        self.assertEqual(again.encoded(), self.vectors["again.letter"])
+        self.assertEqual(letters.Letter.decoded(self.vectors["again.letter"]), again)
 
     def test_sealed(self):
         letter, sealed_vectors = letters.Letter.decoded(self.vectors["sealed.letter"]), vector_file.read("sealed.txt")

@@ -14,20 +14,20 @@ constexpr Duration kJobTimeMax = std::chrono::milliseconds(gossip::KeptMessage::
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
 ApiError no_role_for(const std::string& group) {
-    return {"no_role", "a rule of the network keeps " + group_key(group) +
-                           " for other hosts, so this one cannot join the group: see `hearsay "
-                           "network rules`"};
+    return {"no_role",
+            "an ACL restricts " + group_key(group) +
+                " to other roles, so this host cannot join the group: see `hearsay network rules`"};
 }
 
 std::optional<ApiError> refuse_options(const ApiRequest& request) {
     if (!NamedReaders::is_valid_name(*request.group))
         return ApiError{"bad_name", "the name of a group has 1 to 64 letters, digits and . _ - @"};
-    if (request.topics->empty()) return ApiError{"bad_topic", "a pattern of topics is needed"};
+    if (request.topics->empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
     if (request.name || request.keep || request.ordered || request.since_id)
         return bad_request(
             R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
     if (request.since && *request.since < Duration::zero())
-        return bad_request(R"("since" is a time that has passed: a negative one has not)");
+        return bad_request(R"("since" must not be negative)");
     if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))
         return bad_request(R"("limit" is from 1 to 8192 jobs)");
     if (request.timeout && (*request.timeout <= Duration::zero() || *request.timeout > kJobTimeMax))
@@ -198,7 +198,7 @@ void QueueGroups::for_each_job(const ApiRequest& request, Output& client, const 
     const auto found = workers_.find(&client);
     if (found == workers_.end())
         return client.reply_error(
-            request, bad_request(R"(this is no worker: `subscribe` with a "group" comes before)"));
+            request, bad_request(R"(this is no worker: send `subscribe` with a "group" first)"));
     if (request.message.has_value() == request.messages.has_value() ||
         (request.messages && request.messages->size() > kIdsMax))
         return client.reply_error(
@@ -431,7 +431,8 @@ void QueueGroups::report(const std::string& group, std::string_view kind,
     const JobTable::Lost& first = jobs.front();
     warn("group " + group + ": the job " + message_id_text(first.id) +
          (first.topic.empty() ? "" : " on " + first.topic) +
-         (kind == "job_failed" ? " was given up after its last attempt" : " has expired undone") +
+         (kind == "job_failed" ? " was given up after its last attempt"
+                               : " expired before it was done") +
          (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : ""));
 }
 

@@ -63,7 +63,7 @@ struct Letter {
     crypto::NodeId asker;           // of an answer, as are:
     MessageId question;
     Outcome outcome{};
-    bool is_again = false;  // it did not arrive the short way
+    bool is_again = false;  // it did not arrive the short way; or a question is asked again
     // Of a reminder, with the question: whose answer has not come.
     std::vector<std::uint64_t> silent;
     // The local account that the publisher says has sent it. For logs, never for a permission.

@@ -18,7 +18,7 @@ TRIES_MAX = 8
 SLOT = 80
 NONCE = bytes(12)
 HEADERS_NONCE = b"\1" + bytes(11)
-HEADERS, FOR_ONE = 8, 16  # flags of the tail
+HEADERS, FOR_ONE, AGAIN = 8, 16, 32  # flags of the tail
 LABEL = label("hearsay/v1/sealed")
 
 
@@ -45,6 +45,7 @@ class Letter:
             out += struct.pack("<IB", self.patience_ms, len(self.words))
             out += b"".join(short_text(word) for word in self.words)
         flags = bool(self.recipients) | HEADERS * bool(self.headers) | FOR_ONE * self.is_for_one
+        flags |= AGAIN * (self.kind == QUESTION and self.is_again)
         if self.user or flags:
             out += bytes([flags]) + short_text(self.user)
         out += self.recipient_list() if self.recipients else b""
@@ -68,6 +69,8 @@ class Letter:
             return letter
         flags = cut.byte()
         letter = dataclasses.replace(letter, user=cut.text(USER_MAX), is_for_one=bool(flags & FOR_ONE))
+        if kind == QUESTION:
+            letter = dataclasses.replace(letter, is_again=letter.is_for_one and bool(flags & AGAIN))
 
         def number():
             return int.from_bytes(cut.take(2), "little")

@@ -83,6 +83,9 @@ TEST_CASE("golden: headers in a body and in a letter", "[headers]") {
     letter.more_hosts = {1, 2};
     letter.named = {{{}, "db1"}};
     CHECK(decode_letter(encode_letter(letter)) == letter);
+    const Bytes again = mixed_vector("again.letter", "headers.txt");
+    CHECK(decode_letter(again).value().is_again);
+    CHECK(encode_letter(decode_letter(again).value()) == again);
 }
 
 TEST_CASE("golden: sealed headers open with their payload, and not if changed", "[headers]") {
