@@ -84,7 +84,7 @@ MAY_INCLUDE = {
     "addons/services/checker": above("os/process addons/services/names addons/services/view"),
     "addons/services/dns": {"base", "config/text", "os", "addons/services/names"},
     "addons/handlers": above("os/process addons/duties addons/files/local"),
-    "addons/web": above("platform/metrics addons/duties addons/services/view"),
+    "addons/web": above("platform/metrics addons/duties addons/files/local addons/services/view"),
     "cli/shared": above("os/process addons/files/local"),
     "cli/doctor": above("os/process cli/shared"),
     "cli/exec": above("os/process addons/duties cli/shared"),

@@ -1,6 +1,7 @@
 #include "addons/web/daemon.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <sstream>
@@ -11,8 +12,9 @@
 #include "addons/services/view/offers.h"
 #include "api/kept.h"
 #include "api/names.h"
-#include "api/runs.h"
+#include "api/rules.h"
 #include "api/topics.h"
+#include "api/values.h"
 #include "client/hearsay.hpp"
 #include "client/replies.h"
 #include "config/text/hint.h"
@@ -78,8 +80,25 @@ Json member_of(const api::Member& member) {
             {"state", name_of(member.state)},
             {"address", member.addresses.empty() ? "" : member.addresses.front()},
             {"tags", std::move(tags)},
+            {"version", member.version},
             {"age", seconds_json(member.age)},
             {"rtt", seconds_json(member.rtt)}};
+}
+
+// Most hosts have no role and are admitted, so these keys are there only for the others.
+Json members_of(const std::vector<api::Member>& members, const api::Rules& rules) {
+    std::map<std::string_view, const api::ListedHost*> listed;
+    for (const api::ListedHost& host : rules.hosts) listed.emplace(host.id, &host);
+    Json rows = Json::array();
+    for (const api::Member& member : members) {
+        Json& row = rows.emplace_back(member_of(member));
+        const auto found = listed.find(member.id);
+        if (found == listed.end()) continue;
+        const api::ListedHost& host = *found->second;
+        if (!host.roles.empty()) row["roles"] = host.roles;
+        if (host.standing != api::Standing::in) row["standing"] = name_of(host.standing);
+    }
+    return rows;
 }
 
 // Pairs of places in `members`, each once, without this host: of its own links it is told at once.
@@ -104,35 +123,56 @@ Json links_of(const std::vector<api::Member>& members, const Links::Answers& ans
     return has_any ? Json(pairs) : Json();
 }
 
-// A daemon whose clock is off may refuse them; its findings are needed all the more.
-platform::NetworkState services_and_duties(client::Client& client) {
-    try {
-        return platform::NetworkState::ask(client, {api::kServiceKeys, api::kDutyKeys});
-    } catch (const client::Error& error) {
-        if (error.code() != HEARSAY_REFUSED) throw;
-        return {};
-    }
+// Asks for one part of the page. A daemon may refuse it because it is too old, or its clock is off,
+// or by its rules. Then `unknown` gets the reason, and the other parts are needed all the more.
+void ask_part(Json& unknown, const char* part, const std::function<void()>& ask) try {
+    ask();
+} catch (const client::Error& error) {
+    if (error.code() != HEARSAY_REFUSED) throw;
+    std::string why = error.what();
+    if (error.name() == "unknown_op")
+        why = "hearsayd is too old for this. Upgrade it, then run `" +
+              config::hint::restart_daemon() + "`";
+    if (error.name() == "forbidden")
+        why += ". Add _hearsay-web to that table's `read` list, then run `" +
+               config::hint::reload_daemon() + "`";
+    unknown[part] = why;
 }
 
-// A daemon of an earlier release has no record of runs.
-Json runs_of(client::Client& client) {
-    try {
-        const auto reply = client::ask_for<api::Runs>(client, R"("brief":true)");
-        Json runs = Json::array();
-        // Only these, whatever this program's user may read: the page has no password.
-        for (const api::Run& run : reply.runs) {
-            Json states = Json::object();
-            for (const auto& [state, count] : run.states) states[state] = count;
-            runs.push_back({{"id", run.id},
-                            {"user", run.user},
-                            {"created", run.created},
-                            {"states", std::move(states)}});
-        }
-        return {{"count", reply.count}, {"runs", std::move(runs)}};
-    } catch (const client::Error& error) {
-        if (error.code() != HEARSAY_REFUSED) throw;
-        return {{"count", 0}, {"runs", Json::array()}};
-    }
+// The daemon leaves out what this program's user may not read, with a warning.
+void add_values(client::Client& client, const char* keys, const char* part, Json& unknown,
+                platform::NetworkState& said) {
+    ask_part(unknown, part, [&] {
+        const auto reply =
+            client::ask_for<api::Values>(client, R"("keys":)" + json_list_of({keys}));
+        for (const api::Value& value : reply.values) said.take_value(value);
+        if (!reply.warnings.empty()) unknown[part] = reply.warnings.front();
+    });
+}
+
+Json findings_of(const api::Health& health) {
+    Json findings = Json::array();
+    if (health.findings)
+        for (const api::Finding& one : *health.findings) findings.push_back(document_of(one));
+    else
+        for (const std::string& sentence : health.sentences)
+            findings.push_back(document_of(api::Finding{"", "warning", sentence, {}}));
+    return findings;
+}
+
+// Their problems are among the findings.
+Json components_of(const api::Status& status) {
+    Json rows = Json::array();
+    for (const api::Component& one : status.components.value_or(std::vector<api::Component>()))
+        rows.push_back(
+            {{"name", one.name}, {"state", one.state}, {"problems", one.problems.size()}});
+    return rows;
+}
+
+// A daemon that does not list components may have this one beside it.
+bool may_have_files(const api::Status& status) {
+    return !status.components ||
+           std::ranges::count(*status.components, "files", &api::Component::name) > 0;
 }
 
 Json topics_of(client::Client& client) {
@@ -147,15 +187,36 @@ Json kept_of(client::Client& client, const api::Status& status) {
     return Json::parse(client::ask_for<api::Kept>(client, R"("brief":true)").json);
 }
 
-Json state_of(client::Client& client, Links& links) {
+std::string text_of(const Json& json) {
+    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace
+
+// page/state.d.ts describes it.
+Json Daemon::ask_state() {
+    client::Client client = connect(socket_);
     const auto status = client::ask_for<api::Status>(client);
     const auto known = client::ask_for<api::Members>(client);
-    Json members = Json::array();
-    for (const api::Member& member : known.members) members.push_back(member_of(member));
-    Json findings = Json::array();
-    for (const api::Finding& finding : status.health.findings.value_or(std::vector<api::Finding>()))
-        findings.push_back(document_of(finding));
-    const platform::NetworkState said = services_and_duties(client);
+    Json unknown = Json::object();
+    api::Rules rules;
+    platform::NetworkState said;
+    Json groups = Json::array();
+    Json runs = {{"count", 0}, {"runs", Json::array()}};
+    if (status.network) {
+        ask_part(unknown, "members", [&] { rules = client::ask_for<api::Rules>(client); });
+        said.take_members(known);
+        said.take_rules(rules);
+        add_values(client, api::kServiceKeys, "services", unknown, said);
+        add_values(client, api::kDutyKeys, "duties", unknown, said);
+        ask_part(unknown, "groups", [&] { groups = groups_.json(client); });
+    }
+    ask_part(unknown, "runs", [&] { runs = runs_.json(client); });
+    Json files;
+    if (may_have_files(status)) {
+        files = files_.json(client);
+        if (files.is_null()) unknown["files"] = files_.problem();
+    }
     return {{"running", true},
             {"version", status.daemon.version},
             {"uptime", seconds_json(status.daemon.uptime)},
@@ -163,24 +224,22 @@ Json state_of(client::Client& client, Links& links) {
             {"rates", document_of(status.rates)},
             {"offers", Json::parse(services::services_json(said))},
             {"duties", Json::parse(duties::duties_json(said)).at("duties")},
-            {"runs", runs_of(client)},
-            {"findings", std::move(findings)},
-            {"members", std::move(members)},
+            {"groups", std::move(groups)},
+            {"runs", std::move(runs)},
+            {"files", std::move(files)},
+            {"enable_files", config::hint::enable("hearsay-files")},
+            {"components", components_of(status)},
+            {"findings", findings_of(status.health)},
+            {"members", members_of(known.members, rules)},
             {"topics", topics_of(client)},
             {"kept", kept_of(client, status)},
-            {"links", links_of(known.members, links.look())}};
+            {"links", links_of(known.members, links_.look())},
+            {"unknown", std::move(unknown)}};
 }
-
-std::string text_of(const Json& json) {
-    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
-}  // namespace
 
 std::string Daemon::state() {
     try {
-        client::Client client = connect(socket_);
-        return text_of(state_of(client, links_));
+        return text_of(ask_state());
     } catch (const client::Error& error) {
         Problem problem = problem_of(error);
         return text_of({{"running", false},

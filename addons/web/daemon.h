@@ -2,7 +2,10 @@
 
 #include <string>
 
+#include "addons/web/files.h"
+#include "addons/web/groups.h"
 #include "addons/web/links.h"
+#include "addons/web/runs.h"
 
 namespace hearsay::web {
 
@@ -20,8 +23,13 @@ public:
     std::string health() const;
 
 private:
+    Json ask_state();
+
     std::string socket_;
     Links links_;
+    GroupList groups_;
+    RunList runs_;
+    FileList files_;
 };
 
 inline constexpr const char* kHealthy = "ok\n";

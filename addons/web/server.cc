@@ -99,7 +99,8 @@ struct Server::Site {
           health([this] { return daemon.health(); }) {
         add_file("/", kHtml, kPageHtml);
         add_file("/page.css", "text/css; charset=utf-8", kPageCss);
-        add_file("/page.js", "text/javascript; charset=utf-8", kPageJs);
+        for (const auto& [path, script] : kPageScripts)
+            add_file(path, "text/javascript; charset=utf-8", script);
         places.push_back({"/state", "application/json", [this] { return state.get(); }});
         places.push_back({"/metrics", kPlain, [this] { return metrics.get(); }});
         places.push_back({"/healthz", kPlain, [this] { return health.get(); }});

@@ -16,12 +16,12 @@ HEARSAY_WEB = os.environ.get("HEARSAY_WEB", str(BUILD / "web/hearsay-web"))
 class Web:
     """hearsay-web at a port that the system chose."""
 
-    def __init__(self, socket, log, *options, listen="127.0.0.1:0"):
+    def __init__(self, socket, log, *options, listen="127.0.0.1:0", user=None):
         self.log = pathlib.Path(log)
         with self.log.open("w") as out:
             self.process = subprocess.Popen(
                 [HEARSAY_WEB, "--socket", str(socket), "--listen", listen, *options],
-                stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+                stdin=subprocess.DEVNULL, stdout=out, stderr=out, user=user)
         eventually(lambda: "http://" in self.log.read_text() or self.process.poll() is not None,
                    "hearsay-web to listen")
         found = re.search(r"http://\S+:(\d+)/", self.log.read_text())

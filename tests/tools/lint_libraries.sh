@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # gofmt, go vet, ESLint and tsc on the libraries for Go and Node.js; all but tsc on tests and examples too.
+# ESLint and tsc also on the web page.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -10,7 +11,7 @@ for module in client/go tests/libraries/drivers/go examples/orders; do
 done
 
 # NODE_PATH: only Debian's build of Node.js looks there by itself.
-NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries examples || result=1
+NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries examples addons/web/page || result=1
 
 # Debian's nodejs has Node's types. Other builds have npm instead; TypeScript 4.8 reads this version.
 types=/usr/share/nodejs/@types
@@ -20,4 +21,6 @@ if [ ! -d $types/node ]; then
 fi
 tsc --noEmit --strict --allowJs --checkJs --target es2022 --module commonjs --typeRoots $types --types node \
     client/node/*.js client/node/*.d.ts || result=1
+tsc --noEmit --strict --allowJs --checkJs --target es2022 --moduleResolution node --lib es2022,dom,dom.iterable \
+    addons/web/page/*.js addons/web/page/*.d.ts || result=1
 exit $result

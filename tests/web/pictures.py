@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Makes the pictures of hearsay-web in docs/: 24 real hosts, one of which has just failed.
+"""Makes the pictures of hearsay-web in docs/: 24 real hosts, one of which has just failed, and a failing service.
 
 As root, in a network of its own, with python3-pil: unshare --net tests/web/pictures.py"""
 import io
+import json
 import os
 import pathlib
 import signal
@@ -17,6 +18,7 @@ os.environ.update(HEARSAYD=str(BUILD / "daemon/hearsayd"), HEARSAY=str(BUILD / "
 from PIL import Image
 
 from support.browser import Browser
+from support.sharing import FileHost
 from support.viewed import Viewed
 from support.waiting import eventually
 
@@ -39,19 +41,31 @@ class Pictures(Viewed):
         for daemon in daemons[1:]:
             daemon.call("network.join", token=token, seeds=["10.20.0.1:4327"])
         eventually(lambda: first.call("status")["members"]["alive"] == len(HOSTS), "all hosts")
+        self.put_to_work(daemons)
         site = self.web(first)
         browser = Browser()
         self.addCleanup(browser.close)
-        browser.open(site.url, 1280, 980)
+        browser.open(site.url, 1280, 1000)
         self.talk(daemons, 12)
         daemons[13].stop(signal.SIGKILL)
         self.talk(daemons[:12], 6)
         self.save(browser, "hearsay-web")
-        browser.open(site.url, 390, 800, dark=True)
-        self.talk(daemons[:12], 6)
-        browser.point_at("#picture .far text", with_finger=True)
-        browser.run("document.querySelector('#figures').scrollIntoView()")
+        browser.open(site.url + "#services", 390, 850, dark=True)
+        self.talk(daemons[:12], 2)
         self.save(browser, "hearsay-web-phone")
+
+    def put_to_work(self, daemons):
+        for daemon in daemons[:3] + daemons[8:10]:
+            name, port = ("shop", 8080) if daemon.name.startswith("web") else ("postgres", 5432)
+            record = {"port": port, "why": "nothing is listening on port 8080" if daemon.name == "web-3" else ""}
+            self.enterContext(daemon.api()).call("set", key=f"service/{name}", value=json.dumps(record),
+                                                 while_connected=True)
+        self.enterContext(daemons[0].api()).call("subscribe", topics=["resize/*"], group="resize")
+        files = FileHost(daemons[0])
+        self.addCleanup(files.kill)
+        files.configure()
+        files.start()
+        files.do("share", ROOT / "LICENSE", "--to", daemons[0].name)
 
     def save(self, browser, name):
         with Image.open(io.BytesIO(browser.driver.get_screenshot_as_png())) as shot:

@@ -7,6 +7,8 @@ import signal
 import subprocess
 import unittest
 
+from support.handlers import Handlers
+from support.host import ROOT
 from support.prometheus import RULES, SHIPPED, Prometheus
 from support.viewed import Viewed, Web
 from support.waiting import eventually
@@ -37,6 +39,11 @@ class Figures(Viewed):
 
     def test_the_dashboard_has_data_and_the_alarm_rings(self):
         daemons = self.network_of("alpha", "beta", "gamma")
+        handlers = Handlers(daemons[0])
+        self.addCleanup(handlers.stop)
+        handlers.write_file("broken", "this is not TOML")
+        handlers.begin()
+        self.enterContext(daemons[1].api()).call("subscribe", topics=["jobs/*"], group="workers")
         webs = []
         for daemon in daemons:
             webs.append(Web(daemon.folder / "api", daemon.folder / "web.log"))
@@ -44,6 +51,8 @@ class Figures(Viewed):
         prometheus = Prometheus(pathlib.Path(self.folder), [f"127.0.0.1:{w.port}" for w in webs])
         self.addCleanup(prometheus.stop)
         for title, query in dashboard_queries():
+            if title == "Slow hosts":  # loopback has none: see test_the_dashboard_names_a_slow_host
+                continue
             with self.subTest(panel=title):
                 eventually(lambda q=query: prometheus.query(q), f"{title}: {query}")
         self.assertEqual(prometheus.query("sum(hearsay_up)")[0]["value"][1], "3")
@@ -97,6 +106,14 @@ class Outages(Viewed):
                  "Members alive, as the hosts see it": (3, 3, 3, 0, 0), "Messages published": (0,) * 5}
         self.assertLessEqual(shown.keys(), dict(dashboard_queries()).keys())
         self.check({query: shown[title] for title, query in dashboard_queries() if title in shown})
+
+    def test_the_dashboard_names_a_slow_host(self):
+        """From the line that the metrics are known to have for one."""
+        printed = (ROOT / "tests/vectors/api/output.txt").read_text()
+        series, rate = re.search(r"^(hearsay_slow_host\S+) (\d+)$", printed, flags=re.M).groups()
+        query = dict(dashboard_queries())["Slow hosts"]
+        self.check({f'sum({query} and on (member) label_replace(vector(1), "member", "beta", "", ""))': (int(rate),)},
+                   {series: f"{rate}x30"})
 
     def test_delivery_alerts_fire_and_end(self):
         for alert, name, good, bad in (("MessagesMissed", 'hearsay_findings{code="messages_missed"}', 0, 1),

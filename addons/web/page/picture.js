@@ -1,5 +1,8 @@
 // The picture of who is linked with whom: this host in the middle, the others in two columns that
 // bend around it. So each name stands upright, and no line crosses one.
+// @ts-nocheck
+
+import { byId, byName, draw, fill, short } from "./format.js";
 
 const kNamedMost = 150;  // with more hosts only the neighbours of this one have their names there
 const kClear = 24;       // pixels around this host that links of others keep out of
@@ -107,7 +110,7 @@ function link(a, b) {
   return curve(a, b);
 }
 
-function showPicture(state) {
+export function showPicture(state) {
   const width = byId("picture").clientWidth;
   const key = width + JSON.stringify([state.links,
     state.members.map((m) => [m.id, m.label, m.state, m.linked])]);

@@ -1,0 +1,266 @@
+// What each view lists, and which of its rows are in trouble. The verdict is made from the same statuses, so no
+// view can show trouble that the overview misses. docs/MONITORING.md has these rules as a table.
+
+import { bytes, count, date, make, plural, someOf, span } from "./format.js";
+
+/** Seconds for which a failed run or job is trouble. After that it is history, which nobody can repair. */
+const kRecent = 3600;
+/** Seconds after which a backlog is trouble: the default lifetime of a message. */
+const kBacklog = 60;
+
+/** @type {(words: string[]) => HTMLElement[]} */
+const chips = (words) => words.map((word) => make("span", { class: "tag" }, word));
+
+/** @type {<Row>(name: string, time: (row: Row) => string | null) => Column<Row>} */
+const dateColumn = (name, time) => ({
+  name, value: (row) => date(time(row) ?? ""),
+  show: (row) => (time(row) ? [make("time", {}, date(time(row) ?? ""))] : []),
+});
+
+/** @type {<Row>(name: string, value: (row: Row) => number | null, text: (value: number) => string) => Column<Row>} */
+const numberColumn = (name, value, text) =>
+  ({ name, number: true, value, show: (row) => (value(row) === null ? [] : [text(Number(value(row)))]) });
+
+/** @type {(member: Member) => string[]} */
+const tagsOf = (member) => Object.entries(member.tags).map(([key, value]) => (value === "" ? key : key + "=" + value));
+
+/** @type {Listing<Member>} */
+const members = {
+  id: "members", view: "hosts", title: "Hosts",
+  rows: (state) => state.members,
+  key: (member) => member.id,
+  status({ state: word, label: subject, standing, auto_leaf }) {
+    if (word === "failed") return { level: "error", word, subject, problem: "Failed hosts", finding: "member_failed" };
+    if (word === "left") return { level: "plain", word };
+    if (word === "suspect") return { level: "warning", word, subject, problem: "Hosts that may have failed" };
+    if (word !== "alive") return { level: "unknown", word, subject, problem: "Hosts in an unknown state" };
+    if (standing === "out") return { level: "plain", word: "banned" };
+    if (standing === "waiting")
+      return { level: "warning", word: "not admitted", subject, problem: "Hosts that wait for approval" };
+    if (auto_leaf) return { level: "warning", word: "slow link", subject, problem: "Hosts too slow for all messages" };
+    return { level: "well", word };
+  },
+  columns: [
+    { name: "Host", value: (m) => m.label,
+      show: (m) => [m.label, m.self ? make("span", { class: "aside" }, " this host") : ""] },
+    { name: "Roles", value: (m) => (m.roles ?? []).map((role) => "@" + role).join(" ") },
+    { name: "Tags", value: (m) => tagsOf(m).join(" "), show: (m) => chips(tagsOf(m)) },
+    { name: "Mode", value: (m) => (m.auto_leaf ? "automatic leaf" : m.leaf ? "leaf" : "full") },
+    { name: "Version", value: (m) => m.version.replace(/^hearsay /, "") },
+    { name: "Address", value: (m) => m.address },
+    numberColumn("Latency", (m) => m.rtt, (rtt) => (rtt * 1000).toFixed(rtt < 0.01 ? 2 : 0) + " ms"),
+    numberColumn("State age", (m) => m.age, span),
+  ],
+  empty: () => "This host is in no network. The overview says how to create or join one.",
+};
+
+/** @type {Listing<Component>} */
+const components = {
+  id: "components", view: "overview", title: "Components on this host",
+  rows: (state) => state.components,
+  key: (component) => component.name,
+  status({ state: word, name, problems }) {
+    const subject = "hearsay-" + name;
+    if (word === "down" || word === "restarting")
+      return { level: "error", word, subject, problem: "Components that are down", finding: "component_down" };
+    if (word !== "running") return { level: "unknown", word, subject, problem: "Components that have not reported" };
+    if (problems === 0) return { level: "well", word };
+    return { level: "warning", word: plural(problems, "problem"), subject,
+      problem: "Components with problems", finding: "component_problem" };
+  },
+  columns: [{ name: "Component", value: (c) => "hearsay-" + c.name }],
+};
+
+/** @type {Listing<Offer>} */
+const services = {
+  id: "services", view: "services", title: "Service instances",
+  rows: (state) => state.offers.services,
+  key: (offer) => offer.service + " " + offer.host,
+  status({ well, service, label, why }, state) {
+    if (well) return { level: "well", word: "healthy" };
+    const all = state.offers.services.filter((offer) => offer.service === service);
+    const failing = all.filter((offer) => !offer.well).length;
+    return { level: failing === all.length ? "error" : "warning", word: "failing", why, subject: label,
+      problem: `Service ${service} fails on ${failing} of ${plural(all.length, "host")}` };
+  },
+  columns: [
+    { name: "Service", value: (s) => s.service },
+    { name: "Host", value: (s) => s.label },
+    numberColumn("Port", (s) => s.port, String),
+    dateColumn("Since", (s) => s.since),
+  ],
+  empty: () => "No host offers a service. That takes `hearsay-services` and a file in `services.d`.",
+};
+
+/** @type {Listing<State["offers"]["problems"][0]>} */
+const checkers = {
+  id: "checkers", view: "services", title: "Problems of hearsay-services",
+  rows: (state) => state.offers.problems,
+  key: (problem) => problem.host,
+  status: ({ label, text }) =>
+    ({ level: "warning", word: "problem", why: text, subject: label, problem: "hearsay-services has problems" }),
+  columns: [{ name: "Host", value: (p) => p.label }],
+};
+
+/** @type {Listing<Duty>} */
+const duties = {
+  id: "duties", view: "services", title: "Duties (failover)",
+  rows: (state) => state.duties,
+  key: (duty) => [duty.duty, duty.state, duty.host].join(" "),
+  status({ state: word, duty: subject, exit }, state) {
+    if (word === "failed")
+      return { level: "warning", word, why: "exit " + exit, subject, problem: "Duties whose last run failed" };
+    if (word === "unknown") return { level: "unknown", word, subject, problem: "Duties without a result" };
+    if (word !== "waits") return { level: "well", word };
+    if (state.duties.some((one) => one.duty === subject && one.state === "holds")) return { level: "plain", word };
+    return { level: "warning", word, why: "no host holds it", subject, problem: "Duties that no host holds" };
+  },
+  columns: [
+    { name: "Duty", value: (d) => d.duty },
+    { name: "Host", value: (d) => d.label },
+    dateColumn("Since", (d) => d.since),
+  ],
+};
+
+/** @type {Listing<Group>} */
+const groups = {
+  id: "groups", view: "topics", title: "Queue groups",
+  rows: (state) => state.groups,
+  key: (group) => group.name,
+  status({ name: subject, waiting, workers, oldest_age, loss_age, hosts }) {
+    if (waiting === null) {
+      return { level: "unknown", word: "unknown", subject, problem: "Groups whose jobs this host cannot see",
+        why: "Open the page on " + (hosts[0]?.label ?? "a host of the group") };
+    }
+    if (waiting > 0 && workers === 0)
+      return { level: "error", word: "no worker", subject, problem: "Groups with jobs and no worker" };
+    if (loss_age !== null && loss_age < kRecent)
+      return { level: "warning", word: "jobs not done", subject, problem: "Groups with failed or expired jobs" };
+    if (waiting > 0 && Number(oldest_age) > kBacklog)
+      return { level: "warning", word: "backlog", subject, problem: "Groups with a backlog" };
+    return workers > 0 ? { level: "well", word: "working" } : { level: "plain", word: "idle" };
+  },
+  columns: [
+    { name: "Group", value: (g) => g.name },
+    { name: "Topics", value: (g) => g.topics.join(" "), show: (g) => chips(g.topics) },
+    { name: "Hosts", value: (g) => g.hosts.map((host) => host.label).join(" "),
+      show: (g) => [someOf(g.hosts.map((host) => host.label), 3)] },
+    numberColumn("Workers", (g) => g.workers, count),
+    numberColumn("Waiting", (g) => g.waiting, count),
+    numberColumn("Held", (g) => g.held, count),
+    numberColumn("Oldest", (g) => g.oldest_age, span),
+    numberColumn("Confirmed", (g) => g.confirmed, count),
+    numberColumn("Failed", (g) => g.failed, count),
+    numberColumn("Expired", (g) => g.expired, count),
+  ],
+  empty: () => "There is no queue group. `hearsay subscribe TOPIC --group NAME` joins one.",
+};
+
+/** @type {Listing<Topic>} */
+const topics = {
+  id: "topics", view: "topics", title: "Topics", sorted: "Messages",
+  rows: (state) => state.topics,
+  key: (topic) => topic.topic,
+  columns: [
+    { name: "Topic", value: (t) => t.topic },
+    numberColumn("Messages", (t) => t.rate ?? null, (rate) => count(rate) + "/s"),
+    numberColumn("Payload", (t) => t.load ?? null, (load) => bytes(load) + "/s"),
+    numberColumn("Total", (t) => t.messages, count),
+    numberColumn("Last", (t) => t.age, (age) => span(age) + " ago"),
+  ],
+  empty: () => "No messages yet. `hearsay publish TOPIC TEXT` sends one.",
+};
+
+/** @type {Listing<Kept>} */
+const kept = {
+  id: "kept", view: "topics", title: "Messages kept for offline hosts",
+  rows: (state) => state.kept?.kept ?? [],
+  key: (message) => message.id,
+  status({ held_back, too_old, topic: subject }) {
+    const problem = "Kept messages that cannot be delivered";
+    if (held_back) return { level: "warning", word: "held back", why: "by a rule for its topic", subject, problem };
+    if (too_old.length === 0) return { level: "plain", word: "kept" };
+    return { level: "warning", word: "hosts too old", why: someOf(too_old, 8), subject, problem };
+  },
+  columns: [
+    { name: "Topic", value: (k) => k.topic },
+    { name: "From", value: (k) => k.label },
+    { name: "Waits for", value: (k) => someOf(k.waiting, 8, k.waiting_count) || "nobody" },
+    { name: "Id", value: (k) => k.id.slice(0, 12) },
+    dateColumn("Until", (k) => k.until),
+  ],
+  note: ({ kept: all }) => (all && all.count > all.kept.length
+    ? `The newest ${all.kept.length} of ${all.count}. \`hearsay kept\` lists all.` : ""),
+};
+
+/** The states of a host that has not failed so far: docs/REMOTE-EXECUTION.md, "States". */
+const kPending = ["new", "asked", "waiting", "running", "rebooting", "checking", "later"];
+
+/** @type {(run: Run, state: string) => string[]} */
+const hostsIn = (run, state) =>
+  (run.hosts[state] ?? []).map(({ label, exit }) => (exit ? `${label} (exit ${exit})` : label));
+
+/** @type {Listing<Run>} */
+const runs = {
+  id: "runs", view: "runs", title: "Runs started on this host", sorted: "Started",
+  rows: (state) => state.runs.runs,
+  key: (run) => run.id,
+  status(run) {
+    const states = Object.keys(run.states).filter((state) => state !== "ok");
+    const bad = states.filter((state) => !kPending.includes(state));
+    if (bad.length === 0) {
+      if (run.active || states.length > 0) return { level: "plain", word: run.active ? "running" : "pending" };
+      return run.states.ok ? { level: "well", word: "ok" } : { level: "plain", word: "no hosts" };
+    }
+    if (!run.active && run.age >= kRecent) return { level: "plain", word: "failed earlier" };
+    const hosts = bad.reduce((sum, state) => sum + run.states[state], 0);
+    return { level: "warning", word: "failed", problem: "Runs that failed in the last hour",
+      subject: `${run.id.slice(0, 8)} on ${plural(hosts, "host")}` };
+  },
+  columns: [
+    { name: "Run", value: (r) => r.id, show: (r) => [make("code", { class: "id" }, r.id)] },
+    { name: "Hosts", value: (r) => Object.keys(r.states).map((state) => state + " " + hostsIn(r, state)).join(" "),
+      show: (r) => Object.entries(r.states).map(([state, hosts]) => make("div", {},
+        make("b", {}, `${hosts} ${state.replace("_", " ")}: `),
+        someOf(hostsIn(r, state), state === "ok" ? 5 : Infinity, hosts))) },
+    { name: "User", value: (r) => r.user },
+    dateColumn("Started", (r) => r.created),
+  ],
+  empty: () => "This host has started no runs. `hearsay run -- uptime` starts one.",
+  note: ({ runs: all }) => (all.count === 0 ? "" : "`hearsay run --results ID` has all hosts of a run." +
+    (all.count > all.runs.length ? ` These are the newest ${all.runs.length} of ${all.count} runs.` : "")),
+};
+
+/** @type {(file: SharedFile) => number} */
+const percentOf = (file) =>
+  (file.state === "whole" ? 100 : Math.floor((100 * file.bytes_here) / Math.max(1, file.bytes)));
+
+/** @type {Listing<SharedFile>} */
+const files = {
+  id: "files", view: "files", title: "Shared files on this host",
+  rows: (state) => state.files?.files ?? [],
+  key: (file) => file.message,
+  status({ state, held, problem: why, name: subject }) {
+    const words = { whole: held ? "held for others" : "complete", coming: "receiving", refused: "not taken" };
+    const word = Object.entries(words).find(([key]) => key === state)?.[1] ?? state;
+    if (!why && state === "whole") return { level: "well", word };
+    if (!why && state === "coming") return { level: "plain", word };
+    return { level: "warning", word, why, subject, problem: "Files with problems" };
+  },
+  columns: [
+    { name: "Name", value: (f) => f.name },
+    { name: "Progress", number: true, value: percentOf,
+      show: (f) => [make("progress", { max: 100, value: percentOf(f), "aria-hidden": "true" }),
+        make("span", { class: "percent" }, percentOf(f) + "%")] },
+    numberColumn("Size", (f) => f.bytes, bytes),
+    { name: "From", value: (f) => f.label },
+    dateColumn("Offered until", (f) => f.until),
+  ],
+  empty: (state) => (state.files ? "No files to show. `hearsay share FILE` sends one."
+    : `Not available: hearsay-files does not run on this host. Install its package and run \`${state.enable_files}\`.`),
+  note: ({ files: all }) => (all === null ? "" : `${bytes(all.used)} of ${bytes(all.room)} used.` +
+    (all.sealed > 0 ? ` Not shown: ${plural(all.sealed, "sealed file")}; see \`sudo hearsay files\`.` : "")),
+};
+
+/** @type {Listing<any>[]} */
+export const kListings = [members, services, checkers, duties, groups, topics, kept, runs, files, components];

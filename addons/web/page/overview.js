@@ -1,0 +1,81 @@
+// The first view: the verdict with its problems, a figure for each other view, and the topology.
+
+import { byId, bytes, count, make, plural, span, update, withCommands } from "./format.js";
+import { showPicture } from "./picture.js";
+import { verdictOf } from "./verdict.js";
+
+const kChangesMax = 6;
+const kLevelWords = { error: "Error", warning: "Warning", unknown: "Unknown" };
+
+/**
+ * A command may be followed by a comment on when or where to type it.
+ * @type {(text: string) => HTMLElement}
+ */
+function commandOf(text) {
+  const [command, when = ""] = text.split(/ {2,}# /);
+  return make("div", { class: "note" }, make("code", {}, command), " " + when);
+}
+
+/**
+ * Also marks the tab of each view with its worst problem.
+ * @type {(problems: Problem[]) => void}
+ */
+export function showVerdict(problems) {
+  const verdict = verdictOf(problems);
+  byId("health").className = verdict.level;
+  update(byId("verdict"), [verdict.text]);
+  update(byId("findings"), problems.map(({ level, text, isLiteral, commands, view = "overview" }) => make("li", {},
+    make("span", { class: "state " + level }, kLevelWords[level]),
+    make("div", {}, ...(isLiteral ? [text] : withCommands(text)), ...commands.map(commandOf)),
+    view === "overview" ? "" : make("a", { href: "#" + view }, byId(view + "-tab").firstChild?.textContent ?? ""))));
+  for (const mark of document.querySelectorAll("nav .mark")) {
+    const view = mark.parentElement?.id.replace("-tab", "");
+    const worst = problems.find((problem) => view === "overview" || problem.view === view);
+    mark.className = worst ? "mark state " + worst.level : "mark";
+    update(mark, worst ? [make("span", { class: "unseen" }, ": " + kLevelWords[worst.level])] : []);
+  }
+}
+
+/** @type {(state: State) => void} */
+function showFigures(state) {
+  const { members, offers: { services }, groups, runs, files, unknown } = state;
+  /** @type {<Row>(rows: Row[], isGood: (row: Row) => boolean, word: string) => [string, string]} */
+  const share = (rows, isGood, word) =>
+    (rows.length === 0 ? ["–", "none"] : [String(rows.filter(isGood).length), `of ${rows.length} ${word}`]);
+  const waiting = groups.reduce((sum, group) => sum + (group.waiting ?? NaN), 0);
+  const figures = [
+    ["hosts", "", "Hosts", ...share(members, (member) => member.state === "alive", "alive")],
+    ["services", "services", "Service instances", ...share(services, (offer) => offer.well, "healthy")],
+    ["topics", "groups", "Waiting jobs", ...(groups.length === 0 ? ["–", "no groups"]
+      : [Number.isNaN(waiting) ? "?" : count(waiting), "in " + plural(groups.length, "group")])],
+    ["runs", "runs", "Runs", ...share(runs.runs, (run) => Object.keys(run.states).join() === "ok", "ok")],
+    ["files", "files", "Files", ...(files ? share(files.files, (file) => file.state === "whole", "complete")
+      : ["–", "not enabled"])],
+  ];
+  update(byId("figures"), figures.map(([view, listing, name, value, more]) => make("a", { href: "#" + view },
+    make("span", {}, name), make("b", {}, listing in unknown ? "?" : value), " ",
+    make("small", {}, listing in unknown ? "unknown" : more))));
+}
+
+/** @type {(left: (Node | string)[], right: string) => HTMLElement} */
+const pair = (left, right) => make("li", {}, make("span", {}, ...left), make("span", {}, right));
+
+/** @type {(member: Member) => string} */
+export const changeOf = ({ state }) =>
+  (state === "alive" ? "joined" : state === "failed" || state === "left" ? state : "is " + state);
+
+/** @type {(state: State) => void} */
+export function showOverview(state) {
+  const { rates, members } = state;
+  showFigures(state);
+  showPicture(state);
+  update(byId("traffic"), [
+    pair(["Messages received"], count(rates.messages_delivered) + "/s"),
+    pair(["Messages published"], count(rates.messages_published) + "/s"),
+    pair(["Bytes in and out"], bytes(rates.bytes_received + rates.bytes_sent) + "/s"),
+    pair(["Links"], String(members.filter((member) => member.linked).length)),
+  ]);
+  const latest = members.filter((member) => !member.self).sort((a, b) => a.age - b.age).slice(0, kChangesMax);
+  update(byId("changes"), latest.length === 0 ? [make("li", { class: "note" }, "None yet.")]
+    : latest.map((member) => pair([make("b", {}, member.label), " " + changeOf(member)], span(member.age) + " ago")));
+}

@@ -1,0 +1,90 @@
+// What /state says (addons/web/daemon.cc), and the types that the page's scripts share.
+// Ages are seconds, and times are ISO 8601.
+
+interface Finding { code?: string; severity: string; text: string; commands: string[] }
+
+interface Member {
+  id: string; label: string; self: boolean; linked: boolean; leaf: boolean; auto_leaf: boolean;
+  state: string; address: string; tags: Record<string, string>; version: string; age: number;
+  rtt: number | null; roles?: string[]; standing?: string;
+}
+
+interface Component { name: string; state: string; problems: number }
+
+interface Offer { service: string; host: string; label: string; port: number; since: string; well: boolean; why: string }
+
+interface Duty { duty: string; host: string; label: string; state: string; since: string; exit?: number | null }
+
+interface Topic { topic: string; messages: number; bytes: number; age: number; rate?: number; load?: number }
+
+/** The counts are null on a host outside the group. */
+interface Group {
+  name: string; topics: string[]; workers: number; hosts: { label: string }[];
+  waiting: number | null; held: number | null; oldest_age: number | null; confirmed: number | null;
+  failed: number | null; expired: number | null; loss_age: number | null;
+}
+
+interface Kept {
+  id: string; topic: string; label: string; until: string; held_back: boolean;
+  waiting: string[]; waiting_count: number; too_old: string[];
+}
+
+interface Run {
+  id: string; user: string; created: string; active: boolean; age: number; states: Record<string, number>;
+  hosts: Record<string, { label: string; exit: number | null }[]>;
+}
+
+interface SharedFile {
+  message: string; name: string; label: string; state: string; held: boolean; bytes: number; bytes_here: number;
+  until: string | null; problem: string;
+}
+
+/** While `running` is false, there are only `findings`. */
+interface State {
+  running: boolean; version: string; uptime: number; network: { name: string } | null;
+  rates: Record<string, number>; findings: Finding[]; members: Member[]; components: Component[];
+  offers: { services: Offer[]; problems: { host: string; label: string; text: string }[] };
+  duties: Duty[]; topics: Topic[]; groups: Group[]; kept: { count: number; kept: Kept[] } | null;
+  runs: { count: number; runs: Run[] }; links: [number, number][] | null;
+  files: { files: SharedFile[]; sealed: number; used: number; room: number } | null; enable_files: string;
+  /** Why a listing could not be read, or not all of it; by its id. */
+  unknown: Record<string, string>;
+}
+
+type Trouble = "error" | "warning" | "unknown";
+
+/** How one row is doing. A row in trouble has to say how the overview names that. */
+type Status = { word: string; why?: string } & (
+  | { level: "well" | "plain" }
+  | {
+    level: Trouble;
+    /** The overview has one line for each `problem`, with the `subject` of each of its rows. */
+    problem: string; subject: string;
+    /** The code of the daemon's findings that already say it. */
+    finding?: string;
+  });
+
+/** Backticks in `text` mark commands, unless it `isLiteral`. */
+interface Problem { level: Trouble; text: string; isLiteral?: boolean; commands: string[]; view?: string }
+
+interface Column<Row> {
+  name: string;
+  /** Sorts and is searched. It is also shown, unless there is show(). */
+  value(row: Row): string | number | null;
+  show?(row: Row): (Node | string)[];
+  number?: boolean;
+}
+
+interface Listing<Row> {
+  id: string; view: string; title: string;
+  rows(state: State): Row[];
+  key(row: Row): string;
+  /** Becomes the second column, and decides the verdict. */
+  status?(row: Row, state: State): Status;
+  columns: Column<Row>[];
+  /** The name of the column whose largest values come first. By default, trouble comes first. */
+  sorted?: string;
+  /** Stands in place of the table while there are no rows. Without it the listing is hidden then. */
+  empty?(state: State): string;
+  note?(state: State): string;
+}
