@@ -1,72 +1,21 @@
 #!/usr/bin/env python3
 """The page in a real browser, on a desk and on a telephone, while the network changes."""
-import json
-import os
 import pathlib
 import signal
 import sys
-import time
 import unittest
 
-from support.bad_days import link
-from support.browser import Browser, Keys
+from support.browser import Keys
+from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
-from support.handlers import Handlers
-from support.harness import alive
-from support.runs import RunCase
-from support.sharing import MIB, FileHost
-from support.viewed import Viewed
 from support.waiting import eventually
 
 WIDTHS = (1280, 390)
-VIEWS = ("overview", "hosts", "services", "topics", "runs", "files")
 SCRIPT = "<script>document.title='taken'</script><img src=x onerror=\"document.title='taken'\">"
 
 
 def setUpModule():
-    Viewed.browser = Browser()
-    unittest.addModuleCleanup(Viewed.browser.close)
-
-
-class Console(Viewed):
-    def go(self, view):
-        """By a click on its tab."""
-        self.browser.run("document.getElementById(arguments[0]).click()", f"{view}-tab")
-        eventually(lambda: self.view() == view, f"the view {view}")
-
-    def view(self):
-        return self.browser.run("return document.querySelector('[id$=-view]:not([hidden])').id.split('-')[0]")
-
-    def soon(self, claim, what):
-        """Has the page ask without its pause, as it does when its tab comes to the front."""
-        def ask_and_look():
-            if result := claim():
-                return result
-            self.browser.run("document.dispatchEvent(new Event('visibilitychange'))")
-            time.sleep(0.15)
-            return claim()
-        return eventually(ask_and_look, what)
-
-    def rows(self, listing="members"):
-        """{name: text of the row}, as that view was drawn last."""
-        return dict(self.browser.run("return [...document.querySelectorAll(arguments[0])].map(row => "
-                                     "[row.firstChild.firstChild.textContent, "
-                                     "[...row.children].map(cell => cell.textContent).join('|')])",
-                                     f"#{listing}-section tbody tr"))
-
-    def verdict(self):
-        return self.browser.run("return document.getElementById('health').className")
-
-    def problems(self):
-        return "\n".join(self.browser.texts("#findings li"))
-
-    def live(self):
-        return self.browser.text("#live")
-
-    def assert_fits(self):
-        wide, seen = self.browser.run(
-            "return [document.documentElement.scrollWidth, document.documentElement.clientWidth]")
-        self.assertLessEqual(wide, seen, "the page has to be scrolled sideways")
+    open_browser()
 
 
 class Page(Console):
@@ -169,178 +118,6 @@ class Page(Console):
         self.assertEqual(self.browser.run("return document.title"), "Topics and groups · office · hearsay")
         self.assertEqual(self.browser.run("return document.querySelectorAll('main img').length"), 0)
         self.assertEqual(self.browser.complaints(), [])
-
-
-class Verdict(Console, RunCase):
-    """The verdict is "well" only if nothing that any view shows is wrong or unknown."""
-
-    def watch(self, daemon):
-        self.site = self.web(daemon)
-        self.browser.open(self.site.url, 390)
-        self.expect("well")
-
-    def expect(self, level, words="", view=None):
-        """Waits for that verdict. Then `view` alone shows trouble, and its tab says so."""
-        try:
-            self.soon(lambda: self.verdict() == level and words in self.problems(), f"{level}: {words}")
-        except AssertionError as error:
-            self.fail(f"{error}, but {self.verdict()}: {self.problems()}")
-        self.assertEqual(self.browser.texts("#verdict") == ["All is well"], level == "well")
-        troubled = self.browser.run("""
-            const wrong = '.state:is(.error, .warning, .unknown)';
-            return arguments[0].filter(view => {
-                history.replaceState(null, '', '#' + view);
-                dispatchEvent(new Event('hashchange'));
-                if (document.documentElement.scrollWidth > 390) throw Error(view + ' is too wide');
-                return document.querySelector(`#${view}-listings ${wrong}`);
-            })""", VIEWS)
-        self.assertEqual(troubled, [view] if view else [])
-        if view:
-            self.assertTrue(self.browser.texts(f"#{view}-tab .{level}"))
-
-    def test_a_failed_host_and_the_messages_that_it_missed(self):
-        a, b = self.network_of("alpha", "beta")
-        a.call("publish", b"", topic="first")
-        self.watch(a)
-        b.process.send_signal(signal.SIGSTOP)
-        eventually(lambda: "beta" not in alive(a) and not a.call("links")["links"], "beta to be cut off")
-        a.call("publish", b"lost", topic="t", lifetime=1)
-        expired = time.monotonic() + 3
-        self.expect("error", "beta", "hosts")
-        time.sleep(max(0, expired - time.monotonic()))
-        b.process.send_signal(signal.SIGCONT)
-        link(b, a)
-        self.browser.open(self.web(b).url, 390)
-        self.soon(lambda: "messages from alpha" in self.problems(), "the gap")
-        self.assertIn(self.verdict(), ("warning", "error"))
-
-    def test_services_and_duties(self):
-        a, b = self.network_of("alpha", "beta")
-        self.watch(a)
-        here, there = self.enterContext(a.api()), self.enterContext(b.api())
-
-        def offer(api, **keys):
-            api.call("set", key="service/shop", value=json.dumps({"port": 80, **keys}), while_connected=True)
-        offer(here)
-        offer(there, why="ill")
-        self.expect("warning", "Service shop fails on 1 of 2 hosts: beta", "services")
-        offer(here, why="ill")
-        self.expect("error", "Service shop fails on 2 of 2 hosts: alpha, beta", "services")
-        offer(here)
-        offer(there)
-        self.expect("well")
-        there.call("set", key="services", value='{"problem":"shop.toml is broken"}', while_connected=True)
-        self.expect("warning", "hearsay-services has problems: beta", "services")
-        there.call("unset", key="services")
-        self.assertEqual(b.command("once", "backup", "--", "false").returncode, 1)
-        self.expect("warning", "last run failed: backup", "services")
-
-    def test_a_component_with_a_problem_or_down(self):
-        a, _ = self.network_of("alpha", "beta")
-        self.watch(a)
-        handlers = Handlers(a)
-        self.addCleanup(handlers.stop)
-        handlers.write_file("broken", "this is not TOML")
-        handlers.begin()
-        self.expect("warning", "broken.toml", "overview")
-        a.call("health.report", name="files", key="1", failed=True, problems=["no_room: full"])
-        self.soon(lambda: self.verdict() == "error" and "hearsay-files" in self.problems(), "the component")
-        self.go("files")
-        self.assertIn("Not available", self.browser.text("#files-view"))
-
-    def test_jobs_that_are_unseen_wait_or_fail(self):
-        a, b = self.network_of("alpha", "beta")
-        self.watch(a)
-        group = {"topics": ["jobs/*"], "group": "resize", "attempts": 1}
-        with b.api() as there:
-            there.call("subscribe", **group)
-            self.expect("unknown", "cannot see: resize", "topics")
-            with a.api() as here:
-                here.call("subscribe", **group)
-                self.expect("well")
-        eventually(lambda: a.call("groups")["groups"][0]["workers"] == 0, "the workers to go")
-        a.call("publish", b"private payload", topic="jobs/1")
-        self.expect("error", "no worker: resize", "topics")
-        with a.api() as here:
-            here.call("subscribe", **group)
-            here.call("release", message=here.next_event("message")[0]["id"], failed=True)
-            self.expect("warning", "failed or expired jobs: resize", "topics")
-        self.assertNotIn("private", self.site.get("/state")[1])
-
-    def test_a_failed_run_names_its_hosts_but_not_its_command(self):
-        self.hosts("web1", "web2")
-        self.assertEqual(self.on_web("--", "true").returncode, 0)
-        self.watch(self.a)
-        self.on_web("--", *self.script('echo private; [ "$HOST" = web1 ] || exit 7'))
-        self.expect("warning", "on 1 host", "runs")
-        failed, well = self.rows("runs").values()
-        self.assertIn("|failed|1 failed: web2 (exit 7)1 ok: web1|", failed)
-        self.assertRegex(well, r"\|ok\|2 ok: web., web.\|")
-        self.assertNotIn("private", self.site.get("/state")[1])
-
-    def test_files_show_names_and_progress_but_not_sealed_ones(self):
-        a, b = self.network_of("alpha", "beta")
-        here, there = FileHost(a), FileHost(b)
-        for host in (here, there):
-            self.addCleanup(host.kill)
-            host.configure()
-            host.start()
-        name = "<img src=x>`a`"
-        original = pathlib.Path(self.folder, name)
-        original.write_bytes(os.urandom(MIB))
-        there.do("share", original)
-        there.do("share", original, "--as", "private", "--sealed", "--to", a.call("key")["node"])
-        self.watch(a)
-        self.assertEqual(list(self.rows("files")), [name])
-        self.assertIn("|complete|100%|1.0 MiB|beta|", self.rows("files")[name])
-        self.assertIn("1 sealed file", self.browser.texts("#files-section .note")[0])
-        self.assertNotIn("private", self.site.get("/state")[1])
-        (here.folder / name).write_bytes(os.urandom(MIB + 1))
-        self.soon(lambda: f"Files with problems: {name}" in self.problems(), "the changed file")
-        self.assertEqual(self.verdict(), "warning")
-
-    @unittest.skipUnless(os.geteuid() == 0, "another account takes root")
-    def test_what_it_may_not_read_is_unknown(self):
-        rule = '[[api.topic]]\nmatch = "{}"\nread = ["root"]\n'
-        a, _ = self.network_of("alpha", "beta", config=rule.format("service/vault") + rule.format("duty/*"))
-        for path in (a.folder.parent, a.folder, a.folder / "api"):
-            path.chmod(0o777)
-        self.browser.open(self.web(a, user=61003).url, 390)
-        self.expect("unknown", "service/vault is left out", "services")
-        self.assertIn("Add _hearsay-web", self.browser.texts("#duties-section")[0])
-
-    def test_states_that_take_long_to_bring_about(self):
-        """The page's own rules, on a real answer with one row changed or added."""
-        a, _ = self.network_of("alpha", "beta")
-        self.watch(a)
-        state = self.site.state()
-        group = {"name": "g", "workers": 1, "waiting": 0, "oldest_age": None, "loss_age": None, "hosts": []}
-        kept = {"topic": "t", "held_back": False, "too_old": []}
-
-        def run(word, age=0):
-            return {"runs": {"runs": [{"id": "1", "active": False, "age": age, "states": {"ok": 1, word: 1}}]}}
-
-        def member(**keys):
-            return {"members": [{**state["members"][1], **keys}]}
-        cases = {
-            "well": [member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
-                     {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
-                     {"files": {"files": [{"state": "coming"}]}}],
-            "unknown": [member(state="unknown"), {"components": [{"state": "unknown"}]},
-                        {"duties": [{"state": "unknown"}]},
-                        *({"unknown": {part: "why"}} for part in ("members", "groups", "runs", "files"))],
-            "warning": [member(state="suspect"), member(auto_leaf=True), member(standing="waiting"),
-                        *map(run, ("skipped", "refused", "too_old", "off", "silent", "lost", "a_new_word")),
-                        {"groups": [{**group, "waiting": 1, "oldest_age": 61}]}, {"duties": [{"state": "waits"}]},
-                        {"kept": {"kept": [{**kept, "held_back": True}]}},
-                        {"kept": {"kept": [{**kept, "too_old": ["pi"]}]}},
-                        *({"files": {"files": [{"state": word}]}} for word in ("stuck", "waiting", "refused"))],
-            "error": [member(state="failed"), {"components": [{"state": "restarting"}]}]}
-        for level, changes in cases.items():
-            found = self.browser.run("""return import('./verdict.js').then(({problemsIn, verdictOf}) =>
-                arguments[1].map(change => verdictOf(problemsIn({...arguments[0], ...change})).level))""",
-                                     state, changes)
-            self.assertEqual([change for change, got in zip(changes, found) if got != level], [], level)
 
 
 class Many(Console):

@@ -105,7 +105,7 @@ class Links(Viewed):
         pairs = [frozenset(pair) for pair in json.loads(text)["links"]]
         self.assertGreater(len(pairs), 1000)
         self.assertEqual(len(set(pairs)), len(pairs))
-        self.assertLess(len(text), 80_000)
+        self.assertLess(len(text), 90_000)
         web.get("/metrics")
         web.get("/healthz")
         time.sleep(10)

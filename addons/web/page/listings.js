@@ -1,12 +1,15 @@
 // What each view lists, and which of its rows are in trouble. The verdict is made from the same statuses, so no
 // view can show trouble that the overview misses. docs/MONITORING.md has these rules as a table.
 
-import { bytes, count, date, make, plural, someOf, span } from "./format.js";
+import { byName, bytes, count, date, make, plural, someOf, span } from "./format.js";
 
 /** Seconds for which a failed run or job is trouble. After that it is history, which nobody can repair. */
 const kRecent = 3600;
 /** Seconds after which a backlog is trouble: the default lifetime of a message. */
 const kBacklog = 60;
+
+/** @type {(code: string) => (finding: Finding) => boolean} */
+const coded = (code) => (finding) => finding.code === code;
 
 /** @type {(words: string[]) => HTMLElement[]} */
 const chips = (words) => words.map((word) => make("span", { class: "tag" }, word));
@@ -30,7 +33,8 @@ const members = {
   rows: (state) => state.members,
   key: (member) => member.id,
   status({ state: word, label: subject, standing, auto_leaf }) {
-    if (word === "failed") return { level: "error", word, subject, problem: "Failed hosts", finding: "member_failed" };
+    if (word === "failed")
+      return { level: "error", word, subject, problem: "Failed hosts", isSaidBy: coded("member_failed") };
     if (word === "left") return { level: "plain", word };
     if (word === "suspect") return { level: "warning", word, subject, problem: "Hosts that may have failed" };
     if (word !== "alive") return { level: "unknown", word, subject, problem: "Hosts in an unknown state" };
@@ -51,7 +55,6 @@ const members = {
     numberColumn("Latency", (m) => m.rtt, (rtt) => (rtt * 1000).toFixed(rtt < 0.01 ? 2 : 0) + " ms"),
     numberColumn("State age", (m) => m.age, span),
   ],
-  empty: () => "This host is in no network. The overview says how to create or join one.",
 };
 
 /** @type {Listing<Component>} */
@@ -62,11 +65,11 @@ const components = {
   status({ state: word, name, problems }) {
     const subject = "hearsay-" + name;
     if (word === "down" || word === "restarting")
-      return { level: "error", word, subject, problem: "Components that are down", finding: "component_down" };
+      return { level: "error", word, subject, problem: "Components that are down", isSaidBy: coded("component_down") };
     if (word !== "running") return { level: "unknown", word, subject, problem: "Components that have not reported" };
     if (problems === 0) return { level: "well", word };
     return { level: "warning", word: plural(problems, "problem"), subject,
-      problem: "Components with problems", finding: "component_problem" };
+      problem: "Components with problems", isSaidBy: coded("component_problem") };
   },
   columns: [{ name: "Component", value: (c) => "hearsay-" + c.name }],
 };
@@ -130,7 +133,7 @@ const groups = {
   status({ name: subject, waiting, workers, oldest_age, loss_age, hosts }) {
     if (waiting === null) {
       return { level: "unknown", word: "unknown", subject, problem: "Groups whose jobs this host cannot see",
-        why: "Open the page on " + (hosts[0]?.label ?? "a host of the group") };
+        why: "Run hearsay groups on " + (hosts[0]?.label ?? "one of its hosts") };
     }
     if (waiting > 0 && workers === 0)
       return { level: "error", word: "no worker", subject, problem: "Groups with jobs and no worker" };
@@ -173,12 +176,12 @@ const topics = {
 
 /** @type {Listing<Kept>} */
 const kept = {
-  id: "kept", view: "topics", title: "Messages kept for offline hosts",
+  id: "kept", view: "topics", title: "Durable messages",
   rows: (state) => state.kept?.kept ?? [],
   key: (message) => message.id,
   status({ held_back, too_old, topic: subject }) {
-    const problem = "Kept messages that cannot be delivered";
-    if (held_back) return { level: "warning", word: "held back", why: "by a rule for its topic", subject, problem };
+    const problem = "Durable messages that cannot be delivered";
+    if (held_back) return { level: "warning", word: "blocked", why: "by a topic ACL", subject, problem };
     if (too_old.length === 0) return { level: "plain", word: "kept" };
     return { level: "warning", word: "hosts too old", why: someOf(too_old, 8), subject, problem };
   },
@@ -198,7 +201,7 @@ const kPending = ["new", "asked", "waiting", "running", "rebooting", "checking",
 
 /** @type {(run: Run, state: string) => string[]} */
 const hostsIn = (run, state) =>
-  (run.hosts[state] ?? []).map(({ label, exit }) => (exit ? `${label} (exit ${exit})` : label));
+  (run.hosts[state] ?? []).map(({ label, exit }) => (exit ? `${label} (exit ${exit})` : label)).sort(byName);
 
 /** @type {Listing<Run>} */
 const runs = {
@@ -245,7 +248,8 @@ const files = {
     const word = Object.entries(words).find(([key]) => key === state)?.[1] ?? state;
     if (!why && state === "whole") return { level: "well", word };
     if (!why && state === "coming") return { level: "plain", word };
-    return { level: "warning", word, why, subject, problem: "Files with problems" };
+    return { level: "warning", word, why, subject, problem: "Files with problems",
+      isSaidBy: ({ text }) => Boolean(why) && text.endsWith(`${subject}: ${why}`) };
   },
   columns: [
     { name: "Name", value: (f) => f.name },
@@ -263,4 +267,4 @@ const files = {
 };
 
 /** @type {Listing<any>[]} */
-export const kListings = [members, services, checkers, duties, groups, topics, kept, runs, files, components];
+export const kListings = [components, members, services, checkers, duties, groups, topics, kept, runs, files];

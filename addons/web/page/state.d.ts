@@ -60,8 +60,8 @@ type Status = { word: string; why?: string } & (
     level: Trouble;
     /** The overview has one line for each `problem`, with the `subject` of each of its rows. */
     problem: string; subject: string;
-    /** The code of the daemon's findings that already say it. */
-    finding?: string;
+    /** Such a finding of the daemon takes the place of that line. */
+    isSaidBy?(finding: Finding): boolean;
   });
 
 /** Backticks in `text` mark commands, unless it `isLiteral`. */

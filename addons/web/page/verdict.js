@@ -24,7 +24,7 @@ export function problemsIn(state) {
     const lines = new Map();
     for (const found of status ? rows(state).map((row) => status(row, state)) : []) {
       if (!("problem" in found)) continue;
-      const told = problems.filter((_, index) => found.finding && state.findings[index]?.code === found.finding);
+      const told = state.findings.flatMap((finding, index) => (found.isSaidBy?.(finding) ? [problems[index]] : []));
       for (const problem of told) Object.assign(problem, { level: found.level, view });
       if (told.length > 0) continue;
       const line = lines.get(found.problem) ?? { level: found.level, subjects: new Set() };
