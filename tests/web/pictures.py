@@ -50,7 +50,7 @@ class Pictures(Viewed):
         daemons[13].stop(signal.SIGKILL)
         self.talk(daemons[:12], 6)
         self.save(browser, "hearsay-web")
-        browser.open(site.url + "#services", 390, 850, dark=True)
+        browser.open(site.url + "#services", 390, 775, dark=True)
         self.talk(daemons[:12], 2)
         self.save(browser, "hearsay-web-phone")
 

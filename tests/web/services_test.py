@@ -72,7 +72,8 @@ class Services(Viewed):
         browser = Browser()
         self.addCleanup(browser.close)
         browser.open(self.web(a).url + "#services", 390)
-        eventually(lambda: browser.text("#duties-section tbody").split()[:3] == ["address", "holds", "beta"], "the duty")
+        eventually(lambda: browser.text("#duties-section tbody").split()[:3] == ["address", "holds", "beta"],
+                   "the duty")
         out, well = browser.texts("#services-section tbody tr")
         self.assertIn(f"shopfailing{MARKUP}beta80", out)
         self.assertIn("shophealthyalpha80", well)
