@@ -5,9 +5,9 @@ import signal
 import sys
 import unittest
 
-from support.browser import Browser, Keys
+from support.browser import Keys
+from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd, links
-from support.viewed import Viewed
 from support.waiting import eventually
 
 WIDTHS = (1280, 390)
@@ -15,68 +15,63 @@ SCRIPT = "<script>document.title='taken'</script><img src=x onerror=\"document.t
 
 
 def setUpModule():
-    Viewed.browser = Browser()
-    unittest.addModuleCleanup(Viewed.browser.close)
+    open_browser()
 
 
-class Page(Viewed):
-    def rows(self):
-        """Members as the page shows them: {name: text of the row}."""
-        texts = self.browser.run("return [...document.querySelectorAll('#members-table tbody tr')]"
-                                 ".map(r => [r.children[0].firstChild.textContent, r.innerText])")
-        return dict(texts)
-
-    def live(self):
-        return self.browser.text("#live")
-
-    def assert_fits(self):
-        wide, seen = self.browser.run(
-            "return [document.documentElement.scrollWidth, document.documentElement.clientWidth]")
-        self.assertLessEqual(wide, seen, "the page has to be scrolled sideways")
-
+class Page(Console):
     def test_members_come_publish_and_fail(self):
-        for width in WIDTHS:
-            with self.subTest(width=width):
-                self.watch_members(width)
-
-    def watch_members(self, width):
-        one, two, three = (f"{name}-{width}" for name in ("one", "two", "three"))
-        a, b = self.network_of(one, two)
-        web = self.web(a)
-        self.browser.open(web.url, width)
-        eventually(lambda: set(self.rows()) == {one, two}, "both members on the page")
+        a, b = self.network_of("one", "two")
+        a.call("network.role", member="two", name="db")
+        self.browser.open(self.web(a).url + "#hosts", 1280)
+        self.soon(lambda: set(self.rows()) == {"one", "two"}, "both members on the page")
         self.assertEqual(self.browser.text("h1"), "office")
-        self.assertEqual(self.browser.text("#findings"), "All is well")
+        self.assertIn(f"two|alive|@db||full|{b.call('status')['self']['version']}|{b.address()}", self.rows()["two"])
 
-        c = self.daemon(three).start()
+        c = self.daemon("three").start()
         c.call("network.join", token=a.call("network.token")["token"], seeds=[a.address()])
-        eventually(lambda: "alive" in self.rows().get(three, ""), "the third to come")
-        eventually(lambda: f"{three} joined" in self.browser.text("#news"), "it to be told aloud")
+        self.soon(lambda: "alive" in self.rows().get("three", ""), "the third to come")
+        self.assertIn("three joined", self.browser.text("#news"))
 
         def published():
             c.call("publish", b"v2 is out", topic="deploy")
-            return any(row.startswith("deploy") and "/s" in row and "\t0/s" not in row
-                       for row in self.browser.run("return [...document.querySelectorAll("
-                                                   "'#topics tbody tr')].map(r => r.innerText)"))
-        eventually(published, "a rate for the topic")
+            return self.rows("topics").get("deploy", "|").split("|")[1] not in ("", "0/s")
+        self.go("topics")
+        self.soon(published, "a rate for the topic")
 
         b.stop(signal.SIGKILL)
-        eventually(lambda: "failed" in self.rows()[two], "the second to have failed")
-        eventually(lambda: f"{two} failed" in self.browser.text("#changes").replace("\n", " "),
-                   "it to be among the changes")
-        eventually(lambda: two in self.browser.text("#findings"), "the finding")
-        self.assertEqual(self.browser.run(
-            "return document.querySelectorAll('#picture g.failed').length"), 1)
-        self.assert_fits()
+        self.go("overview")
+        self.soon(lambda: "two failed" in self.browser.text("#changes"), "it to be among the changes")
+        self.assertEqual(self.browser.texts("#picture g.failed"), ["two"])
         self.assertEqual(self.browser.complaints(), [])
-        web.stop()
+
+    def test_each_view_has_a_url_that_survives_reload_and_back(self):
+        a, _ = self.network_of("alpha", "beta")
+        self.browser.open(self.web(a).url + "#no-such-view", 390)
+        self.soon(lambda: self.live() == "Live", "the page")
+        self.assertEqual(self.view(), "overview")
+        for view in VIEWS[1:]:
+            self.go(view)
+            self.browser.driver.refresh()
+            self.soon(lambda: self.live() == "Live", "the page")
+            self.assertEqual(self.view(), view)
+            self.assertTrue(self.browser.text(f"#{view}-view").strip(), "an empty view says why")
+            self.assert_fits()
+        self.assertIn("sudo systemctl enable --now hearsay-files", self.browser.text("#files-view"))
+        for view in reversed(VIEWS[1:-1]):
+            self.browser.driver.back()
+            eventually(lambda wanted=view: self.view() == wanted, f"to be back at {view}")
+        self.browser.run("document.querySelector('#find').focus()")
+        self.browser.press("bet")
+        self.browser.driver.refresh()
+        self.soon(lambda: set(self.rows()) == {"beta"}, "the search to be kept")
+        self.assertEqual(self.browser.complaints(), [])
 
     def test_a_leaf_is_marked(self):
         a, = self.network_of("alpha")
         pi = self.daemon("pi", "[flood]\nleaf = true\n").start()
         pi.call("network.join", token=a.call("network.token")["token"], seeds=[a.address()])
-        self.browser.open(self.web(a).url, WIDTHS[1])
-        eventually(lambda: "leaf" in self.rows().get("pi", ""), "the leaf to be marked")
+        self.browser.open(self.web(a).url + "#hosts", WIDTHS[1])
+        self.soon(lambda: "leaf" in self.rows().get("pi", ""), "the leaf to be marked")
         self.assertNotIn("leaf", self.rows()["alpha"])
         self.assert_fits()
 
@@ -86,44 +81,46 @@ class Page(Viewed):
         message = a.call("publish", b"v3", topic=SCRIPT, lifetime=86400)["message"]
         web = self.web(a)
         for width in WIDTHS:
-            self.browser.open(web.url, width)
-            eventually(lambda: "bench7" in self.browser.text("#kept"), "the host that is off")
-            self.assertIn(SCRIPT, self.browser.text("#kept"))
+            self.browser.open(web.url + "#topics", width)
+            self.soon(lambda: "bench7" in self.rows("kept").get(SCRIPT, ""), "the host that is off")
+            self.assertRegex(self.rows("kept")[SCRIPT], r"\|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$")
             self.assert_fits()
         a.call("withdraw", message=message)
-        eventually(lambda: self.browser.run("return document.getElementById('kept-section').hidden"), "it to go")
+        self.soon(lambda: self.browser.run("return document.getElementById('kept-section').hidden"), "it to go")
 
     def test_what_goes_away_comes_back_by_itself(self):
-        a, = self.network_of("alpha")
+        a, _ = self.network_of("alpha", "beta")
         web = self.web(a)
-        self.browser.open(web.url, 1280)
-        eventually(lambda: self.live() == "Live", "the page")
+        self.browser.open(web.url + "#hosts", 1280)
+        self.soon(lambda: self.verdict() == "well", "the page")
+        web.stop()
+        self.soon(lambda: self.live() == "No answer from hearsay-web", "the server to be missed")
+        self.assertEqual(self.verdict(), "unknown")
+        self.web(a, listen=f"127.0.0.1:{web.port}")
+        eventually(lambda: self.live() == "Live", "the server to be back")
         a.stop()
-        eventually(lambda: self.live() == "hearsayd does not answer", "the daemon to be missed")
-        self.assertIn("sudo systemctl start hearsay", self.browser.text("#findings"))
+        self.soon(lambda: self.live() == "hearsayd does not answer", "the daemon to be missed")
+        self.assertEqual(self.verdict(), "error")
+        self.assertIn("sudo systemctl start hearsay", self.problems())
         self.assertIn("alpha", self.rows(), "what was known last stays")
         a.start()
         eventually(lambda: self.live() == "Live", "the daemon to be back")
-        web.stop()
-        eventually(lambda: self.live() == "No answer from hearsay-web", "the server to be missed")
-        self.web(a, listen=f"127.0.0.1:{web.port}")
-        eventually(lambda: self.live() == "Live", "the server to be back")
         self.browser.complaints()  # of connections that were refused
 
     def test_whatever_hosts_say_stays_text(self):
         tag = SCRIPT.replace('"', '\\"')
         a, b = self.network_of("alpha", "beta", config=f'[node.tags]\nnote = "{tag}"\n')
         b.call("publish", b"x", topic=SCRIPT)
-        web = self.web(a)
-        self.browser.open(web.url, 1280)
-        eventually(lambda: f"note={SCRIPT}" in self.rows().get("beta", ""), "the tag as it is")
-        eventually(lambda: SCRIPT in self.browser.texts("#topics tbody th"), "the topic as it is")
-        self.assertEqual(self.browser.run("return document.title"), "office · hearsay")
+        self.browser.open(self.web(a).url + "#hosts", 1280)
+        self.soon(lambda: f"note={SCRIPT}" in self.rows().get("beta", ""), "the tag as it is")
+        self.go("topics")
+        self.soon(lambda: SCRIPT in self.rows("topics"), "the topic as it is")
+        self.assertEqual(self.browser.run("return document.title"), "Topics and groups · office · hearsay")
         self.assertEqual(self.browser.run("return document.querySelectorAll('main img').length"), 0)
         self.assertEqual(self.browser.complaints(), [])
 
 
-class Many(Viewed):
+class Many(Console):
     """A hundred hosts: see crowd.py."""
 
     def setUp(self):
@@ -136,10 +133,10 @@ class Many(Viewed):
 
     def open(self, width):
         self.browser.open(self.site.url, width)
-        eventually(lambda: len(self.browser.texts("#members-table tbody tr")) == 100, "all rows")
+        eventually(lambda: len(self.browser.texts("#picture g")) == 100, "all hosts")
 
     def wait_for_links(self):
-        eventually(lambda: "thin ones those of others" in self.browser.text("#legend"), "all links")
+        self.soon(lambda: "thin ones those of others" in self.browser.text("#legend"), "all links")
 
     def test_each_name_can_be_read_in_the_picture(self):
         for width in WIDTHS:
@@ -218,7 +215,7 @@ class Many(Viewed):
         before = self.browser.run(places)
         for members in (104, 97):
             self.crowd.members = members
-            eventually(lambda wanted=members: len(self.browser.run(places)) == wanted, "the change")
+            self.soon(lambda wanted=members: len(self.browser.run(places)) == wanted, "the change")
             after = self.browser.run(places)
             for label in before.keys() & after.keys():
                 self.assertEqual(after[label], before[label], label)
@@ -236,18 +233,18 @@ class Many(Viewed):
 
     def test_tables_are_sorted_and_searched_from_the_keyboard(self):
         self.open(1280)
-        column = ("return [...document.querySelectorAll('#members-table tbody tr')]"
+        self.go("hosts")
+        column = ("return [...document.querySelectorAll('#members-section tbody tr')]"
                   ".map(r => r.children[1].textContent)")
+        states = self.browser.run(column)
+        self.assertEqual(states, ["failed", "suspect", *["alive"] * 97, "left"], "trouble comes first")
         self.browser.run("document.querySelector('#find').focus()")
         self.browser.press(Keys.TAB)  # the first head
         self.browser.press(Keys.TAB)
         self.browser.press(Keys.ENTER)
         self.assertEqual(self.browser.run(
-            "return document.activeElement.closest('th').getAttribute('aria-sort')"), "ascending")
-        states = self.browser.run(column)
-        self.assertEqual(states, sorted(states))
-        self.browser.press(Keys.ENTER)
-        self.assertEqual(self.browser.run(column), sorted(states, reverse=True))
+            "return document.activeElement.closest('th').getAttribute('aria-sort')"), "descending")
+        self.assertEqual(self.browser.run(column), states[::-1])
         self.browser.run("document.querySelector('#find').focus()")
         self.browser.press("rack=3 db")
         self.assertEqual(len(self.browser.run(column)), 0)
@@ -257,13 +254,16 @@ class Many(Viewed):
     def test_a_screen_reader_finds_names_for_everything(self):
         self.open(390)
         self.wait_for_links()
-        tree = self.browser.driver.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"]
-        shown = [(node["role"]["value"], node.get("name", {}).get("value", ""))
-                 for node in tree if not node["ignored"]]
+        shown = []
+        for view in ("overview", "hosts"):
+            self.go(view)
+            tree = self.browser.driver.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"]
+            shown += [(node["role"]["value"], node.get("name", {}).get("value", ""))
+                      for node in tree if not node["ignored"]]
         for role in ("button", "searchbox", "link", "table", "listbox", "option", "heading"):
             names = [name for kind, name in shown if kind == role]
             self.assertTrue(names and all(names), (role, names))
-        self.assertIn(("heading", "Members"), shown)
+        self.assertIn(("heading", "Hosts"), shown)
         hosts = [name for kind, name in shown if kind == "option"]
         self.assertEqual(len(hosts), 100)
         for label in ("db-1", "web-8"):
