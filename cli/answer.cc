@@ -22,7 +22,7 @@ struct AnswerOptions {
 std::vector<std::string> command_words(const std::vector<std::string>& typed) {
     if (std::any_of(typed.begin() + 1, typed.end(),
                     [](const auto& word) { return word.starts_with("--exec-jobs"); }))
-        throw Stop{kExitUsage, "all behind --exec is the command: --exec-jobs stands before it"};
+        throw Stop{kExitUsage, "everything after --exec is the command: put --exec-jobs before it"};
     if (typed.size() > 1) return typed;
     if (const std::string hint = shell_hint(typed.front()); !hint.empty())
         std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
@@ -49,7 +49,7 @@ void add_answer(CLI::App& app, Globals& globals) {
     CLI::App& verb =
         *app.add_subcommand("answer", "Reply to requests with the output of a command");
     verb.add_option("TOPIC", options->topics,
-                    "Topics; * stands for any run of characters, ? for one (quote them)")
+                    "Topics; * matches any characters, ? matches one (quote them)")
         ->required();
     verb.add_option("--exec-jobs", options->jobs, "Maximum number of parallel commands (4)")
         ->check(CLI::Range(1, 256))

@@ -31,7 +31,7 @@ std::uint32_t patience_ms(const AskOptions& options) {
     const Milliseconds timeout = duration_argument("--timeout", options.timeout);
     if (timeout < Milliseconds(100) || timeout > std::chrono::hours(1))
         throw CLI::ValidationError("--timeout",
-                                   printable(options.timeout) + " is out of bounds; 100ms to 1h");
+                                   printable(options.timeout) + " is out of range; 100ms to 1h");
     return static_cast<std::uint32_t>(timeout.count());
 }
 
@@ -142,8 +142,8 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
 
 Stop nobody_answers(const std::string& topic) {
     return {kExitRefused, "nobody answers " + printable(topic) +
-                              "; to do so, on a host: hearsay answer " + shell_word(topic) +
-                              " --exec COMMAND"};
+                              "; to start a responder, run on any host: hearsay answer " +
+                              shell_word(topic) + " --exec COMMAND"};
 }
 
 void ask(const Globals& globals, const AskOptions& options) {
@@ -179,16 +179,15 @@ void ask(const Globals& globals, const AskOptions& options) {
     const std::size_t answered = collect(visit, globals, options, reach, others);
     tell_too_old(reach);
     if (!others.away.empty())
-        tell_hosts("not there to be asked:", all_of(others.away) + "; if gone for good: " +
+        tell_hosts("offline, so not asked:", all_of(others.away) + "; to remove a retired host: " +
                                                  config::hint::sudo() + "hearsay forget HOST");
-    tell_hosts("failed or left while they were asked:", all_of(others.gone));
+    tell_hosts("failed or left before replying:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
     if (answered == 0 && is_complete) {
         if (reach.hosts == 0)
-            throw Stop{kExitRefused, reach.too_old.empty()
-                                         ? "no living host is meant by " + all_of(options.to)
-                                         : ""};
+            throw Stop{kExitRefused,
+                       reach.too_old.empty() ? "no live host matches " + all_of(options.to) : ""};
         throw nobody_answers(topic);
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
@@ -202,7 +201,7 @@ void add_ask(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<AskOptions>();
     CLI::App& verb =
         *app.add_subcommand("ask", "Send a request to all hosts, or some, and show each reply");
-    verb.add_option("TOPIC", options->topic, "What it is about: 1 to 255 bytes")->required();
+    verb.add_option("TOPIC", options->topic, "The topic: 1 to 255 bytes")->required();
     verb.add_option("TEXT", options->question,
                     "The payload, at most 1 MiB; -: read it from standard input");
     add_to_option(verb, options->to);
@@ -215,7 +214,7 @@ void add_ask(CLI::App& app, Globals& globals) {
         ->needs(one);
     add_header_option(verb, options->headers);
     add_duration(verb, "--timeout", options->timeout, "How long to wait for replies (10s)");
-    add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
+    add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });
 }
 

@@ -103,7 +103,7 @@ void add_check(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<CheckOptions>();
     CLI::App& verb = *app.add_subcommand(
         "check", "One line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown");
-    verb.add_option("--members", options->members, "Critical when fewer than this are alive")
+    verb.add_option("--members", options->members, "Critical if fewer members than this are alive")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
     add_json_flag(verb, options->is_json);

@@ -23,13 +23,13 @@ namespace {
 
 constexpr const char* kFooter =
     "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 hearsayd is not running.\n"
-    "More: man hearsay. Options of a verb: hearsay VERB --help.";
+    "More: man hearsay. Options of a command: hearsay COMMAND --help.";
 
 std::string token_is_seen() {
-    return "a token is no argument: every user of this host sees those, and the shell keeps them. "
+    return "do not pass a token as an argument: other users can see it, and the shell saves it. "
            "Run `" +
            config::hint::sudo() +
-           "hearsay network join` and paste it when asked; take this one out of the shell's "
+           "hearsay network join` and paste it at the prompt; delete this one from your shell "
            "history";
 }
 
@@ -186,7 +186,7 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
         if (verbs.empty()) break;
         if (word.starts_with("-")) {
             if (!has_option(app, word) && !has_option(*level, word))
-                return {level, "there is no option " + printable(word)};
+                return {level, "unknown option " + printable(word)};
             if (word == "--socket" || word == "--color") ++i;
             continue;
         }
@@ -196,7 +196,7 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
             std::string hint = suggestion_by_meaning(word);
             if (hint.empty() && level == &app && serf.empty()) hint = suggestion_below(app, word);
             if (hint.empty()) hint = suggestion(*level, word);
-            return {level, "there is no verb \"" + printable(word) + "\"" + hint + serf};
+            return {level, "unknown command \"" + printable(word) + "\"" + hint + serf};
         }
         level = next;
     }
@@ -233,7 +233,7 @@ std::string slip_around_command(const std::vector<std::string>& words, const CLI
         if (std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0 ||
             *word == "--where")
             return "is " + printable(*word) +
-                   " for hearsay or for the command? Part them: hearsay run OPTIONS -- COMMAND";
+                   " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
         warn_once(printable(*word) +
                   " is passed to the command; options of hearsay go before the command");
     }
@@ -271,11 +271,11 @@ std::string extras_text(const CLI::App& app) {
         has_whom |= is_whom_of_serf(extra);
     }
     if (has_whom && chosen_verb(app).get_option_no_throw("--to") != nullptr)
-        return text + "; some hosts only: --to NAME, or --to KEY=VALUE for a tag";
+        return text + "; to select hosts, use --to NAME, or --to KEY=VALUE for a tag";
     constexpr std::array kTakeText{"publish", "ask", "set", "get", "unset"};
     if (std::count(kTakeText.begin(), kTakeText.end(), chosen_verb(app).get_name()) > 0)
-        text += has_option ? "; what begins with a dash stands last, behind --"
-                           : "; a text of several words stands in quotes";
+        text += has_option ? "; put an argument that starts with a dash last, after --"
+                           : "; put quotes around text that has spaces";
     return text;
 }
 
@@ -362,7 +362,7 @@ int run_command(int count, char** arguments) {
         const CLI::Option* const command = command_option(verb);
         std::string text = app.remaining(true).empty() ? error.what() : extras_text(app);
         if (command != nullptr && command->count() > 0)
-            text += "; all behind " + command->get_name() + " is the command";
+            text += "; everything after " + command->get_name() + " is the command";
         return mistake(verb, text);
     } catch (const CLI::ArgumentMismatch& error) {
         return mistake(chosen_verb(app), mismatch_text(error.what()));

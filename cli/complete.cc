@@ -73,7 +73,7 @@ void complete(const Globals& globals, const CompleteOptions& options) {
 
 void add_complete(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<CompleteOptions>();
-    CLI::App& verb = *app.add_subcommand("complete", "Names for the completion of shells");
+    CLI::App& verb = *app.add_subcommand("complete", "Print names for shell completion");
     verb.group("");  // hidden
     verb.add_option("WHAT", options->what)->required();
     on_run(verb, options, [&globals](const CompleteOptions& chosen) { complete(globals, chosen); });

@@ -104,8 +104,7 @@ void add_missing_codecs(config::Loaded& loaded) {
     for (const std::string& path : wire.plugins)
         if (access(path.c_str(), R_OK) != 0)
             add("wire.plugins", path + ": " + std::strerror(errno) +
-                                    "; install the codec, or take it out of here and of "
-                                    "wire.codecs");
+                                    "; install the codec, or remove it here and from wire.codecs");
     const std::vector<std::string> built_in = config::Wire().codecs;
     for (const std::string& name : wire.codecs)
         if (wire.plugins.empty() &&
@@ -267,7 +266,7 @@ void check(const ConfigOptions& options) {
                                      ? "one problem found"
                                      : std::to_string(loaded.problems.size()) + " problems found"};
     if (options.is_json) return;
-    if (loaded.files.empty()) std::printf("no configuration file: the defaults hold\n");
+    if (loaded.files.empty()) std::printf("no configuration file: using the defaults\n");
     for (const std::string& file : loaded.files) std::printf("%s: good\n", file.c_str());
 }
 
@@ -275,15 +274,14 @@ config::Config shown_config(const Globals& globals, const std::string& file) {
     if (!file.empty()) {
         config::Loaded loaded = load(file);
         report(loaded.problems);
-        if (!loaded.is_good()) throw Stop{kExitRefused, "the configuration is not good"};
+        if (!loaded.is_good()) throw Stop{kExitRefused, "the configuration is invalid"};
         return std::move(loaded.config);
     }
     const Json reply = Visit(globals).ask("config.show");
     config::Loaded loaded = config::load_text(reply["text"].get<std::string>(), "hearsayd");
     if (!loaded.is_good())
         throw Stop{kExitRefused,
-                   "hearsayd has a configuration that this command does not understand: they are "
-                   "of different versions"};
+                   "this command cannot read the configuration of hearsayd: their versions differ"};
     loaded.config.flood.adaptive = reply.value("adaptive", false);  // older daemons do not adapt
     loaded.config.flood.auto_leaf = reply.value("auto_leaf", false);
     return std::move(loaded.config);
@@ -325,8 +323,8 @@ void add_config(CLI::App& app, Globals& globals) {
 
     auto show_options = std::make_shared<ConfigOptions>();
     CLI::App& show_verb = *parent.add_subcommand(
-        "show", "Every key as the daemon has it, or as a file would give it");
-    show_verb.add_option("FILE", show_options->file, "Read this instead of asking the daemon");
+        "show", "Show the value of every key, from the daemon or from a file");
+    show_verb.add_option("FILE", show_options->file, "Read this file instead of asking the daemon");
     add_json_flag(show_verb, show_options->is_json);
     on_run(show_verb, show_options,
            [&globals](const ConfigOptions& chosen) { show(globals, chosen); });

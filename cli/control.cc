@@ -31,7 +31,7 @@ void check_name(const std::string& target) {
     const int result = getaddrinfo(host->host.c_str(), nullptr, nullptr, &found);
     if (result == 0) return freeaddrinfo(found);
     throw Stop{kExitRefused, "the name " + printable(host->host) + " cannot be resolved: " +
-                                 gai_strerror(result) + ". An address will do, too"};
+                                 gai_strerror(result) + ". You can also give an IP address"};
 }
 
 void connect_to(const Globals& globals, const ControlOptions& options) {
@@ -39,7 +39,7 @@ void connect_to(const Globals& globals, const ControlOptions& options) {
     check_name(options.target);
     tell_port_doubt(options.target);
     visit.ask("connect", {{"address", options.target}});
-    advise("Dialling. If it answers it appears in: " + config::hint::sudo() + "hearsay links\n");
+    advise("Connecting. To see whether it worked: " + config::hint::sudo() + "hearsay links\n");
 }
 
 std::string commit_text(const Json& commit) {
@@ -88,8 +88,7 @@ void add_control(CLI::App& app, Globals& globals) {
     CLI::App& disconnect_verb =
         *app.add_subcommand("disconnect", "Close the link to a member for at least a minute");
     disconnect_verb
-        .add_option("MEMBER", disconnect->target,
-                    "Its name, address, key, or the beginning of its key")
+        .add_option("MEMBER", disconnect->target, "Its name, address, key or key prefix")
         ->required();
     on_run(disconnect_verb, disconnect, [&globals](const ControlOptions& chosen) {
         Visit(globals).ask("disconnect", {{"member", chosen.target}});
@@ -98,8 +97,7 @@ void add_control(CLI::App& app, Globals& globals) {
     auto forget = std::make_shared<ControlOptions>();
     CLI::App& forget_verb =
         *app.add_subcommand("forget", "Remove a decommissioned host from the member list");
-    forget_verb.add_option("MEMBER", forget->target, "Its name, key, or the beginning of its key")
-        ->required();
+    forget_verb.add_option("MEMBER", forget->target, "Its name, key or key prefix")->required();
     on_run(forget_verb, forget, [&globals](const ControlOptions& chosen) {
         Visit(globals).ask("member.forget", {{"member", chosen.target}});
     });
@@ -107,7 +105,8 @@ void add_control(CLI::App& app, Globals& globals) {
     CLI::App& key = *app.add_subcommand("key", "The identity of this host");
     key.require_subcommand(1);
     auto show = std::make_shared<ControlOptions>();
-    CLI::App& show_verb = *key.add_subcommand("show", "Its public key: what others know it by");
+    CLI::App& show_verb =
+        *key.add_subcommand("show", "Print its public key, which identifies it to other hosts");
     add_json_flag(show_verb, show->is_json);
     on_run(show_verb, show,
            [&globals](const ControlOptions& chosen) { show_key(globals, chosen); });

@@ -104,10 +104,9 @@ void print(const std::vector<Finding>& findings, const Painter& paint, Color col
 
 void print(const Examination& examination, const Painter& paint) {
     if (examination.findings.empty())
-        std::printf("%s Nothing was found that would keep this host from the others.\n",
-                    paint(Color::green, "ok").c_str());
+        std::printf("%s No connectivity problems found.\n", paint(Color::green, "ok").c_str());
     print(examination.findings, paint, Color::yellow);
-    if (!examination.notes.empty()) std::printf("\nTo look at as well:\n");
+    if (!examination.notes.empty()) std::printf("\nAlso worth checking:\n");
     print(examination.notes, paint, Color::dim);
 }
 
@@ -121,8 +120,8 @@ void diagnose(const Globals& globals, const DoctorOptions& options) {
         print(examination, globals.paint);
     if (!examination.facts.is_null() && examination.facts["uptime"].get<double>() < kSettled)
         std::fprintf(stderr,
-                     "hearsayd has only just started. Some things show after 15 seconds: "
-                     "ask again then.\n");
+                     "hearsayd has just started. Some problems take 15 seconds to show, so run "
+                     "this again then.\n");
     if (examination.facts.is_null()) throw Stop{kExitNotRunning, ""};
     if (!examination.findings.empty()) throw Stop{kExitRefused, ""};
 }

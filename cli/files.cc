@@ -12,6 +12,7 @@
 #include "cli/files/live_lines.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/files_desk.h"
+#include "cli/shared/grant_hint.h"
 #include "cli/shared/recipients.h"
 #include "cli/shared/selection.h"
 #include "cli/shared/sending.h"
@@ -56,9 +57,9 @@ void with_files(const Globals& globals, const std::function<void(Visit&)>& work)
 std::string typed_file_name(const std::string& typed) {
     std::string name = typed_text(typed);
     if (!is_utf8(name) || name.size() > 1024)
-        throw files::Trouble("\"" + name.substr(0, 255) +
-                             "\" cannot be the name: that is up to 255 bytes of UTF-8; give "
-                             "another with --as NAME");
+        throw files::Trouble(
+            "\"" + name.substr(0, 255) +
+            "\" is not a valid name (up to 255 bytes of UTF-8); choose another with --as NAME");
     return name;
 }
 
@@ -84,7 +85,7 @@ Json hand_over(FilesDesk& desk, const files::Original& original, bool is_json) {
 }
 
 // Whether all have done it.
-bool await_arrival(Visit& visit, Arrival& arrival, bool is_json) {
+bool await_arrival(Visit& visit, Arrival& arrival, const std::string& own_key, bool is_json) {
     visit.client().set_reconnect();
     for (LiveLines live(!is_json);;) {
         const auto next = std::chrono::steady_clock::now() + Milliseconds(500);
@@ -99,6 +100,7 @@ bool await_arrival(Visit& visit, Arrival& arrival, bool is_json) {
     std::fflush(stdout);
     for (const std::string& problem : arrival.problems())
         std::fprintf(stderr, "hearsay: %s\n", problem.c_str());
+    advise(files_grant_hint(arrival.without_grant(), own_key));
     return arrival.is_complete();
 }
 
@@ -130,7 +132,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
         throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
                                      " hosts, and a sealed share is for at most " +
                                      std::to_string(files::kRecipientsMax) +
-                                     ": share it once for each part of them"};
+                                     ": share it with fewer hosts at a time"};
     std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
     if (options.is_sealed) std::ranges::sort(to);
     if (options.is_dry_run && is_narrowed(to))
@@ -158,9 +160,8 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                                  {"to", to},
                                  {"ticket", desk_ticket(visit.client(), own_key)}});
     if (!begun.empty())
-        throw Stop{
-            kExitRefused,
-            "hearsay-files of this host is too old for sealed files: upgrade and restart it"};
+        throw Stop{kExitRefused,
+                   "this host's hearsay-files is too old for sealed files: upgrade and restart it"};
     // Not before: the service may refuse to let a sealed name be sent in plain text.
     const std::vector<std::uint64_t> versions = arrival.ask_versions(name);
     const Json words = hand_over(desk, original, options.is_json);
@@ -185,7 +186,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     withdraw_replaced(visit, words, published.message);
     if (const Json& old = words.at("replaces"); !old.is_null()) {
         if (old.value("publisher", "") != own_key)
-            std::fprintf(stderr, "hearsay: it takes the place of the one from %s\n",
+            std::fprintf(stderr, "hearsay: this replaces the version from %s\n",
                          label_of(old).c_str());
         if (options.is_sealed && !old.value("sealed", false))
             warn_once(
@@ -196,11 +197,11 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
 
     if (arrival.is_for_nobody())
         throw Stop{kExitRefused,
-                   "no host is meant by " + all_of(options.to) +
-                       "; one that comes gets it, unless you type: hearsay withdraw " +
+                   "no host matches " + all_of(options.to) +
+                       "; a host that matches later will get it. To cancel: hearsay withdraw " +
                        published.message};
     if (!options.is_detached) {
-        if (!await_arrival(visit, arrival, options.is_json)) throw Stop{kExitRefused, ""};
+        if (!await_arrival(visit, arrival, own_key, options.is_json)) throw Stop{kExitRefused, ""};
         return;
     }
     if (options.is_json) print_json_line(arrival.json());
@@ -227,8 +228,8 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
     if (old.is_null() && !options.is_everywhere) throw unknown;
     if (old.is_null() && !is_sealed(offer))
         std::fprintf(stderr,
-                     "hearsay: no file \"%s\" is here; other hosts lose only one of exactly that "
-                     "name, if they have it\n",
+                     "hearsay: no file \"%s\" is here; other hosts remove only a file with exactly "
+                     "that name\n",
                      printable(name).c_str());
 
     const Recipients recipients =
@@ -241,7 +242,7 @@ bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
         visit, offer, to, options.is_everywhere ? kOfferLifetimeMax : std::chrono::hours(1));
     arrival.follow(offer, published);
     withdraw_replaced(visit, words, published.message);
-    return await_arrival(visit, arrival, options.is_json);
+    return await_arrival(visit, arrival, own_key, options.is_json);
 }
 
 std::string local_minute(const Json& time) {
@@ -295,17 +296,17 @@ void add_share(CLI::App& app, Globals& globals) {
                  "How long offline hosts can still fetch it (7d)");
     verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
     verb.add_flag("--force", options->is_forced,
-                  "Hosts that have this content write it again and run their handlers");
+                  "Rewrite it and run handlers even on hosts that already have this content");
     verb.add_flag("--in-place", options->is_in_place,
                   "Update file by file, so that bind mounts and working directories follow");
-    verb.add_flag("--no-wait", options->is_detached, "End as soon as it is on its way");
-    add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
+    verb.add_flag("--no-wait", options->is_detached, "Exit without waiting for the transfers");
+    add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {
         check_recipients(chosen.is_sealed, chosen.to);
         const Milliseconds lifetime = duration_argument("--lifetime", chosen.lifetime);
         if (lifetime < std::chrono::seconds(1) || lifetime > kOfferLifetimeMax)
             throw CLI::ValidationError("--lifetime",
-                                       printable(chosen.lifetime) + " is out of bounds; 1s to 30d");
+                                       printable(chosen.lifetime) + " is out of range; 1s to 30d");
         with_files(globals, [&](Visit& visit) { share_file(visit, chosen, lifetime); });
     });
 }
@@ -317,7 +318,8 @@ void add_files(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<FilesOptions>();
     CLI::App& verb = *app.add_subcommand("files", "Show the shared files here, or remove some");
     CLI::Option* const remove =
-        verb.add_option("--remove", options->remove, "Delete them here")->type_name("NAME");
+        verb.add_option("--remove", options->remove, "Delete them from this host")
+            ->type_name("NAME");
     verb.add_flag("--everywhere", options->is_everywhere, "With --remove: on all hosts")
         ->needs(remove);
     add_json_flag(verb, options->is_json);

@@ -69,7 +69,8 @@ std::vector<Finding> unheard_handlers(const std::string& folder, const api::Rule
             const std::vector<Roles> needed = roles_needed(handler.topic, rules);
             if (!file.problems.empty() || needed.empty() || has_publisher(needed, rules)) continue;
             Finding one = finding(
-                handler, "nobody may publish on " + printable(handler.topic) + ", which takes", "");
+                handler, "no host may publish on " + printable(handler.topic) + ", which requires",
+                "");
             one.commands.clear();
             for (const Roles& roles : needed) {
                 one.text += one.commands.empty() ? " the role " : " and the role ";

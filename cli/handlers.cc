@@ -74,7 +74,7 @@ void print_handlers(const Json& status, const Painter& paint) {
                    count(handler["failed"]), count(handler["waiting"]), count(handler["dropped"]),
                    count(handler["cut_off"]), last_text(handler)});
     if (table.empty())
-        std::printf("There are no handlers; hearsay-handlers(8) says how one is written.\n");
+        std::printf("There are no handlers. To write one, see `man hearsay-handlers`.\n");
     else
         std::fputs(table.text(paint).c_str(), stdout);
     std::fflush(stdout);
@@ -94,7 +94,7 @@ void show_handlers(const Globals& globals, const HandlersOptions& options) {
         const bool has_files =
             !config::load_handlers(Installation::current().handlers_folder()).empty();
         if (has_files || file != usual)
-            throw Stop{kExitNotRunning, "hearsay-handlers does not run: `" +
+            throw Stop{kExitNotRunning, "hearsay-handlers is not running: `" +
                                             config::hint::start("hearsay-handlers") + "`"};
         status = {{"handlers", Json::array()}, {"problems", Json::array()}};
     }
@@ -112,7 +112,7 @@ void add_handlers(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand(
         "handlers", "List the handlers of this host, with their results and queues");
     add_json_flag(verb, options->is_json);
-    verb.add_option("--file", options->file, "Read this status instead of that of the service")
+    verb.add_option("--file", options->file, "Read this status file instead of the service's")
         ->type_name("FILE");
     on_run(verb, options,
            [&globals](const HandlersOptions& chosen) { show_handlers(globals, chosen); });

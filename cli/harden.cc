@@ -132,9 +132,8 @@ private:
         } catch (const Stop& stop) {
             // A daemon that refuses the file now would not start with it either.
             const std::string failure = drop_in_.take_back();
-            throw Stop{
-                stop.exit_code,
-                stop.text + "\n" + (failure.empty() ? "The files are as they were." : failure)};
+            throw Stop{stop.exit_code,
+                       stop.text + "\n" + (failure.empty() ? "No file was changed." : failure)};
         }
     }
 
@@ -147,9 +146,9 @@ private:
             return advise("hearsayd is not running; the lists take effect when it starts.\n");
         const Json reply = reload_daemon(globals_);
         if (!is_in_force())
-            throw Stop{kExitRefused, "hearsayd has reloaded, but does not read " +
-                                         printable(main_file_) +
-                                         "; name its file: hearsay config harden FILE"};
+            throw Stop{kExitRefused,
+                       "hearsayd has reloaded, but does not read " + printable(main_file_) +
+                           "; give the file that it reads: hearsay config harden FILE"};
         std::string changed;
         for (const Json& key : reply["changed"]) changed.append(" ").append(key.get<std::string>());
         advise("hearsayd has reloaded. Changed:" + printable(changed) + "\n");
@@ -169,11 +168,9 @@ private:
             std::printf("%s %s no longer %s.\n", accounts_text(losers).c_str(),
                         is_dry_run ? "could" : "can", privilege_text(privilege).c_str());
         }
-        std::printf("%s\n",
-                    is_any_lost
-                        ? "They need sudo for that, or their names in that file. Publishing "
-                          "and subscribing stay as they are."
-                        : "No account that this host lists loses a right.");
+        std::printf("%s\n", is_any_lost ? "They now need sudo for that, unless you add them to "
+                                          "that file. Publishing and subscribing are unchanged."
+                                        : "No local account loses a right.");
     }
 
     Globals globals_;
@@ -188,8 +185,8 @@ private:
 void add_harden(CLI::App& config, Globals& globals) {
     auto options = std::make_shared<HardenOptions>();
     CLI::App& verb = *config.add_subcommand(
-        "harden", "Leave administration, secrets and runs to root, unless a list names others");
-    verb.add_option("FILE", options->file, "The daemon's main file, if it is not the usual one");
+        "harden", "Restrict administration, secrets and runs to root, unless a list names others");
+    verb.add_option("FILE", options->file, "The daemon's configuration file, if not the default");
     verb.add_flag("--dry-run", options->is_dry_run, "Only print what would change, and for whom");
     on_run(verb, options, [&globals](const HardenOptions& chosen) {
         Hardening(globals, chosen).run(chosen.is_dry_run);

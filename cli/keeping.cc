@@ -70,15 +70,15 @@ void ban(const Globals& globals, const KeepingOptions& options) {
     visit.ask("network.ban", {{"member", options.host}, {"sure", options.is_sure}});
     const auto rules = visit.ask<api::Rules>();
     advise(printable(options.host) +
-           " is out, on every host. Tokens handed out so far let nobody in any more; a new one: " +
+           " is banned on all hosts. Existing tokens no longer admit anyone. For a new token: " +
            config::hint::sudo() + "hearsay network token --new\n");
     const std::string recent = names_of(rules.hosts, is_recent);
     if (!recent.empty())
-        std::fprintf(stderr, "Came in the last 7 days and stays in: %s\n", recent.c_str());
+        std::fprintf(stderr, "Joined in the last 7 days and still admitted: %s\n", recent.c_str());
     const std::string old = names_of(
         rules.hosts, [](const api::ListedHost& host) { return host.is_too_old && host.is_online; });
     if (!old.empty())
-        std::fprintf(stderr, "Too old to refuse anybody, until hearsay is upgraded there: %s\n",
+        std::fprintf(stderr, "Too old to enforce bans until hearsay is upgraded there: %s\n",
                      old.c_str());
 }
 
@@ -92,7 +92,7 @@ void list_standing_orders(Visit& visit, const std::string& host, const std::stri
     const auto orders = visit.ask<api::Kept>({{"topics", {api::kRunTopic}}});
     for (const api::KeptMessage& order : orders.messages)
         if (order.publisher == key && order.waiting_count != 0)
-            advise(printable(host) + " has a command that waits for " + comma_list(order.waiting) +
+            advise(printable(host) + " has a queued command for " + comma_list(order.waiting) +
                    "; to cancel it: " + config::hint::sudo() + "hearsay withdraw " +
                    printable(order.id) + "\n");
 }
@@ -108,7 +108,7 @@ void set_role(const Globals& globals, const KeepingOptions& options) {
 
 void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
-        throw Stop{kExitUsage, "say who may publish there: one or more roles, or --everyone"};
+        throw Stop{kExitUsage, "give one or more roles that may publish there, or --everyone"};
     Visit(globals).ask("network.allow",
                        {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
 }
@@ -161,44 +161,41 @@ void show_rules(const Globals& globals, const KeepingOptions& options) {
 void keeper(const Globals& globals, const KeepingOptions& options) {
     Json request{{"step", options.step.empty() ? "show" : options.step}};
     if (options.is_recovery) {
-        request = {{"step", "recover"}, {"keeper", read_secret_line("", "Recovery line")}};
+        request = {{"step", "recover"}, {"keeper", read_secret_line("", "Recovery key")}};
     } else if (options.step == "import") {
-        request["keeper"] = read_secret_line("", "Recovery line");
+        request["keeper"] = read_secret_line("", "Recovery key");
     } else if (!options.key.empty()) {
         request["keeper"] = options.key;
     } else if (options.step == "follow") {
         throw Stop{kExitUsage,
-                   "say whose: " + config::hint::sudo() +
+                   "the key is missing: " + config::hint::sudo() +
                        "hearsay network keeper follow KEY, as `" + config::hint::sudo() +
-                       "hearsay network keeper` prints it on the host that keeps the network"};
+                       "hearsay network keeper` prints it on a host with the admin key"};
     }
     Visit visit(globals);
     if (options.is_json) return print_json(visit.ask(api::Keeper::kOperation, request));
     if (options.step == "export") {
-        print_secret(
-            "recovery line",
-            printable(visit.ask(api::Keeper::kOperation, request).value("token", "")),
-            "Whoever has this line decides who belongs to the network. Put it into a safe as the "
-            "recovery line, or on another host: " +
-                config::hint::sudo() + "hearsay network keeper import\n");
+        print_secret("recovery key",
+                     printable(visit.ask(api::Keeper::kOperation, request).value("token", "")),
+                     "Admin recovery key. Store it offline: anyone who has it controls the "
+                     "network. To give another host the admin key, run there: " +
+                         config::hint::sudo() + "hearsay network keeper import\n");
         return;
     }
     const auto reply = visit.ask<api::Keeper>(request);
     if (reply.key)
         std::printf("%s\n", printable(*reply.key).c_str());
     else
-        std::fputs("Nobody keeps this network, as far as this host was told.\n", stderr);
+        std::fputs("This host knows of no admin key for this network.\n", stderr);
     for (const api::Claim& claim : reply.claims)
-        std::fprintf(stderr, "%zu of the neighbours follow %s\n", claim.by.size(),
+        std::fprintf(stderr, "%zu of the neighbours trust the admin key %s\n", claim.by.size(),
                      printable(claim.keeper).c_str());
     if (options.is_recovery)
-        advise(
-            "The line is right, and this host keeps the network. To revoke a host that was "
-            "lost: " +
-            config::hint::sudo() + "hearsay network ban HOST\n");
+        advise("This host now has the admin key. To revoke a lost host: " + config::hint::sudo() +
+               "hearsay network ban HOST\n");
     if (options.step == "create" && !reply.is_proven)
-        advise("This host keeps the network now. On each other host, once: " +
-               config::hint::sudo() + "hearsay network keeper follow and that key\n");
+        advise("This host now has the admin key. On every other host, run once: " +
+               config::hint::sudo() + "hearsay network keeper follow KEY, with the key above\n");
 }
 
 using KeepingRun = void (*)(const Globals&, const KeepingOptions&);
@@ -220,7 +217,7 @@ KeepingVerb add_verb(CLI::App& network, Globals& globals, const char* name, cons
 }  // namespace
 
 void add_keeping(CLI::App& network, Globals& globals) {
-    const char* const host = "Its name, key, or the beginning of its key";
+    const char* const host = "Its name, key or key prefix";
     const KeepingVerb out = add_verb(network, globals, "ban", "Revoke a host on all members", ban);
     out.app.add_option("HOST", out.options.host, host)->required();
     out.app.add_flag("--yes", out.options.is_sure,
@@ -234,13 +231,14 @@ void add_keeping(CLI::App& network, Globals& globals) {
 
     const KeepingVerb role = add_verb(network, globals, "role", "Grant or revoke a role", set_role);
     role.app.add_option("ROLE", role.options.role, "1 to 32 characters of a-z 0-9 -")->required();
-    role.app.add_option("HOST", role.options.hosts, "Any number of them")->required();
+    role.app.add_option("HOST", role.options.hosts, "One or more hosts")->required();
     role.app.add_flag("--remove", role.options.is_removed, "Revoke the role");
 
     const KeepingVerb rule =
         add_verb(network, globals, "allow", "Restrict publishing on a topic to roles (ACL)", allow);
-    rule.app.add_option("TOPIC", rule.options.topic, "Or a pattern with * and ?")->required();
-    rule.app.add_option("ROLE", rule.options.roles, "Any number of them");
+    rule.app.add_option("TOPIC", rule.options.topic, "A topic, or a pattern with * and ?")
+        ->required();
+    rule.app.add_option("ROLE", rule.options.roles, "The roles that may publish there");
     rule.app.add_flag("--everyone", rule.options.is_for_everyone, "Remove the restriction");
 
     const KeepingVerb rules =
@@ -252,10 +250,10 @@ void add_keeping(CLI::App& network, Globals& globals) {
         add_verb(network, globals, "keeper", "Show or manage the admin key of the network", keeper);
     key.app.add_option("STEP", key.options.step, "create, follow, export, import")
         ->check(CLI::IsMember({"create", "follow", "export", "import"}));
-    key.app.add_option("KEY", key.options.key, "With follow: the key to follow");
+    key.app.add_option("KEY", key.options.key, "With follow: the public admin key to trust");
     key.app
         .add_flag("--recover", key.options.is_recovery,
-                  "Restore the admin key here from its recovery line")
+                  "Restore the admin key on this host from the recovery key")
         ->excludes("STEP");
     add_json_flag(key.app, key.options.is_json);
 }

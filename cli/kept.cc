@@ -24,7 +24,7 @@ std::vector<api::KeptMessage> kept_of(Visit& visit, const KeptOptions& options) 
 }
 
 std::string waiting_words(const api::KeptMessage& kept, std::size_t shown) {
-    if (kept.is_held_back) return "(held back by a rule for its topic)";
+    if (kept.is_held_back) return "(blocked by a topic ACL)";
     api::Texts names = kept.waiting;
     names.resize(std::min(names.size(), shown));
     const std::uint64_t more = kept.waiting_count - names.size();
@@ -47,9 +47,10 @@ void list_kept(const Globals& globals, const KeptOptions& options) {
                    clock_text(kept.until, "%Y-%m-%d %H:%M"),
                    waiting_words(kept, all.size() == 1 ? SIZE_MAX : kWaitingShown)});
     if (table.empty())
-        std::fprintf(stderr,
-                     "No %smessage is kept; `hearsay publish TOPIC TEXT --lifetime 7d` is.\n",
-                     options.topics.empty() ? "" : "such ");
+        std::fprintf(
+            stderr,
+            "No %sdurable messages. To send one: hearsay publish TOPIC TEXT --lifetime 7d\n",
+            options.topics.empty() ? "" : "such ");
     else
         std::fputs(table.text(globals.paint).c_str(), stdout);
 }
@@ -60,7 +61,7 @@ std::vector<std::string> own_kept_ids(Visit& visit, const KeptOptions& options) 
     for (const api::KeptMessage& kept : kept_of(visit, options))
         if (kept.publisher == self) ids.push_back(kept.id);
     if (ids.empty())
-        throw Stop{kExitRefused, "no kept message of this host has the topic " +
+        throw Stop{kExitRefused, "no durable message of this host has the topic " +
                                      all_of(options.topics) + "; see `hearsay kept`"};
     return ids;
 }
@@ -91,14 +92,18 @@ void add_kept(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<KeptOptions>();
     CLI::App& listing =
         *app.add_subcommand("kept", "List durable messages that wait for offline hosts");
-    listing.add_option("TOPIC", options->topics, "Only these; * stands for any run of characters")
+    listing.add_option("TOPIC", options->topics, "Only these topics; * matches any characters")
         ->transform(typed_text);
     add_json_flag(listing, options->is_json);
     on_run(listing, options, [&globals](const KeptOptions& chosen) { list_kept(globals, chosen); });
 
-    CLI::App& ending = *app.add_subcommand("withdraw", "Cancel a kept message before it expires");
-    CLI::Option* const ids = ending.add_option("ID", options->ids, "As `hearsay kept` shows it");
-    ending.add_option("--topic", options->topics, "All that this host has published there")
+    CLI::App& ending =
+        *app.add_subcommand("withdraw", "Cancel a durable message before it expires");
+    CLI::Option* const ids =
+        ending.add_option("ID", options->ids, "The id that `hearsay kept` shows");
+    ending
+        .add_option("--topic", options->topics,
+                    "Withdraw all of this host's messages on this topic")
         ->type_name("TOPIC")
         ->transform(typed_text)
         ->excludes(ids);

@@ -74,8 +74,7 @@ std::string auto_leaves_text(const MemberList& listing) {
             names += (names.empty() ? "" : ", ") + label_of(member);
     return names.empty()
                ? ""
-               : "Too slow for all messages, so receiving only the topics that are read there: " +
-                     names + "\n";
+               : "Too slow for all messages, so receiving only subscribed topics: " + names + "\n";
 }
 
 MemberList selected_members(Visit& visit, const std::vector<std::string>& words) {
@@ -109,7 +108,7 @@ std::string candidates_text(const std::vector<api::Candidate>& candidates) {
         text += "  " + candidate.address + "  learnt from " + candidate.learnt_from + ", " +
                 std::to_string(candidate.failures) + " failures, next try in " +
                 age_text(candidate.next_try) + "\n";
-    return text.empty() ? text : "\nAddresses tried when links are wanted:\n" + text;
+    return text.empty() ? text : "\nAddresses to try when more links are needed:\n" + text;
 }
 
 std::string neighbours_text(const api::Links& reply, const Painter& paint) {
@@ -149,7 +148,7 @@ void add_members(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<MembersOptions>();
     CLI::App& members = *app.add_subcommand("members", "List the hosts in the network");
     CLI::Option* const json = add_json_flag(members, options->is_json);
-    members.add_flag("--watch", options->is_watch, "Keep showing them")->excludes(json);
+    members.add_flag("--watch", options->is_watch, "Keep the list updated")->excludes(json);
     add_to_option(members, options->to);
     add_reconnect_flag(members, options->reconnects)->needs("--watch");
     on_run(members, options, [&globals](const MembersOptions& chosen) {
@@ -164,7 +163,7 @@ void add_members(CLI::App& app, Globals& globals) {
     });
 
     auto link_options = std::make_shared<MembersOptions>();
-    CLI::App& links = *app.add_subcommand("links", "The neighbours this host talks to directly");
+    CLI::App& links = *app.add_subcommand("links", "List the direct neighbours of this host");
     add_json_flag(links, link_options->is_json);
     on_run(links, link_options, [&globals](const MembersOptions& chosen) {
         Visit visit(globals);

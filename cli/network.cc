@@ -45,18 +45,15 @@ void create(const Globals& globals, const NetworkOptions& options) {
     const Json reply = visit.ask("network.create", {{"name", options.name}});
     if (has_plan) apply_plan(visit, plan, options.plan_file);
     std::string advice =
-        has_plan
-            ? "The join token admits the hosts of the file. On each: " + config::hint::sudo() +
-                  "hearsay network join --replace\n"
-            : "Whoever has the join token can join. On the other hosts: " + config::hint::sudo() +
-                  "hearsay network join\n";
+        has_plan ? "The join token admits the hosts in the file. On each of them, run: " +
+                       config::hint::sudo() + "hearsay network join --replace\n"
+                 : "Anyone who has the join token can join. On the other hosts, run: " +
+                       config::hint::sudo() + "hearsay network join\n";
     if (reply.contains("recovery") && !options.is_json)
         advice +=
-            "\nPrint the following or put it into a safe, for the day this host is lost;\nwhoever "
-            "has it decides who belongs (" +
-            config::hint::sudo() +
-            "hearsay network keeper --recover).\n"
-            "The recovery line, which is the admin key and not for joining:\n  " +
+            "\nIf this host is ever lost, `" + config::hint::sudo() +
+            "hearsay network keeper --recover` on another asks for this key.\n"
+            "Admin recovery key. Store it offline: anyone who has it controls the network.\n  " +
             reply["recovery"].get<std::string>() + "\n";
     print_token(reply, options.is_json, advice);
 }
@@ -79,7 +76,7 @@ void join(const Globals& globals, const NetworkOptions& options) {
         return advise("Saved. This host moves to the network \"" +
                       printable(reply["next"].get<std::string>()) + "\" within 10 seconds.\n");
     advise("Joined the network \"" + printable(reply["network"]["name"].get<std::string>()) +
-           "\". Who is there: " + config::hint::sudo() + "hearsay members\n");
+           "\". To list its hosts: " + config::hint::sudo() + "hearsay members\n");
 }
 
 void show_network(const Globals& globals, const NetworkOptions& options) {
@@ -121,9 +118,10 @@ void invite(Visit& visit, const NetworkOptions& options) {
     if (!options.expires.empty())
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
-    print_token(visit.ask("network.invite", request), options.is_json,
-                "Whoever has this token can join, and nobody with an older one. On the new host: " +
-                    config::hint::sudo() + "hearsay network join\n");
+    print_token(
+        visit.ask("network.invite", request), options.is_json,
+        "Anyone who has this token can join; older tokens no longer work. On the new host, run: " +
+            config::hint::sudo() + "hearsay network join\n");
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
@@ -143,8 +141,8 @@ void token(const Globals& globals, const NetworkOptions& options) {
     std::string advice;
     if (is_let_in_by_hand(visit))
         advice =
-            "Who joins with it waits to be accepted. One that lets in at once, on a host that "
-            "keeps the network: " +
+            "Hosts that join with this token wait for approval. For a token that admits them at "
+            "once, run on a host with the admin key: " +
             config::hint::sudo() + "hearsay network token --new\n";
     print_token(reply, options.is_json, advice);
 }
@@ -194,20 +192,23 @@ void add_network(CLI::App& app, Globals& globals) {
         .add_option("--from", options->plan_file,
                     "With the hosts, roles and ACLs of `network export`")
         ->type_name("FILE");
-    add(parent, globals, "open", "Join the open network of a name, which anybody can", open,
-        &options, false)
+    add(parent, globals, "open", "Join an open network by name; anyone can join it", open, &options,
+        false)
         .add_option("NAME", options->name, "1 to 32 characters of a-z 0-9 -")
         ->required();
     CLI::App& joining =
-        add(parent, globals, "join", "Join with a token, asked for or from standard input", join,
+        add(parent, globals, "join", "Join with a token, from a prompt or standard input", join,
             &options, true);
-    joining.add_option("--token-file", options->file, "Read it from there; - is standard input")
+    joining
+        .add_option("--token-file", options->file,
+                    "Read the token from this file; - is standard input")
         ->type_name("FILE");
-    joining.add_option("--seed", options->seeds, "A member to dial, if none is on this LAN")
+    joining.add_option("--seed", options->seeds, "A member to connect to, if none is on this LAN")
         ->type_name("HOST[:PORT]");
-    joining.add_flag("--replace", options->replaces, "Move there from the present network");
-    CLI::App& printing = add(parent, globals, "token", "Print the token: whoever has it can join",
-                             token, &options, true);
+    joining.add_flag("--replace", options->replaces, "Leave the current network for this one");
+    CLI::App& printing =
+        add(parent, globals, "token", "Print the join token; anyone who has it can join", token,
+            &options, true);
     CLI::Option* fresh =
         printing.add_flag("--new", options->is_new, "Create an invitation and revoke earlier ones");
     printing.add_option("--role", options->roles, "Role of the hosts that join with it")
@@ -219,12 +220,13 @@ void add_network(CLI::App& app, Globals& globals) {
         .add_flag("--passing", options->is_passing,
                   "Ephemeral: hosts that join with it are not listed once gone")
         ->needs(fresh);
-    add(parent, globals, "show", "The network of this host", show_network, &options, true);
+    add(parent, globals, "show", "Show the network that this host is in", show_network, &options,
+        true);
     add(parent, globals, "export", "Print the hosts, names, roles and ACLs as a file",
         export_network, &options, false);
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
         false);
-    add(parent, globals, "trust", "Let the roles of the current network count on this host",
+    add(parent, globals, "trust", "Trust the roles of the current network on this host",
         trust_network, &options, true);
     add_rotate(parent, globals);
     add_keeping(parent, globals);

@@ -27,10 +27,9 @@ std::string export_plan(Visit& visit) {
     const auto network = visit.ask<api::NetworkState>().network;
     if (!network) throw Stop{kExitRefused, "this host is in no network"};
     const auto rules = visit.ask<api::Rules>();
-    std::string text =
-        "# Hosts, names, roles and ACLs of the network " + printable(network->name) +
-        ".\n# Whoever has its keeper key may have added any of them: delete what you "
-        "do not recognise.\n";
+    std::string text = "# Hosts, names, roles and ACLs of the network " + printable(network->name) +
+                       ".\n# Anyone with its admin key may have added any of them: delete what you "
+                       "do not recognise.\n";
     for (const api::ListedHost& host : rules.hosts) {
         text.append("\n").append(comment_on(host));
         if (host.standing == api::Standing::in)

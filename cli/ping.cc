@@ -18,9 +18,9 @@ struct PingOptions {
 };
 
 std::string presence_words(const Json& reply) {
-    if (reply["presence_age"].is_null()) return "nothing has been heard from it yet";
+    if (reply["presence_age"].is_null()) return "nothing has been received from it yet";
     const int hops = reply["hops"].get<int>();
-    return "its latest presence came over " + std::to_string(hops) +
+    return "its latest announcement came over " + std::to_string(hops) +
            (hops == 1 ? " link " : " links ") + age_text(reply["presence_age"].get<double>()) +
            " ago";
 }
@@ -60,7 +60,7 @@ struct Times {
 void print_summary(const Times& times) {
     std::printf("%d sent, %zu answered", times.sent, times.answered.size());
     if (!times.answered.empty())
-        std::printf("; least %s, mean %s, most %s", rtt_text(times.least()).c_str(),
+        std::printf("; min %s, mean %s, max %s", rtt_text(times.least()).c_str(),
                     rtt_text(times.mean()).c_str(), rtt_text(times.most()).c_str());
     std::printf("\n");
 }
@@ -109,10 +109,8 @@ void ping(const Globals& globals, const PingOptions& options) {
 void add_ping(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<PingOptions>();
     CLI::App& verb = *app.add_subcommand("ping", "Measure the latency to a member");
-    verb.add_option("MEMBER", options->member,
-                    "Its name, address, key, or the beginning of its key")
-        ->required();
-    verb.add_option("--count", options->count, "How many times (3)")
+    verb.add_option("MEMBER", options->member, "Its name, address, key or key prefix")->required();
+    verb.add_option("--count", options->count, "Number of pings (3)")
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");
     add_duration(verb, "--interval", options->interval, "Time between pings (1s)");

@@ -56,8 +56,8 @@ void refuse_keeper_keys(const Inventory& inventory, const ImageOptions& options)
     const std::string keeper = config::hint::sudo() + "hearsay network keeper ";
     throw Stop{
         kExitRefused,
-        "nothing was deleted: this host has a keeper key, with which every clone could "
-        "control the network:" +
+        "nothing was deleted: this host has an admin key, with which every clone could control the "
+        "network:" +
             paths + "\nMove it first: `" + keeper + "export` here prints it, and `" + keeper +
             "import` on another host reads it.\nThen, or if it is no longer needed, run this "
             "again with --delete-keeper-key."};
@@ -73,10 +73,11 @@ void print_entries(const char* action, const StateDirectory& state,
 void print_what_stays(const Inventory& inventory) {
     for (const StateDirectory& state : inventory.directories) {
         print_entries("Kept", state, state.kept);
-        print_entries("Not known to be hearsay's, and left alone", state, state.foreign);
+        print_entries("Not recognised as hearsay's, so not deleted", state, state.foreign);
     }
     for (const std::string& link : inventory.links)
-        warn_once(link + " is a symbolic link: only the link goes, so check what it points to");
+        warn_once(link +
+                  " is a symbolic link: only the link is deleted, so check what it points to");
 }
 
 // Returns what has failed.
@@ -106,7 +107,7 @@ void print_consequences(const Inventory& inventory, const config::Config& config
                         const ImageOptions& options) {
     if (inventory.has_token)
         std::puts(
-            "The token stays: clones join by themselves, and whoever has the image has the "
+            "The token is kept: clones join automatically, and anyone with the image has the "
             "network's secret. Where hosts must be admitted, each clone waits for `hearsay network "
             "accept`.");
     else
@@ -124,7 +125,8 @@ void choose_installation(const ImageOptions& options) {
     if (options.is_of_user) {
         current = Installation::of_user();
     } else if (current.is_of_user && std::filesystem::exists(Installation().state_folder())) {
-        warn_once(current.state_folder() + " stays: it is this user's, and needs --user");
+        warn_once(current.state_folder() +
+                  " is not deleted: it belongs to this user, and needs --user");
         current = {};
     }
 }
@@ -174,9 +176,9 @@ void add_prepare_image(CLI::App& app, Globals& globals) {
                   "Clones join the network; the image then holds its secret");
     verb.add_flag("--delete-keeper-key", options->deletes_keeper_key,
                   "Confirm deleting the network's admin key, if this host has it");
-    verb.add_flag("--user", options->is_of_user, "The state of this user's hearsayd --user");
+    verb.add_flag("--user", options->is_of_user, "Delete the state of this user's hearsayd --user");
     verb.add_option("--config", options->config_file,
-                    "The daemon's file, if it is not the usual one")
+                    "The daemon's configuration file, if not the default")
         ->type_name("FILE");
     on_run(verb, options, [&globals](const ImageOptions& chosen) {
         try {

@@ -67,7 +67,7 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
     const bool has_our_path = Installation::current().is_of_user;
     const std::string path = os::find_program(program, has_our_path ? nullptr : os::kSystemPath);
     if (const std::string word = word_for_a_shell(command.words); !word.empty())
-        add("the program gets " + word + " as it stands; with a shell: " + command.key +
+        add("the program gets " + word + " literally; to use a shell: " + command.key +
                 R"( = ["/bin/sh", "-c", "..."])",
             "man hearsay-" + command.kind + "s");
     const bool is_privileged = config::is_privileged_user(command.user) && !path.empty();
@@ -78,9 +78,9 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
     struct stat about {};
     if (stat(path.c_str(), &about) != 0) {
         std::string text =
-            (errno == EACCES ? "you may not look at " : "there is no program ") + program;
+            (errno == EACCES ? "you may not access " : "there is no program ") + program;
         if (program.find(' ') != std::string::npos)
-            text += "; each word of `" + command.key + "` stands in quotes of its own";
+            text += "; each word of `" + command.key + "` needs its own quotes";
         add(text, "ls -l " + shell_word(program));
         return found;
     }
@@ -92,7 +92,8 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
         add(command.user + " may not run " + path,
             config::hint::sudo() + "chmod a+x " + shell_word(path));
     if (!is_privileged && (about.st_mode & S_IWOTH) != 0)
-        add("everybody may write " + path, config::hint::sudo() + "chmod o-w " + shell_word(path));
+        add("any user can write to " + path,
+            config::hint::sudo() + "chmod o-w " + shell_word(path));
     return found;
 }
 

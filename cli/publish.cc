@@ -61,7 +61,7 @@ std::string payload_of(const PublishOptions& options) {
 std::uint32_t lifetime_ms(const std::string& text) {
     const Milliseconds lifetime = duration_argument("--lifetime", text);
     if (lifetime < Milliseconds(1000) || lifetime > std::chrono::days(30))
-        throw CLI::ValidationError("--lifetime", text + " is out of bounds; 1s to 30d");
+        throw CLI::ValidationError("--lifetime", text + " is out of range; 1s to 30d");
     return static_cast<std::uint32_t>(lifetime.count());
 }
 
@@ -78,7 +78,7 @@ void tell_away(const Client& client, Json& sent) {
     for (std::string label; std::getline(labels >> std::ws, label, ',');) away.push_back(label);
     sent["away"] = away;
     if (!away.empty())
-        std::fprintf(stderr, "hearsay: off, will get it: %s\n", some_of(away).c_str());
+        std::fprintf(stderr, "hearsay: offline, will get it later: %s\n", some_of(away).c_str());
 }
 
 bool is_to_be_kept(const PublishOptions& options) {
@@ -94,9 +94,10 @@ void tell_reach(const Client& client, const PublishOptions& options, Json& sent)
     if (is_to_be_kept(options)) tell_away(client, sent);
     if (reach.hosts == 0 && reach.too_old.empty() && client.away().empty() && !options.to.empty() &&
         !options.is_sealed)
-        std::fprintf(stderr,
-                     "hearsay: no living host is meant by %s; who comes back in time gets it\n",
-                     all_of(options.to).c_str());
+        std::fprintf(
+            stderr,
+            "hearsay: no live host matches %s; hosts that return before it expires will get it\n",
+            all_of(options.to).c_str());
 }
 
 // Returns the id of the message.
@@ -158,13 +159,12 @@ class Doubts {
 public:
     void look(const std::vector<std::string>& lines, std::size_t too_long) {
         if (too_long > too_long_)
-            std::fputs("hearsay: a line is left out, as it is longer than 1048576 bytes (1 MiB)\n",
-                       stderr);
+            std::fputs("hearsay: skipped a line longer than 1048576 bytes (1 MiB)\n", stderr);
         too_long_ = too_long;
         if (is_told_ || std::all_of(lines.begin(), lines.end(), is_utf8)) return;
         is_told_ = true;
         std::fputs(
-            "hearsay: lines that are not UTF-8 go out as they are, and programs get them in "
+            "hearsay: lines that are not UTF-8 are sent unchanged, and programs get them in "
             "base64; `iconv -f latin1` turns Latin-1 into UTF-8\n",
             stderr);
     }
@@ -288,12 +288,11 @@ void print_audience(const Globals& globals, const PublishOptions& options) {
 void add_publish(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<PublishOptions>();
     CLI::App& verb = *app.add_subcommand("publish", "Send a message to every member, or to some");
-    verb.add_option("TOPIC", options->topic, "What it is about: 1 to 255 bytes")->required();
+    verb.add_option("TOPIC", options->topic, "The topic: 1 to 255 bytes")->required();
     CLI::Option* const payload = verb.add_option(
         "PAYLOAD", options->payload, "The message, at most 1 MiB; -: read it from standard input");
-    verb.add_flag(
-            "--lines", options->is_lines,
-            "One message for each line of standard input; a daemon that is restarted is waited for")
+    verb.add_flag("--lines", options->is_lines,
+                  "Send each line of standard input as a message; waits if the daemon restarts")
         ->excludes(payload);
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);

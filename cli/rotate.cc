@@ -76,8 +76,9 @@ void print_rotated(Json reply, const ListedHosts& lacking, const RotateOptions& 
 
 std::string cut_off_text(const ListedHosts& lacking) {
     if (lacking.empty()) return "";
-    return "Cut off, unless they were given the new secret by hand: " + with_reasons(lacking) +
-           ". There, with this token: " + config::hint::sudo() + "hearsay network join\n";
+    return "Locked out, unless they were given the new secret by hand: " + with_reasons(lacking) +
+           ". On those hosts, run with this token: " + config::hint::sudo() +
+           "hearsay network join\n";
 }
 
 ListedHosts wait_for_everybody(Visit& visit, Milliseconds wait) {
@@ -98,14 +99,15 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
     const ListedHosts lacking = wait_for_everybody(visit, wait);
     if (!lacking.empty() && !options.is_forced) {
         print_rotated(visit.ask("network.token"), lacking, options);
-        throw Stop{kExitRefused,
-                   "the old secret still counts, as these are not known to have the new one: " +
-                       with_reasons(lacking) +
-                       "\nWho comes back gets it; an older hearsay needs this token: " +
-                       config::hint::sudo() +
-                       "hearsay network join\n"
-                       "Then run this again. To go on without them, or with an older hearsay: " +
-                       config::hint::sudo() + "hearsay network rotate --force"};
+        throw Stop{
+            kExitRefused,
+            "the old secret is still valid, because these hosts may not have the new one: " +
+                with_reasons(lacking) +
+                "\nOffline hosts get it when they return; an older hearsay needs this token: " +
+                config::hint::sudo() +
+                "hearsay network join\nThen run this again. To finish without them, or with an "
+                "older hearsay: " +
+                config::hint::sudo() + "hearsay network rotate --force"};
     }
     ListedHosts behind;
     for (const char* const step : {"use", "retire"}) {
@@ -113,9 +115,9 @@ void rotate_everywhere(const Globals& globals, const RotateOptions& options) {
         behind = hosts_that_stay(visit, is_a_step_behind, kStepTime);
     }
     const ListedHosts cut_off = hosts_that_stay(visit, may_lack_secret, {});
-    std::string advice = "The secret is changed. This token replaces all before it.\n";
+    std::string advice = "The secret has been rotated. This token replaces all earlier ones.\n";
     if (!behind.empty())
-        advice += "Still taking the old secret too: " + with_reasons(behind) + "\n";
+        advice += "Still accepting the old secret too: " + with_reasons(behind) + "\n";
     print_rotated(visit.ask("network.token"), cut_off, options, advice + cut_off_text(cut_off));
 }
 
@@ -129,10 +131,10 @@ ListedHosts look_before_finish(Visit& visit, const RotateOptions& options) {
                                    : hosts_that_stay(visit, lives_without_secret, kTokenHeardTime);
     if (!living.empty())
         throw Stop{kExitRefused,
-                   "nothing was changed, as this would cut off " + with_reasons(living) +
-                       "\nBring them what `" + config::hint::sudo() +
+                   "nothing was changed, because this would lock out " + with_reasons(living) +
+                       "\nGive them the token that `" + config::hint::sudo() +
                        "hearsay network token` prints, or let `" + config::hint::sudo() +
-                       "hearsay network rotate` do it all.\nIf it is meant: " +
+                       "hearsay network rotate` do all the steps.\nTo do it anyway: " +
                        config::hint::sudo() + "hearsay network rotate finish --force"};
     return hosts_that_stay(visit, may_lack_secret, {});
 }
@@ -165,11 +167,11 @@ void add_rotate(CLI::App& network, Globals& globals) {
     auto options = std::make_shared<RotateOptions>();
     CLI::App& verb = *network.add_subcommand("rotate", "Replace the secret on all hosts");
     CLI::Option* step =
-        verb.add_option("STEP", options->step, "By hand, with tokens: add, promote, finish")
+        verb.add_option("STEP", options->step, "Rotate manually, with tokens: add, promote, finish")
             ->check(CLI::IsMember({"add", "promote", "finish"}));
     add_duration(verb, "--wait", options->wait, "How long to wait for offline hosts (30s)")
         ->excludes(step);
-    verb.add_flag("--force", options->is_forced, "Also if hosts are cut off by it");
+    verb.add_flag("--force", options->is_forced, "Finish even if that locks out hosts");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const RotateOptions& chosen) {
         chosen.step.empty() ? rotate_everywhere(globals, chosen) : rotate_by_hand(globals, chosen);

@@ -43,7 +43,7 @@ std::uint32_t run_time_ms(const char* option, const std::string& text, const cha
     const Milliseconds time = duration_argument(option, text);
     if (time < duration_argument(option, least) || time > duration_argument(option, most))
         throw CLI::ValidationError(option,
-                                   printable(text) + " is out of bounds; " + least + " to " + most);
+                                   printable(text) + " is out of range; " + least + " to " + most);
     return static_cast<std::uint32_t>(time.count());
 }
 
@@ -69,8 +69,9 @@ void check_run_command(const std::vector<std::string>& words) {
         throw Stop{kExitUsage, "a command is needed: hearsay run -- uptime"};
     const char* const signs = words[0].starts_with('/') ? "|;&<>$" : " |;&<>$";
     if (words.size() == 1 && words[0].find_first_of(signs) != std::string::npos)
-        throw Stop{kExitUsage, "there is no shell to read that; with one: hearsay run -- sh -c " +
-                                   shell_word(words[0])};
+        throw Stop{kExitUsage,
+                   "the command is not run by a shell; to use one: hearsay run -- sh -c " +
+                       shell_word(words[0])};
 }
 
 // What it points to belongs to `options`.
@@ -119,7 +120,7 @@ void start_run(const Globals& globals, const RunOptions& options) {
         request.command.insert(request.command.begin(),
                                options.script.substr(options.script.rfind('/') + 1));
     if (!options.is_sealed && request.command.back() == "--sealed")
-        warn_once("this is sent in plain text: behind --, --sealed belongs to the command");
+        warn_once("this is not sealed: after --, --sealed is an argument of the command");
     const std::string input = options.sends_input ? read_run_input() : "";
     std::vector<const char*> environment;
     environment.reserve(options.environment.size());
@@ -152,7 +153,7 @@ std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& option
             add_duration(verb, "--pause", options.pause, "Wait this long between batches")
                 ->needs(at_once),
             verb.add_option("--max-failures", options.max_failures,
-                            "Go on until more hosts than this have failed (0)")
+                            "Continue until more than this many hosts have failed (0)")
                 ->type_name("N[%]")
                 ->check(run_value_mistake)
                 ->needs(at_once),
@@ -164,7 +165,7 @@ std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& option
                 ->check([](const std::string& name) -> std::string {
                     return config::is_service_name(name)
                                ? ""
-                               : "is no name that `hearsay services` lists";
+                               : "is not a name that `hearsay services` lists";
                 }),
             add_duration(verb, "--wait-timeout", options.wait_timeout,
                          "A host fails if that takes longer (15min)")};
@@ -172,7 +173,7 @@ std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& option
 
 std::vector<CLI::Option*> add_process_options(CLI::App& verb, RunOptions& options) {
     return {add_duration(verb, "--timeout", options.timeout,
-                         "End it after this time (what each host allows)"),
+                         "Kill the command after this time (default: each host's limit)"),
             verb.add_option("--script", options.script,
                             "Run this local file; COMMAND is then its arguments")
                 ->type_name("FILE")
@@ -210,16 +211,17 @@ void add_run(CLI::App& app, Globals& globals) {
         verb.add_option("--results", options->results, "Show the results of an earlier run")
             ->type_name("ID")
             ->check(run_value_mistake);
-    CLI::Option* const stop = verb.add_option("--stop", options->stop,
-                                              "End an earlier run everywhere, or with --to there")
-                                  ->type_name("ID")
-                                  ->check(run_value_mistake)
-                                  ->excludes(results);
+    CLI::Option* const stop =
+        verb.add_option("--stop", options->stop,
+                        "Stop an earlier run on all hosts, or on those of --to")
+            ->type_name("ID")
+            ->check(run_value_mistake)
+            ->excludes(results);
     CLI::Option* const list =
         verb.add_flag("--list", options->lists, "List the runs that this host has started")
             ->excludes(results)
             ->excludes(stop);
-    add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
+    add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     // Not with excludes(), which would repeat these three in the help of every other option.
     on_run(verb, options, [&globals, of_new_run, results, stop, list](const RunOptions& chosen) {
         for (const CLI::Option* const mode : {results, stop, list})

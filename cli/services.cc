@@ -70,8 +70,8 @@ std::string services_text(const Json& reply, const Painter& paint) {
     const std::string needed =
         own.is_of_user ? "`hearsay-services --user`" : "the package hearsay-services";
     std::string text = table.empty()
-                           ? "No host offers a service. That takes " + needed + " and a file in " +
-                                 printable(own.services_folder()) + ".\n"
+                           ? "No host offers a service. To offer one, you need " + needed +
+                                 " and a file in " + printable(own.services_folder()) + ".\n"
                            : table.text(paint);
     for (const Json& problem : reply["problems"])
         text +=
@@ -91,7 +91,7 @@ std::string duties_text(const Json& reply, const Painter& paint) {
         table.row({listed_text(row, "duty"), label_of(row), state, since_text(row["since"])}, color,
                   2);
     }
-    return table.empty() ? "No host holds a duty, or has lately run one.\n" : table.text(paint);
+    return table.empty() ? "No host holds a duty or has run one recently.\n" : table.text(paint);
 }
 
 // Prints it whole at each change, and goes on over a restart of the daemon.
@@ -122,7 +122,7 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
     auto options = std::make_shared<ListingOptions>();
     add_json_flag(verb, options->is_json);
     verb.add_flag("--watch", options->is_watch,
-                  "Keep showing them; with --json, a line for each change");
+                  "Keep the list updated; with --json, print a line for each change");
     on_run(verb, options, [&globals, listing](const ListingOptions& chosen) {
         const Json reply = Json::parse(Visit(globals).use([&](Client& client) {
             return listing.json(platform::NetworkState::ask(client, {listing.keys}));
@@ -136,11 +136,11 @@ void add_listing(CLI::App& verb, Globals& globals, const Listing& listing) {
 int run_once(const DutyOptions& options, platform::DaemonWatcher& lookout) {
     const Milliseconds within = duration_argument("--within", options.within);
     if (within < std::chrono::seconds(1) || within > std::chrono::days(31))
-        throw CLI::ValidationError("--within", options.within + " is out of bounds; 1s to 31d");
+        throw CLI::ValidationError("--within", options.within + " is out of range; 1s to 31d");
     const auto [exit_code, ran] = duties::run_once(options.duty, within, lookout);
     if (!ran) return exit_code;
     if (isatty(STDERR_FILENO) != 0)  // cron would make a mail of it
-        std::fprintf(stderr, "hearsay: %s: %s has begun it at %s; calls within %s count as one\n",
+        std::fprintf(stderr, "hearsay: %s: %s started it at %s; calls within %s count as one\n",
                      options.duty.name.c_str(), printable(ran->label).c_str(),
                      clock_text(config::time_text(ran->due_ms)).c_str(), options.within.c_str());
     return kExitOk;
@@ -160,7 +160,7 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
                     "The program and its arguments, after --; no shell")
         ->required();
     verb.add_option("--prefer", options->duty.preferred,
-                    "This host or @role if it can; of several, the first")
+                    "Prefer this host or @role; if repeated, in that order")
         ->type_name("HOST")
         ->allow_extra_args(false)
         ->delimiter(',');
@@ -171,10 +171,9 @@ DutyOptions& add_duty(CLI::App& verb, Globals& globals,
     on_run(verb, options, [&globals, run](const DutyOptions& chosen) {
         const duties::Duty& duty = chosen.duty;
         if (!duties::is_duty_name(duty.name))
-            throw CLI::ValidationError(
-                "NAME",
-                "\"" + printable(duty.name) +
-                    "\" is no name: 1 to 64 letters a-z, digits and . _ - @, before the command");
+            throw CLI::ValidationError("NAME", "\"" + printable(duty.name) +
+                                                   "\" is not a valid name: give 1 to 64 letters "
+                                                   "a-z, digits and . _ - @, before the command");
         // Before it stands, so that a host that has the program gets the duty.
         if (const std::string why = os::why_not_run(duty.command.front()); !why.empty())
             throw Stop{os::kExitNotFound, why};
@@ -197,7 +196,7 @@ void add_services(CLI::App& app, Globals& globals) {
     add_listing(*app.add_subcommand("duties", "List duties: holders, standbys and last runs"),
                 globals, {api::kDutyKeys, duties::duties_json, duties_text});
     CLI::App& once =
-        *app.add_subcommand("once", "Of all hosts that call this now, one runs the command");
+        *app.add_subcommand("once", "Run a command on just one of the hosts that call this now");
     add_duration(once, "--within", add_duty(once, globals, run_once).within,
                  "Calls within this time count as one (30s)");
     CLI::App& hold =

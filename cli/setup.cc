@@ -116,13 +116,13 @@ void add_setup(CLI::App& app, Globals& globals) {
         verb.add_option("--create", options->create, "Create this network, on the first host")
             ->type_name("NAME")
             ->check(setup::refuse_empty);
-    verb.add_flag("--join", options->joins, "Join with a token, asked for or from standard input")
+    verb.add_flag("--join", options->joins, "Join with a token, from a prompt or standard input")
         ->excludes(create);
     verb.add_option("--token-file", options->token_file,
-                    "Join with the token in it; with --create, write the token there")
+                    "Join with the token in this file; with --create, write the token there")
         ->type_name("FILE")
         ->check(setup::refuse_empty);
-    verb.add_option("--seed", options->seeds, "A member to dial, if none is on this LAN")
+    verb.add_option("--seed", options->seeds, "A member to connect to, if none is on this LAN")
         ->type_name("HOST[:PORT]");
     verb.add_option("--tag", options->tags, "A persistent tag")->type_name("KEY=VALUE");
     CLI::Option* const allow_run =

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 
 #include "cli/shared/arguments.h"
@@ -22,8 +23,16 @@ void print_field(const char* name, const std::string& value) {
 std::string keeper_words(const api::Status& status) {
     std::string words;
     for (const std::string& name : status.kept_by)
-        words += (words.empty() ? ", kept by " : " and ") + printable(name);
+        words += (words.empty() ? ", admin key on " : " and ") + printable(name);
     return words;
+}
+
+void print_backup_reminder(const api::Texts& keepers) {
+    const std::string host = keepers.empty() ? "" : printable(keepers.front());
+    print_field("", "Only " + (host.empty() ? "one host" : host) +
+                        " has the admin key, and it has no backup. On " +
+                        (host.empty() ? "that host" : host) + ", run:");
+    print_field("", "  " + config::hint::sudo() + "hearsay network keeper export");
 }
 
 std::string network_words(const std::optional<api::Network>& network) {
@@ -51,7 +60,7 @@ std::string scan_words(const api::Scan& scan) {
     if (scan.is_running) return words + ": " + std::to_string(scan.tried) + " of " + tried;
     const std::string begins =
         scan.next_pass ? (scan.passes > 0 ? "again in " : "begins in ") + age_text(*scan.next_pass)
-                       : "not again while there are links";
+                       : "paused while this host has links";
     return words + ": " + (scan.passes > 0 ? tried + "; " : "") + begins;
 }
 
@@ -77,9 +86,9 @@ std::string reason_words(const api::Waiting& waiting) {
     if (waiting.reason == "rate")
         return "flood.rate, " + size_text(waiting.rate) + "/s" +
                (seconds_in(waiting.debt) < 1 ? ""
-                                             : ": the next leaves in " + age_text(waiting.debt));
-    if (waiting.reason == "link") return "room on the way through " + printable(waiting.label);
-    if (waiting.reason == "large") return "the large message before to be fetched";
+                                             : ": the next is sent in " + age_text(waiting.debt));
+    if (waiting.reason == "link") return "capacity on the link to " + printable(waiting.label);
+    if (waiting.reason == "large") return "the previous large message to be fetched";
     return "quieter hosts, whose messages would be late";
 }
 
@@ -101,7 +110,7 @@ void print_leaf(const api::Delivery& delivery) {
                             (topics.empty() ? "; no topics" : "; topics " + all_of(topics)));
     if (const auto& leaf = delivery.auto_leaf)
         print_field("slow link", "a leaf for " + age_text(leaf->duration) +
-                                     ", as it slowed publishers; tries all messages again in " +
+                                     ", because it slowed publishers; retries as a full host in " +
                                      age_text(leaf->next_try));
 }
 
@@ -118,16 +127,18 @@ void print_health(const api::Status& status, const Painter& paint) {
     if (findings.empty()) std::printf("  %s\n", paint(Color::green, "all is well").c_str());
     for (const Finding& finding : findings)
         print_finding(finding, paint(finding.is_note ? Color::dim : Color::yellow, "!"), 2);
+    // Every restart and lost packet raises some counter, so they are shown only next to a problem.
+    if (std::ranges::all_of(findings, &Finding::is_note)) return;
     bool has_head = false;
     for (const auto& [name, count] : status.counters) {
         if (!is_refusal(name) || count == 0) continue;
-        if (!has_head) std::printf("  refused since the start:\n");
+        if (!has_head) std::printf("  refused since the daemon started:\n");
         has_head = true;
         std::printf("  %8s  %s\n", total_text(count).c_str(), refusal_words(name).c_str());
     }
     const std::uint64_t lagged = status.local_use.lagged;
     if (lagged > 0)
-        std::printf("  %8s  messages and events not given to slow local readers\n",
+        std::printf("  %8s  messages and events dropped for slow local subscribers\n",
                     total_text(lagged).c_str());
 }
 
@@ -139,22 +150,14 @@ void print_status(const api::Status& status, const Painter& paint) {
     print_field("network", network_words(status.network) + keeper_words(status));
     if (!status.network)
         std::fputs(
-            ("           This host talks to nobody yet. Either of these changes that:\n"
-             "             " +
+            ("           This host is not in a network yet. Run one of these:\n             " +
              config::hint::sudo() +
-             "hearsay network create NAME   begins one and prints its token\n"
-             "             " +
-             config::hint::sudo() + "hearsay network join          joins one; asks for its token\n")
+             "hearsay network create NAME   # creates one and prints its token\n             " +
+             config::hint::sudo() +
+             "hearsay network join          # joins one; asks for its token\n")
                 .c_str(),
             stdout);
-    if (status.needs_recovery_line)
-        std::fputs(
-            ("           Only one host keeps it, and no recovery line is known to be put away. "
-             "There:\n"
-             "             " +
-             config::hint::sudo() + "hearsay network keeper export   prints it, for a safe\n")
-                .c_str(),
-            stdout);
+    if (status.needs_recovery_line) print_backup_reminder(status.kept_by);
     std::string addresses;
     for (const std::string& address : self.addresses)
         addresses += (addresses.empty() ? "" : ", ") + address;
@@ -174,7 +177,8 @@ void print_status(const api::Status& status, const Painter& paint) {
 
 void add_status(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<StatusOptions>();
-    CLI::App& verb = *app.add_subcommand("status", "This host: network, links, rates, health");
+    CLI::App& verb =
+        *app.add_subcommand("status", "Show this host's network, links, rates and health");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const StatusOptions& chosen) {
         Visit visit(globals);

@@ -118,8 +118,8 @@ ExecOptions exec_options(const SubscribeOptions& options) {
 Milliseconds confirm_timeout(const SubscribeOptions& options) {
     const Milliseconds timeout = duration_argument("--confirm-timeout", options.confirm_timeout);
     if (timeout < std::chrono::seconds(1) || timeout > std::chrono::hours(1))
-        throw CLI::ValidationError("--confirm-timeout", printable(options.confirm_timeout) +
-                                                            " is out of bounds; 1s to 1h");
+        throw CLI::ValidationError(
+            "--confirm-timeout", printable(options.confirm_timeout) + " is out of range; 1s to 1h");
     return timeout;
 }
 
@@ -175,16 +175,16 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
 
 void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
     CLI::Option* const json = add_json_flag(verb, options.is_json);
-    json->description("One JSON object a line, for programs");
+    json->description("Print one JSON object per line");
     verb.add_option("--count", options.count, "Exit after N items")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
         ->type_name("N");
     add_duration(verb, "--timeout", options.timeout,
-                 "End after this time; with --count, exit code 1 if fewer came");
+                 "Exit after this time; with --count, exit code 1 if fewer arrived");
     add_reconnect_flag(verb, options.reconnects);
     CLI::Option* const exec =
         verb.add_option("--exec", options.exec,
-                        "Run this for each, without a shell: words may be quoted")
+                        "Run this for each item, without a shell; words may be quoted")
             ->type_name("COMMAND")
             ->excludes(json);
     verb.add_option("--exec-jobs", options.exec_jobs, "Maximum number of parallel commands (4)")
@@ -213,9 +213,10 @@ hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
     if (uid.size() != 32 || uid.find_first_not_of("0123456789abcdef") != std::string_view::npos ||
         index.empty() || index.size() > 9 ||
         index.find_first_not_of("0123456789") != std::string_view::npos)
-        throw CLI::ValidationError("--since", printable(since) +
-                                                  " is not the id of a message; write it as "
-                                                  "--json shows it, or a time such as 30s");
+        throw CLI::ValidationError(
+            "--since",
+            printable(since) +
+                " is not a message id; give one as --json shows it, or a time such as 30s");
     result.since_id = since.c_str();
     return result;
 }
@@ -223,9 +224,9 @@ hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
 hearsay_follow_options follow_options(const SubscribeOptions& options) {
     const hearsay_subscribe_options how = subscribe_options(options);
     if (how.since_id != nullptr)
-        throw CLI::ValidationError("--follow",
-                                   "remembers what it has shown; --since takes a time "
-                                   "here, for where a new name begins");
+        throw CLI::ValidationError(
+            "--follow",
+            "remembers its position; with it, --since takes a time, at which a new name starts");
     return {options.follow == "true" ? nullptr : options.follow.c_str(), how.since_ms, how.ordered,
             1};
 }
@@ -234,9 +235,9 @@ hearsay_follow_options follow_options(const SubscribeOptions& options) {
 hearsay_group_options group_options(const SubscribeOptions& options) {
     const hearsay_subscribe_options how = subscribe_options(options);
     if (how.since_id != nullptr)
-        throw CLI::ValidationError("--group",
-                                   "remembers what is done; --since takes a time here, for where a "
-                                   "new group begins");
+        throw CLI::ValidationError(
+            "--group",
+            "remembers its position; with it, --since takes a time, at which a new group starts");
     return {static_cast<std::uint32_t>(options.exec ? options.exec_jobs : 1),
             static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
             how.since_ms};
@@ -249,12 +250,12 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
             ->type_name("NAME")
             ->excludes("--follow")
             ->excludes("--ordered");
-    verb.add_option("--attempts", options.attempts, "Give a job up after so many attempts (5)")
+    verb.add_option("--attempts", options.attempts, "Give up on a job after this many attempts (5)")
         ->check(CLI::Range(1, 1000))
         ->type_name("N")
         ->needs(group);
     add_duration(verb, "--confirm-timeout", options.confirm_timeout,
-                 "The jobs of a worker that hangs go to others after this time (30s)")
+                 "Redeliver the jobs of a hung worker after this time (30s)")
         ->needs(group);
 }
 
@@ -266,7 +267,7 @@ void check(const SubscribeOptions& options) {
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())
-        std::fprintf(stderr, "hearsay: %s; the first that comes ends this unless it is mended\n",
+        std::fprintf(stderr, "hearsay: %s; unless that is fixed, this exits at the first message\n",
                      why.c_str());
     if (const std::string hint = shell_hint(*options.exec); !hint.empty())
         std::fprintf(stderr, "hearsay: %s\n", hint.c_str());
@@ -276,14 +277,14 @@ void check(const SubscribeOptions& options) {
 
 void add_subscribe(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SubscribeOptions>();
-    CLI::App& verb = *app.add_subcommand("subscribe", "Show messages as they come");
+    CLI::App& verb = *app.add_subcommand("subscribe", "Print messages as they arrive");
     verb.add_option("TOPIC", options->topics,
-                    "Topics; * stands for any run of characters, ? for one (quote them)")
+                    "Topics; * matches any characters, ? matches one (quote them)")
         ->required();
     add_stream_options(verb, *options);
     CLI::Option* const raw =
-        verb.add_flag("--raw", options->is_raw, "Print payloads as they are and nothing else");
-    verb.add_flag("--lines", options->is_lines, "Print payloads, each ended by a newline")
+        verb.add_flag("--raw", options->is_raw, "Print only the payloads, unchanged");
+    verb.add_flag("--lines", options->is_lines, "Print each payload followed by a newline")
         ->excludes(raw)
         ->excludes("--exec");
     raw->excludes("--exec");
@@ -291,7 +292,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
                  "First replay what arrived after a message, within a duration, or since a time")
         ->type_name("ID|DURATION|TIME");
     verb.add_flag("--ordered", options->is_ordered,
-                  "Each publisher's messages in the order it published them");
+                  "Deliver each publisher's messages in the order they were published");
     verb.add_flag("--follow", options->follow,
                   "Resume after a daemon restart without loss or duplicates; with =NAME also after "
                   "a restart of this command");
@@ -317,11 +318,12 @@ void add_subscribe(CLI::App& app, Globals& globals) {
     });
 
     auto event_options = std::make_shared<SubscribeOptions>();
-    CLI::App& events = *app.add_subcommand("events", "Show joins, failures and links as they come");
+    CLI::App& events =
+        *app.add_subcommand("events", "Print joins, failures and link changes as they happen");
     add_stream_options(events, *event_options);
     events
         .add_flag("--once", event_options->once,
-                  "One of all hosts with this command, or this =NAME, runs it for each event")
+                  "Run it for each event on just one of the hosts with this command or =NAME")
         ->needs("--exec");
     on_run(events, event_options, [&globals](const SubscribeOptions& chosen) {
         check(chosen);

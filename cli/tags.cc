@@ -24,10 +24,11 @@ void print_tags(const Json& reply, const TagsOptions& options) {
     const Json persistent = reply.value("persistent", Json::object());
     for (const auto& [key, value] : persistent.items()) lasting[key] = value.get<std::string>();
     if (reply["tags"].get<decltype(lasting)>() == lasting) return;
-    std::fprintf(stderr,
-                 "Changed at run time: until the daemon ends, or reloads a configuration with "
-                 "other tags.\nTo keep them, use `hearsay tags set --persist`, or write them in "
-                 "its configuration: node.tags\n");
+    std::fprintf(
+        stderr,
+        "This change lasts until the daemon stops, or reloads a configuration with other tags.\n"
+        "To keep them, use `hearsay tags set --persist`, or write them in its configuration: "
+        "node.tags\n");
 }
 
 // "role=db,zone=b" is two tags to whoever types it, and one to the daemon.
@@ -45,7 +46,7 @@ std::vector<std::string> checked(const std::vector<std::string>& words) {
         }
         if (apart != "?" && tags.back().find(',') != std::string::npos)
             throw Stop{kExitUsage,
-                       "tags are words of their own: hearsay tags set" + printable(apart)};
+                       "give each tag as a separate argument: hearsay tags set" + printable(apart)};
     }
     return tags;
 }
@@ -54,7 +55,7 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
             const char* what) {
     auto options = std::make_shared<TagsOptions>();
     CLI::App& verb = *tags.add_subcommand(name, what);
-    verb.add_option(word, options->words, "Any number of them")->required();
+    verb.add_option(word, options->words, "One or more tags")->required();
     verb.add_flag("--persist", options->persists, "Make the change last across restarts");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
@@ -68,7 +69,7 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
 
 void add_tags(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<TagsOptions>();
-    CLI::App& tags = *app.add_subcommand("tags", "The tags of this host; set and remove them");
+    CLI::App& tags = *app.add_subcommand("tags", "Show, set and remove the tags of this host");
     tags.require_subcommand(0, 1);
     add_json_flag(tags, options->is_json);
     on_run(tags, options, [&globals, &tags](const TagsOptions& chosen) {
@@ -77,9 +78,9 @@ void add_tags(CLI::App& app, Globals& globals) {
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
     change(tags, globals, "set", "tags.set", "TAG",
-           "Set tags until a restart, or with --persist for good");
+           "Set tags until the next restart, or permanently with --persist");
     change(tags, globals, "remove", "tags.remove", "KEY",
-           "Remove tags; those of the configuration return with a restart");
+           "Remove tags; those in the configuration return after a restart");
 }
 
 }  // namespace hearsay::client

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
-#include <thread>
 
 #include "api/links.h"
 #include "api/status.h"
 #include "api/topics.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/quit_key.h"
 #include "cli/shared/refusals.h"
 #include "cli/shared/screen.h"
 #include "cli/shared/visit.h"
@@ -190,7 +190,7 @@ Json rates_json(const Sample& now, const Rates& rates) {
             {"links", links}, {"refused", refused},      {"counters", counters}};
 }
 
-void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown) {
+void top(const Globals& globals, const TopOptions& options, QuitKey& quit, std::uint64_t& shown) {
     const Milliseconds interval = duration_argument("--interval", options.interval);
     const bool is_terminal = isatty(STDOUT_FILENO) == 1;
     const std::uint64_t count = options.count == 0 && !is_terminal ? 1 : options.count;
@@ -199,7 +199,7 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
     Screen screen;
     Sample before = take(visit);
     for (; count == 0 || shown < count; ++shown) {
-        std::this_thread::sleep_for(interval);
+        quit.wait(interval);
         Sample now = take(visit);
         const Rates rates(before, now);
         if (options.is_json)
@@ -208,7 +208,8 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
             screen.show(head_text(now, rates, globals.paint) +
                         topics_text(now, rates, globals.paint, most) +
                         links_text(now, rates, globals.paint, most) +
-                        refusals_text(now, rates, globals.paint, most));
+                        refusals_text(now, rates, globals.paint, most) +
+                        (quit.is_active() && count == 0 ? "\nPress q to quit.\n" : ""));
         if (std::fflush(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
         before = std::move(now);
     }
@@ -218,15 +219,17 @@ void top(const Globals& globals, const TopOptions& options, std::uint64_t& shown
 
 void add_top(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<TopOptions>();
-    CLI::App& verb = *app.add_subcommand("top", "Live throughput by topic and link, and refusals");
-    verb.add_option("--count", options->count, "End after so many views; off a terminal, 1")
+    CLI::App& verb = *app.add_subcommand("top", "Show live throughput by topic and link; q quits");
+    verb.add_option("--count", options->count,
+                    "Exit after this many updates (1 if not on a terminal)")
         ->type_name("N");
     add_duration(verb, "--interval", options->interval, "Sampling interval (1s)");
     add_reconnect_flag(verb, options->reconnects);
-    add_json_flag(verb, options->is_json)->description("One JSON object a line, for programs");
+    add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const TopOptions& chosen) {
         std::uint64_t shown = 0;
-        keep_showing([&] { top(globals, chosen, shown); }, chosen.reconnects);
+        QuitKey quit(!chosen.is_json);
+        keep_showing([&] { top(globals, chosen, quit, shown); }, chosen.reconnects, &quit);
     });
 }
 

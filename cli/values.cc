@@ -39,7 +39,7 @@ hearsay_set_options set_options(const SetOptions& options) {
     if (options.lifetime.empty()) return chosen;
     const auto lifetime = duration_argument("--for", options.lifetime).count();
     if (lifetime < 1000 || lifetime > UINT32_MAX)
-        throw CLI::ValidationError("--for", options.lifetime + " is out of bounds; 1s to 49d");
+        throw CLI::ValidationError("--for", options.lifetime + " is out of range; 1s to 49d");
     chosen.lifetime_ms = static_cast<std::uint32_t>(lifetime);
     return chosen;
 }
@@ -216,7 +216,7 @@ void get(const Globals& globals, const GetOptions& options) {
             stderr);
     print_values(reply.values, globals, options);
     if (!reply.values.empty()) return;
-    if (is_all) std::fputs("No host has set a value; `hearsay set KEY VALUE` does.\n", stderr);
+    if (is_all) std::fputs("No values are set. To set one: hearsay set KEY VALUE\n", stderr);
     if (!is_all) throw Stop{kExitRefused, "no host has set " + all_of(keys)};
 }
 
@@ -231,11 +231,11 @@ void unset(const Globals& globals, const SetOptions& options) {
 void add_values(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<SetOptions>();
     CLI::App& setting = *app.add_subcommand(
-        "set", "Set a value that all hosts can read, also those that join later");
+        "set", "Set a value that all hosts can read, including those that join later");
     setting.add_option("KEY", options->key, "1 to 255 bytes, such as db/primary")->required();
     setting
         .add_option("VALUE", options->value,
-                    "Text, with the key at most 900 bytes; standard input is not read")
+                    "Text; at most 900 bytes including the key. Standard input is not read")
         ->required();
     add_duration(setting, "--for", options->lifetime, "TTL: it expires after this time");
     add_json_flag(setting, options->is_json);
@@ -247,18 +247,18 @@ void add_values(CLI::App& app, Globals& globals) {
     CLI::App& getting =
         *app.add_subcommand("get", "Read the values of all hosts, the newest first");
     getting.add_option("KEY", get_options->keys,
-                       "Keys; * stands for any run of characters, ? for one (quote them)");
-    getting.add_flag("--watch", get_options->is_watch, "Then each change, as it comes");
+                       "Keys; * matches any characters, ? matches one (quote them)");
+    getting.add_flag("--watch", get_options->is_watch, "Then print each change as it happens");
     add_reconnect_flag(getting, get_options->reconnects)->needs("--watch");
     CLI::Option* const json = add_json_flag(getting, get_options->is_json);
-    json->description("One JSON object a line, for programs");
-    getting.add_flag("--raw", get_options->is_raw, "The newest value of each key and nothing else")
+    json->description("Print one JSON object per line");
+    getting.add_flag("--raw", get_options->is_raw, "Print only the newest value of each key")
         ->excludes(json);
     on_run(getting, get_options, [&globals](const GetOptions& chosen) { get(globals, chosen); });
 
     auto unset_options = std::make_shared<SetOptions>();
     CLI::App& unsetting = *app.add_subcommand("unset", "Delete a value of this host");
-    unsetting.add_option("KEY", unset_options->key, "What was set here")->required();
+    unsetting.add_option("KEY", unset_options->key, "A key that this host has set")->required();
     add_json_flag(unsetting, unset_options->is_json);
     on_run(unsetting, unset_options,
            [&globals](const SetOptions& chosen) { unset(globals, chosen); });

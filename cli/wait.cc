@@ -60,7 +60,7 @@ void wait(const Globals& globals, const WaitOptions& options) {
 void add_wait(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<WaitOptions>();
     CLI::App& verb = *app.add_subcommand("wait", "Wait until enough members are alive");
-    verb.add_option("--members", options->members, "How many, this host included")
+    verb.add_option("--members", options->members, "Number of members, including this host")
         ->required()
         ->check(CLI::Range(1, 1'000'000))
         ->type_name("N");

@@ -49,7 +49,7 @@ Failure connect_failure(const std::string& path) {
         case ENOTDIR:
             return {HEARSAY_NOT_RUNNING, "there is no socket " + path};
         case ECONNREFUSED:
-            return {HEARSAY_NOT_RUNNING, "nothing listens on " + path};
+            return {HEARSAY_NOT_RUNNING, "nothing is listening on " + path};
         case EACCES:
         case EPERM:
             return {HEARSAY_NO_PERMISSION, "no permission to use " + path};
@@ -113,7 +113,7 @@ Failure Connection::open(const std::string& path, const Deadline& deadline) {
     const int number = std::exchange(fd_, -1);
     fd_ = new_socket(number);
     if (fd_ < 0) {
-        Failure failure = system_failure("cannot make a socket");
+        Failure failure = system_failure("cannot create a socket");
         if (number >= 0) ::close(number);
         return failure;
     }
@@ -203,7 +203,7 @@ Failure Connection::fill() {
     }
     in_.append(buffer.data(), static_cast<std::size_t>(size));
     if (in_.size() - begin_ > kFrameSizeMax)
-        return {HEARSAY_PROTOCOL, "hearsayd sends more than makes sense"};
+        return {HEARSAY_PROTOCOL, "hearsayd sent an oversized reply"};
     return {};
 }
 
@@ -219,7 +219,7 @@ bool Connection::cut(Frame& frame, Failure& failure) {
     const std::string_view line = rest.substr(0, newline);
     std::vector<std::size_t> sizes;
     if (!payload_sizes(line, sizes)) {
-        failure = {HEARSAY_PROTOCOL, "hearsayd sent what is no line of its API"};
+        failure = {HEARSAY_PROTOCOL, "hearsayd sent a line that is not valid in its API"};
         return false;
     }
     needed_ = newline + 1;

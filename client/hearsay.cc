@@ -250,7 +250,7 @@ hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id) {
     return guarded(handle, [&] {
         if (handle->is_worker) return hearsay::client::confirm_job(handle, message_id);
         if (!handle->following.is_on())
-            return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_follow() comes before");
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "call hearsay_follow() first");
         if (message_id == nullptr) return handle->confirm_all();
         handle->following.finish(message_id);
         return HEARSAY_OK;

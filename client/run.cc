@@ -14,7 +14,7 @@ template <typename Work>
 hearsay_code with_run(hearsay_client* handle, bool is_new, Work work) {
     return guarded(handle, [&] {
         if (!is_new && !handle->run)
-            return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_run() comes before");
+            return handle->fail(HEARSAY_BAD_ARGUMENT, "call hearsay_run() first");
         try {
             const hearsay_code code = work();
             if (handle->run) handle->warnings = json_list_of(handle->run->warnings());

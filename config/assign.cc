@@ -35,7 +35,7 @@ public:
     bool operator()(std::string* field) {
         if (value_.type != ValueType::string) return refuse_type("a string");
         if (!is_within(key_, value_.text.size()))
-            return refuse(std::to_string(value_.text.size()) + " bytes are out of bound");
+            return refuse(std::to_string(value_.text.size()) + " bytes are out of range");
         *field = value_.text;
         return true;
     }
@@ -93,9 +93,9 @@ public:
                 merge(tags, {item.name, item.text});
             else
                 report(item, "the tag " + in_quotes(item.name) + " is " + describe(item) +
-                                 "; its value is a string, and a key with a dot has quotes");
+                                 "; values are strings, and a key with a dot needs quotes");
         if (!is_within(key_, tags.size()))
-            return refuse(std::to_string(tags.size()) + " entries are out of bound");
+            return refuse(std::to_string(tags.size()) + " entries are out of range");
         *field = tags;
         return true;
     }
@@ -105,7 +105,7 @@ public:
         if (!topics) return false;
         const std::size_t count = field->size() + topics->size();
         if (!is_within(key_, count))
-            return refuse(std::to_string(count) + " tables are out of bound");
+            return refuse(std::to_string(count) + " tables are out of range");
         field->insert(field->end(), topics->begin(), topics->end());
         return true;
     }
@@ -114,7 +114,7 @@ public:
         if (value_.type != ValueType::string) return refuse_type("a string");
         const auto found = std::ranges::find(kLogLevels, small_letters(value_.text));
         if (found == kLogLevels.end())
-            return refuse(in_quotes(value_.text) + " is no log level",
+            return refuse(in_quotes(value_.text) + " is not a log level",
                           did_you_mean(value_.text, kLogLevels));
         *field = static_cast<LogLevel>(found - kLogLevels.begin());
         return true;
@@ -167,7 +167,7 @@ private:
 
     Amount bounded(std::uint64_t amount, const std::string& shown) {
         if (is_within(key_, amount)) return amount;
-        refuse(shown + " is out of bound");
+        refuse(shown + " is out of range");
         return std::nullopt;
     }
 
@@ -176,7 +176,7 @@ private:
             return report(value_, "expected a list of strings, found a string");
         if (value_.type != ValueType::list) return refuse_type("a list of strings");
         if (!is_within(key_, value_.items.size()))
-            return refuse(std::to_string(value_.items.size()) + " entries are out of bound");
+            return refuse(std::to_string(value_.items.size()) + " entries are out of range");
         return true;
     }
 

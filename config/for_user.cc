@@ -19,13 +19,13 @@ void make_private_folder(const std::string& folder) {
         if (access(part.c_str(), F_OK) == 0 || mkdir(part.c_str(), 0700) == 0 || errno == EEXIST)
             continue;
         const std::string why = std::strerror(errno);
-        throw std::runtime_error("cannot make " + part + ": " + why +
-                                 "; set HOME to a folder of this user");
+        throw std::runtime_error("cannot create " + part + ": " + why +
+                                 "; set HOME to a directory of this user");
     }
     if (!Installation::is_private(folder))
         throw std::runtime_error(folder +
-                                 " is not this user's alone: `chmod 700` it if it is yours, else "
-                                 "set HOME to a folder of this user");
+                                 " is not private to this user: `chmod 700` it if it is yours, or "
+                                 "set HOME to a directory of this user");
 }
 
 }  // namespace hearsay::config

@@ -41,8 +41,8 @@ const Key* find_anywhere(std::string_view name) {
 
 std::string unknown_section_text(std::string_view name) {
     if (const Key* key = find_anywhere(name))
-        return "no section; a key stands below the line of its section (did you mean \"" +
-               key->path() + "\"?)";
+        return "no section; put the key below its section header (did you mean \"" + key->path() +
+               "\"?)";
     return "unknown section; sections are " + joined(sections()) + did_you_mean(name, sections());
 }
 
@@ -69,14 +69,14 @@ struct Place {
     unsigned column = 0;
 };
 
-constexpr const char* kTwice = "given twice in this file; each key once";
+constexpr const char* kTwice = "given twice in this file";
 
 class Loading {
 public:
     void add(const std::string& file, std::string_view text) {
         loaded_.files.push_back(file);
         if (std::ranges::count(text, '.') > kDotsMax)
-            return report(0, 0, "", "has more than 4096 dots; no configuration nests so deep");
+            return report(0, 0, "", "has more than 4096 dots; that is nested too deeply");
         for (const toml::table& part : parse(text_of_file(text), file, loaded_.problems))
             read(part);
     }
@@ -138,7 +138,7 @@ private:
             if (const std::string text = foreign_in(value); !text.empty())
                 report(value.line, value.column, key->path(),
                        in_quotes(without_marks(text)) +
-                           " has a letter that is not in UTF-8; save the file in UTF-8");
+                           " has a character that is not UTF-8; save the file in UTF-8");
             else
                 take(*key, value);
         }

@@ -36,7 +36,7 @@ private:
     void check_keys(const Value& table, const std::vector<std::string_view>& known) {
         for (const Value& item : table.items)
             if (std::ranges::count(known, item.name) == 0)
-                report(item, "is no key of this table" + did_you_mean(item.name, known));
+                report(item, "is not a key of this table" + did_you_mean(item.name, known));
     }
 
     std::string text_of(const Value& value) {
@@ -62,7 +62,7 @@ private:
 
     void require_once(const Value& table, const std::string& kind, const std::string& word) {
         if (!word.empty() && !seen_.emplace(kind, word).second)
-            report(table, "the " + kind + " " + in_quotes(word) + " stands in two tables");
+            report(table, "the " + kind + " " + in_quotes(word) + " appears in two tables");
     }
 
     void read_host(const Value& table) {
@@ -70,7 +70,7 @@ private:
         NetworkPlan::Host host{small_letters(trimmed(text_at(table, "key"))),
                                text_at(table, "name"), roles_in(table), table.line};
         if (!crypto::node_id_from_text(host.key))
-            report(table, "a [[host]] needs its whole key, as `hearsay key show` prints it there");
+            report(table, "a [[host]] needs its full key, as `hearsay key show` prints it there");
         require_once(table, "key", host.key);
         require_once(table, "name", small_letters(host.name));
         plan_.hosts.push_back(std::move(host));

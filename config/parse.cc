@@ -76,7 +76,7 @@ std::string quotes_hint(std::string_view line, std::size_t column) {
     };
     const std::string_view said = line.substr(0, line.find(" #"));
     if (const std::string typed = as_typed(without_marks(said)); quotes_in(typed) > quotes_in(said))
-        return "; quotes are straight, not curly: " + plain(trimmed(typed));
+        return "; use straight quotes, not curly ones: " + plain(trimmed(typed));
     const std::size_t sign = line.substr(0, column).find_last_of("=[,");
     if (sign == line.npos) return {};
     const std::string_view rest = line.substr(sign + 1);
@@ -84,7 +84,7 @@ std::string quotes_hint(std::string_view line, std::size_t column) {
     const bool has_letter =
         std::ranges::any_of(small_letters(word), [](char c) { return c >= 'a' && c <= 'z'; });
     if (!has_letter || word.find_first_of("\"'") != word.npos) return {};
-    return "; text stands in quotes: " + toml_string(word);
+    return "; put text in quotes: " + toml_string(word);
 }
 
 class Reading {
@@ -164,8 +164,8 @@ private:
         unsigned first = 1;
         while (first < number && header_of(line_of(text_, first)) != header) ++first;
         report(number, shown(header.substr(1, header.size() - 2)),
-               first == number ? "given twice in this file; each key once"
-                               : "this section stands twice; move its keys up to line " +
+               first == number ? "given twice in this file"
+                               : "this section appears twice; move its keys up to line " +
                                      std::to_string(first) + ", where it begins");
         const auto begin = static_cast<std::size_t>(line_of(text_, number).data() - text_.data());
         rest_ = std::string(number - 1, '\n') + text_.substr(begin);  // on the same lines
@@ -186,7 +186,7 @@ private:
         report(number,
                (section.empty() ? "" : shown(section) + ".") +
                    shown(trimmed(line.substr(0, line.find('=')))),
-               "given twice in this file; each key once");
+               "given twice in this file");
         blank(number);
         repeated_ = number;
     }

@@ -42,7 +42,7 @@ private:
         for (const Value& item : value.items) {
             const std::string name = small_letters(item.name);
             if (!seen.insert(name).second)
-                report(item, name, "given twice in this table; each key once");
+                report(item, name, "given twice in this table");
             else if (name == "match")
                 topic.match = pattern(item);
             else if (name == "read")
@@ -61,7 +61,7 @@ private:
         if (value.type != ValueType::string)
             report(value, "match",
                    "expected one pattern in quotes, found " + describe(value) +
-                       "; each pattern has a table of its own");
+                       "; each pattern needs its own table");
         return value.text;
     }
 
@@ -75,7 +75,7 @@ private:
         }
         if (value.items.size() > kTopicAccountsMax)
             report(value, name,
-                   std::to_string(value.items.size()) + " entries are out of bound; at most 256");
+                   std::to_string(value.items.size()) + " entries are out of range; at most 256");
         for (const Value& item : value.items) {
             if (item.type != ValueType::string)
                 report(item, name, "expected a string in the list, found " + describe(item));

@@ -44,16 +44,16 @@ using CheckName = std::string (*)(std::string_view name);
 std::string check_listen_address(std::string_view text) {
     const auto address = parse_address(text);
     if (!address && parse_endpoint(text, 0))
-        return in_quotes(text) + " has brackets or a port; the port stands in listen.port";
+        return in_quotes(text) + " has brackets or a port; set the port in listen.port";
     if (!address)
         return in_quotes(text) + " " + std::string(to_text(address.error())) +
-               "; \"::\", \"192.0.2.1\", \"2001:db8::1\" and \"fe80::1%3\" are";
+               "; examples: \"::\", \"192.0.2.1\", \"2001:db8::1\", \"fe80::1%3\"";
     const bool is_any_ipv4 = *address == Endpoint::ipv4(0, 0, 0, 0, 0);
     const bool is_any = is_any_ipv4 || *address == Endpoint{};
     if (!is_any && !address->with_port(1).is_dialable())
-        return in_quotes(text) + " is no address of one host; unicast addresses are allowed";
+        return in_quotes(text) + " is not a unicast address";
     if (address->is_link_local() && address->scope == 0)
-        return in_quotes(text) + " is link-local; its interface index stands after it, as in " +
+        return in_quotes(text) + " is link-local; add its interface index, as in " +
                in_quotes(std::string(text) + "%3");
     return {};
 }
@@ -61,19 +61,19 @@ std::string check_listen_address(std::string_view text) {
 std::string check_interface(std::string_view name) {
     const bool is_valid = !name.empty() && name.size() <= kInterfaceSizeMax &&
                           name.find_first_of("/: \t") == name.npos && !has_control_character(name);
-    return is_valid ? "" : in_quotes(name) + " is no name of an interface; \"eth0\" is one";
+    return is_valid ? "" : in_quotes(name) + " is not an interface name such as \"eth0\"";
 }
 
 std::string check_codec(std::string_view name) {
     return is_name(name, kLower, kNameSizeMax)
                ? ""
-               : in_quotes(name) + " is no name of a codec; 1 to 32 of a-z 0-9 . _ -";
+               : in_quotes(name) + " is not a codec name; use 1 to 32 of a-z 0-9 . _ -";
 }
 
 std::string path_problem(std::string_view text) {
     if (!text.starts_with('/'))
-        return in_quotes(text) + " is no absolute path; it begins with \"/\"";
-    return has_control_character(text) ? in_quotes(text) + " has control characters; none may be"
+        return in_quotes(text) + " is not an absolute path; it must begin with \"/\"";
+    return has_control_character(text) ? in_quotes(text) + " must not contain control characters"
                                        : "";
 }
 
@@ -89,7 +89,8 @@ std::string check_account(std::string_view name) {
     const bool is_group = name.starts_with('@');
     return is_qualified_account(is_group ? name.substr(1) : name)
                ? ""
-               : in_quotes(name) + " is neither a user nor a group; \"alice\" and \"@wheel\" are";
+               : in_quotes(name) +
+                     " is neither a user such as \"alice\" nor a group such as \"@wheel\"";
 }
 
 std::string check_sender(std::string_view word) {
@@ -150,7 +151,7 @@ private:
                 std::visit([](const auto* value) { return amount_of(*value); }, field);
             if (key.bound.most != 0 && !is_within(key, amount))
                 add(key.path(),
-                    amount_text(key.kind, amount) + " is out of bound; " + bound_text(key));
+                    amount_text(key.kind, amount) + " is out of range; " + bound_text(key));
         }
     }
 
@@ -167,16 +168,18 @@ private:
     void node() {
         const Node& node = config_.node;
         if (!node.name.empty() && !is_valid_node_name(node.name))
-            add("node.name", in_quotes(node.name) + " is no name; 1 to 63 of A-Z a-z 0-9 . _ -");
+            add("node.name",
+                in_quotes(node.name) + " is not a valid name; use 1 to 63 of A-Z a-z 0-9 . _ -");
         path("node.state_dir", node.state_dir);
         if (!config_.network.file.empty()) path("network.file", config_.network.file);
         const std::string& keeper = config_.network.keeper;
         if (!keeper.empty() && !crypto::node_id_from_text(keeper))
-            add("network.keeper", in_quotes(keeper) + " is no key; `" + hint::sudo() +
+            add("network.keeper", in_quotes(keeper) + " is not a key; `" + hint::sudo() +
                                       "hearsay network keeper` prints the 52 characters");
         for (const Tag& tag : node.tags) {
             if (!is_valid_tag_key(tag.key))
-                add("node.tags", in_quotes(tag.key) + " is no tag; 1 to 32 of a-z 0-9 . _ -",
+                add("node.tags",
+                    in_quotes(tag.key) + " is not a valid tag; use 1 to 32 of a-z 0-9 . _ -",
                     "." + tag.key);
             if (tag.value.size() > kTagValueSizeMax)
                 add("node.tags",
@@ -185,12 +188,12 @@ private:
                     "." + tag.key);
             if (has_control_character(tag.value))
                 add("node.tags",
-                    "the value of " + in_quotes(tag.key) + " has control characters; none may be",
+                    "the value of " + in_quotes(tag.key) + " must not contain control characters",
                     "." + tag.key);
         }
         if (size_of(node.tags) > kTagsSizeMax)
             add("node.tags", "all of them together take " + std::to_string(size_of(node.tags)) +
-                                 " bytes, two for each among them; at most 600");
+                                 " bytes, including 2 for each tag; at most 600");
     }
 
     void path(std::string key, std::string_view text) {
@@ -204,7 +207,7 @@ private:
         // A socket bound to "::" has the port of every address, so a second one cannot be bound.
         const auto any = std::ranges::find(addresses, "::");
         if (any != addresses.end() && addresses.size() > 1)
-            add("listen.addresses", "\"::\" serves every address already; it stands alone",
+            add("listen.addresses", "\"::\" already covers every address; list it alone",
                 index_text(static_cast<std::size_t>(any - addresses.begin())));
     }
 
@@ -230,7 +233,7 @@ private:
                 if (contains(ranges[j], ranges[i].first) || contains(ranges[i], ranges[j].first))
                     add("discovery.scan",
                         in_quotes(text) + " overlaps with " + in_quotes(to_text(ranges[j])) +
-                            "; each address once",
+                            "; list each address once",
                         index_text(i));
         }
     }
@@ -239,8 +242,8 @@ private:
         const Link& link = config_.link;
         if (link.probe_after >= link.dead_after)
             add("link.probe_after",
-                format(link.probe_after) + " is not before link.dead_after, " +
-                    format(link.dead_after) + "; less than link.dead_after",
+                format(link.probe_after) + " is not less than link.dead_after, " +
+                    format(link.dead_after),
                 "", "link.dead_after");
         // A healthy neighbour must be heard twice before it can be taken for dead.
         if (link.heartbeat_interval > link.dead_after / 2)
@@ -256,8 +259,8 @@ private:
         const Api& api = config_.api;
         path("api.socket", api.socket);
         if (!api.group.empty() && !is_account(api.group))
-            add("api.group",
-                in_quotes(api.group) + " is no name of a group; 1 to 32 of A-Z a-z " + "0-9 . _ -");
+            add("api.group", in_quotes(api.group) +
+                                 " is not a group name; use 1 to 32 of A-Z a-z " + "0-9 . _ -");
         names("api.publishers", api.publishers, check_account);
         names("api.administrators", api.administrators, check_account);
         names("api.runners", api.runners, check_account);
@@ -309,8 +312,7 @@ private:
             if (!wrong.empty()) add(key, wrong, part + index_text(i));
             const auto here = list.begin() + static_cast<std::ptrdiff_t>(i);
             if (std::find(list.begin(), here, list[i]) != here)
-                add(key, in_quotes(list[i]) + " stands twice; each entry once",
-                    part + index_text(i));
+                add(key, in_quotes(list[i]) + " is listed twice", part + index_text(i));
         }
     }
 
@@ -347,7 +349,7 @@ std::vector<Violation> find_doubts(const Config& config) {
     for (std::size_t i = 0; i < config.api.topics.size(); ++i) {
         const Api::Topic& topic = config.api.topics[i];
         const std::string element = "[" + std::to_string(i) + "]";
-        const std::string doubt = pattern_doubt(topic.match, "each pattern has a table of its own");
+        const std::string doubt = pattern_doubt(topic.match, "each pattern needs its own table");
         if (!doubt.empty())
             doubts.push_back({"api.topic", element + ".match", "", in_quotes(topic.match) + doubt});
         if (topic.read.empty() && topic.write.empty())

@@ -17,11 +17,12 @@ constexpr unsigned long kSeedsMax = 10'000;
 
 constexpr const char* kUsage =
     "Usage: hearsay-codec-check [--seeds N] FILE\n"
-    "Puts the codec of a shared object through the conformance kit of hearsay: what hearsayd asks\n"
-    "when it loads one, and much more. Prints each problem; exits with 0 when there is none, with\n"
-    "1 else, with 2 when the file cannot be loaded.\n"
-    "  --seeds N  as many rounds of random frames (3)\n"
-    "  --version, --help\n";
+    "Runs conformance tests on a codec plugin: those that hearsayd runs when it loads one, and "
+    "many\n"
+    "more. Prints each problem. Exits with 0 if there is none, 1 if there is one, and 2 if the "
+    "file\n"
+    "cannot be loaded.\n"
+    "  --seeds N  number of rounds of random frames (3)\n  --version, --help\n";
 
 struct Arguments {
     unsigned long seeds = 3;

@@ -64,7 +64,7 @@ std::string conflict_in(const Arguments& arguments) {
     if (arguments.config_file || arguments.is_for_user || arguments.is_check)
         return "--dev takes no --config, --user or --check; settings go into DIR/conf.d of --dir";
     if (arguments.dev.name && !config::is_valid_node_name(*arguments.dev.name))
-        return "--name: that is no host name; see node.name in hearsay.toml(5)";
+        return "--name: that is not a valid host name; see node.name in hearsay.toml(5)";
     return "";
 }
 
@@ -110,7 +110,7 @@ void run(const config::Config& config, const std::string& config_file,
          const std::optional<DevHost>& dev) {
     keep_memory_out_of_core_dumps();
     if (!crypto::initialise())
-        throw StartupError(kExitOsError, "the system gives no random numbers");
+        throw StartupError(kExitOsError, "the system provides no random numbers");
     Loop loop;
     Node node(loop, config, config_file);
     Control control(
@@ -118,9 +118,8 @@ void run(const config::Config& config, const std::string& config_file,
         [&node](std::string_view text) { node.log().audit(text); }, config_file);
     Service service(loop, node, os::SdNotify::from_environment(), [&] { control.take_no_more(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
-        node.log().warning(
-            "", "programs look for another daemon unless they are told: export HEARSAY_SOCKET='" +
-                    config.api.socket + "'");
+        node.log().warning("", "to make programs use this daemon: export HEARSAY_SOCKET='" +
+                                   config.api.socket + "'");
     HeapCare heap(loop);
     node.on_delivery = [&heap, to_programs =
                                    std::move(node.on_delivery)](const gossip::Delivery& delivery) {

@@ -14,13 +14,13 @@ std::string listen_failure(int error, const Endpoint& address, const ListenOptio
     const std::string where = "cannot listen on " + config::to_text(address) + ": ";
     const std::string remedy = "; choose another " + options.setting;
     if (error == EADDRINUSE)
-        return where + "another program does. See which: sudo ss " +
+        return where + "another program is using it. To see which: sudo ss " +
                (options.type == SOCK_STREAM ? "-ltnp" : "-lunp") +
                " sport = :" + std::to_string(address.port) + remedy;
     if (error == EADDRNOTAVAIL)
-        return where + "this host has no such address. See its own: ip address";
+        return where + "this host has no such address. To list its addresses: ip address";
     if (error == EACCES && address.port < IPPORT_RESERVED)
-        return where + "ports below 1024 are for root" + remedy;
+        return where + "ports below 1024 need root" + remedy;
     return where + std::strerror(error) + remedy;
 }
 

@@ -141,9 +141,9 @@ void ConfigFolder::take(const File& file, Version& version) {
     if (version.edited_ms == 0) version.edited_ms = written_ms(file.path);
     const bool has_good = !version.text.empty();
     if (!file.errors.empty() || (has_good && file.defects.size() > version.defects)) {
-        content_warnings_.push_back(file.path +
-                                    (has_good ? ": its last good version goes on" : ": left out") +
-                                    " until it is fixed");
+        content_warnings_.push_back(
+            file.path + (has_good ? ": its last valid version stays in use" : ": left out") +
+            " until it is fixed");
         return;
     }
     const std::uint64_t edited_ms = std::exchange(version.edited_ms, 0);

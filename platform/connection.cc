@@ -41,7 +41,7 @@ config::Config config_in_force(client::Client& daemon) {
     const std::string text = text_at(daemon.request(R"({"op":"config.show"})"), "text");
     const config::Loaded loaded = config::load_text(text, "hearsayd");
     if (!loaded.is_good())
-        throw std::runtime_error("hearsayd is of another version: " +
+        throw std::runtime_error("hearsayd is a different version: " +
                                  config::hint::restart_daemon());
     return loaded.config;
 }

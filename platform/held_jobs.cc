@@ -58,7 +58,8 @@ std::string job_report_text(const hearsay_item& item) {
     return config::printable("the job " + text_at(item.line, "text") + " " +
                              text_at(item.line, "message") + " of the group " +
                              text_at(item.line, "group")) +
-           (has_failed ? " has failed too often, and is given up" : " has expired undone") +
+           (has_failed ? " has failed too often, and will not be retried"
+                       : " expired before it was done") +
            (count > 1 ? ", one of " + std::to_string(count) : "");
 }
 

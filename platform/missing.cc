@@ -41,7 +41,7 @@ std::string uncovered_text(const client::Client& client) {
         patterns += (patterns.empty() ? "" : ", ") + config::printable(pattern);
     if (patterns.empty()) return "";
     return "this host is a leaf, and flood.topics does not cover " + patterns +
-           ": outside it only kept messages and those addressed to this host arrive";
+           ": outside it only durable messages and those addressed to this host arrive";
 }
 
 }  // namespace hearsay::platform

@@ -113,7 +113,7 @@ std::string Contender::obstacle() const {
     if (!lookout_.is_answering()) return lookout_.trouble().what();
     const NetworkState& picture = lookout_.state();
     if (!picture.allows(own_.host, duty_.key()))
-        return "a rule keeps " + duty_.key() + " for other roles: `hearsay network rules`";
+        return "an ACL restricts " + duty_.key() + " to other roles: `hearsay network rules`";
     // Not those that are suspected: a host that is cut off must let go when the others give it up.
     std::size_t seen = 1;
     for (const Standing& each : all_)
@@ -121,8 +121,8 @@ std::string Contender::obstacle() const {
             picture.host(each.host).state == HostState::alive)
             ++seen;
     if (2 * seen > duty_.among) return "";
-    return "it takes " + std::to_string(duty_.among / 2 + 1) + " of " +
-           std::to_string(duty_.among) + " hosts that stand for it, and this one sees " +
+    return "it needs " + std::to_string(duty_.among / 2 + 1) + " of " +
+           std::to_string(duty_.among) + " candidate hosts, and this one sees " +
            std::to_string(seen);
 }
 

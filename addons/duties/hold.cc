@@ -114,7 +114,7 @@ private:
 
     void look_after_command() {
         if (!kill_at_) {
-            std::string why = exit_code_ ? "told to end" : why_lost();
+            std::string why = exit_code_ ? "told to stop" : why_lost();
             const bool is_handover = exit_code_ || (!why.empty() && why == why_outranked());
             if (const auto exit = command_->exit(); exit && !exit_code_) {
                 exit_code_ = exit->code;
@@ -124,7 +124,7 @@ private:
             is_handover ? backoff_.note_handover() : backoff_.note_failure();
             command_->terminate();
             kill_at_ = moment_now() + grace_;
-            tell("letting go: " + why);
+            tell("releasing the duty: " + why);
         }
         if (command_->is_over()) {
             command_.reset();
@@ -132,24 +132,22 @@ private:
             if (!exit_code_) contender_.stand_anew();
         } else if (moment_now() >= *kill_at_) {
             command_->kill();
-            tell("the command has not ended in time and is killed; --grace gives it longer");
+            tell("the command did not stop in time and is being killed; --grace gives it longer");
         }
     }
 
     // Empty: it is not.
     std::string why_lost() const {
         if (lookout_.stall() > Span{})
-            return "this host stood still for " + std::to_string(lookout_.stall() / 1s) +
-                   "s; another may have taken over, and the command may have run beside that one's";
+            return "this host was stalled for " + std::to_string(lookout_.stall() / 1s) +
+                   "s; another may have taken over, so the command may have run on both";
         if (std::string obstacle = contender_.obstacle(); !obstacle.empty()) return obstacle;
         const Standing& own = contender_.own();
         for (const Standing& other : contender_.all()) {
             if (other.run == own.run) continue;
             if (other.term >= own.term && other == contender_.all().front())
                 return label_of(other) +
-                       " also held it while the two did not see each other; both have run the "
-                       "command "
-                       "since " +
+                       " also held it during a partition; both have run the command since " +
                        config::time_text(std::max(other.term, started_ms_));
         }
         return why_outranked();

@@ -57,7 +57,7 @@ public:
             /*has_shell_fallback=*/true, /*dies_with_us=*/true);
         ran.exit_code = exit.code;
         if (!save(ran, DaemonWatcher::kStall))
-            os::log_warning("hearsay: " + duty_.name + ": hearsayd has not taken the exit code, " +
+            os::log_warning("hearsay: " + duty_.name + ": hearsayd did not accept the exit code, " +
                             "so `hearsay duties` shows this run as unknown");
         if (exit.signal != 0) os::die_of_signal(exit.signal);
         return exit.code;

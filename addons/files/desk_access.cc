@@ -12,7 +12,7 @@ Caller Caller::at(const FileDescriptor& socket) {
     ucred credentials{};
     socklen_t size = sizeof credentials;
     if (getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &credentials, &size) != 0)
-        fail("cannot tell who is calling");
+        fail("cannot identify the calling user");
     // The first call gives the size. Before Linux 4.13 only the primary group is known.
     std::vector<gid_t> groups;
     size = 0;
@@ -20,7 +20,7 @@ Caller Caller::at(const FileDescriptor& socket) {
         errno == ERANGE) {
         groups.resize(size / sizeof(gid_t));
         if (getsockopt(socket.get(), SOL_SOCKET, SO_PEERGROUPS, groups.data(), &size) != 0)
-            fail("cannot tell who is calling");
+            fail("cannot identify the calling user");
     }
     groups.push_back(credentials.gid);
     return {credentials.uid, std::move(groups)};

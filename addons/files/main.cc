@@ -16,7 +16,7 @@ namespace {
 
 constexpr const char* kUsage =
     "Usage: hearsay-files [--user] [--socket PATH]\n"
-    "Takes, and passes on, the files of `hearsay share`. See hearsay-files(8).\n";
+    "Receives and relays the files of `hearsay share`. See hearsay-files(8).\n";
 
 config::Config wait_for_config(const std::string& socket) {
     config::Config config;
@@ -50,9 +50,9 @@ config::Config wait_for_config(const std::string& socket) {
         if (const Installation& own = Installation::current(); own.is_of_user)
             std::filesystem::create_directories(own.data, told_by_store);
         service.emplace(socket, wait_for_config(socket), health).run();
-        os::log_info("its folder, port or addresses have changed: starting anew");
+        os::log_info("its directory, port or addresses have changed: restarting");
         execvp(words[0], words);
-        fail("cannot start anew");
+        fail("cannot restart");
     } catch (const std::exception& error) {
         health.fail(error.what());
         _exit(os::report_failure("hearsay-files", error));  // detached threads still use `service`

@@ -39,7 +39,7 @@ void Service::run() {
               [this](FileDescriptor socket) {
                   serve_desk(store_, feeder_, tickets_, std::move(socket));
               });
-    os::log_info("files land in " + first_config_.files.folder + "; TCP port " +
+    os::log_info("files are stored in " + first_config_.files.folder + "; TCP port " +
                  std::to_string(port_));
     client::Reconnect reconnect;
     while (true) {
@@ -196,7 +196,7 @@ void Service::hear_offer(const hearsay_item& item, const Json& payload) {
         offer = Offer::read(offer.envelope, payload);
     } catch (const std::exception&) {
         return complain(offer.sender_text() + " has published something on " + api::kOffersTopic +
-                        " that is no offer");
+                        " that is not an offer");
     }
     // Taken as it claims, a plain one would pass for secret; the reverse would be served to all.
     if (offer.is_sealed() != is_sealed(item) || !offer.is_visible_to(view_->own_key()))

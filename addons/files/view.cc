@@ -75,6 +75,7 @@ std::string View::refusal(const Offer& offer) const {
     const std::string refused = "takes no files from " + offer.envelope.label;
     if (!network_.distrust().empty() && !config_.files.senders.empty())
         return refused + ": " + network_.distrust();
+    // `hearsay share` recognises this refusal by its last words.
     return refused + (is_undecided(offer) ? " while its roles are unknown" : "") +
            ": add its role, or its key \"" + key.substr(0, kShortKeySize) +
            "\", to files.senders in hearsay.toml";

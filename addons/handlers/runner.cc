@@ -126,7 +126,7 @@ void Runner::weed(Rule& rule) {
     }
     if (count > 0)
         os::log_warning(rule.handler.name + (rule.is_removed ? ": removed; " : ": changed; ") +
-                        std::to_string(count) + " messages that waited do not run");
+                        std::to_string(count) + " queued messages will not run");
 }
 
 void Runner::end_missed(std::uint64_t since_ms) {
@@ -334,8 +334,9 @@ bool Runner::is_ready_to_run(Rule& rule, Event& event) {
     const Journal::State state = journal_.find(event.id, rule.handler.name);
     if (state == Journal::State::begun && !rule.handler.again) {
         ++rule.cut_off;
-        os::log_warning(rule.handler.name + ": the run for " + event.job.about +
-                        " was cut off, and does not run again: `again = true` would let it");
+        os::log_warning(
+            rule.handler.name + ": the run for " + event.job.about +
+            " was interrupted, and will not run again: set `again = true` to retry such runs");
         journal_.end(event.id, rule.handler.name);
         return false;
     }
@@ -370,8 +371,8 @@ void Runner::drop(Rule& rule) {
     if (now - told_drops_ < 1s) return;
     told_drops_ = now;
     os::log_warning(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
-                    " messages wait, and " + std::to_string(rule.dropped) +
-                    " found no room and were dropped");
+                    " messages are queued, and " + std::to_string(rule.dropped) +
+                    " were dropped because the queue was full");
 }
 
 std::shared_ptr<Event> Runner::take_next(Rule& rule) {
@@ -397,7 +398,7 @@ bool Runner::drop_stale(Rule& rule) {
                 return false;
             }
             os::log_warning(rule.handler.name + ": " + event->job.about +
-                            " is kept no more, and does not run");
+                            " is no longer stored, and will not run");
             rule.handler.takes_orders ? finish_order(*event) : finish(*event, &rule);
         } else if (Clock::now() < event->job.until) {
             break;

@@ -100,7 +100,7 @@ void Service::serve() {
         else if (item->kind == HEARSAY_GAP)
             os::log_warning(platform::missing_text(*item));
     }
-    os::log_info("this program has been replaced, and is started anew");
+    os::log_info("this program has been replaced, and is restarting");
 }
 
 // However long it takes, as after a boot.
@@ -206,7 +206,8 @@ void Service::read_past(client::Client& past,
         const bool is_patient = Clock::now() < patient_until;
         if (!is_patient && count >= kMissedCountMax) {
             os::log_warning(
-                "messages may be missing here: too many came since a handler's file was written");
+                "messages may be missing here: too many arrived since a handler's file was "
+                "written");
             break;
         }
         auto item = past.next(is_patient ? kQuietMs : 0);

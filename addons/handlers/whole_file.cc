@@ -108,7 +108,7 @@ void read_whole_file(client::Client& daemon, Event& event) try {
     if (!has_landed(record) || (!notice.empty() && notice != event.id)) return;
     describe_file(folder, record, event);
 } catch (const std::exception& error) {
-    os::log_warning(std::string("no handler runs for a file that has come: ") + error.what());
+    os::log_warning(std::string("no handler runs for a received file: ") + error.what());
 }
 
 std::vector<Event> missed_files(client::Client& daemon, const std::string& handlers_folder,

@@ -63,7 +63,7 @@ private:
                          [&](const Json& entry) { return text_of(entry, "name") == name; }))
             add("interface_down", "the interface " + name + " has no address",
                 {"ip -brief address show dev " + name,
-                 "sudo ip address add 192.0.2.1/24 dev " + name + "   # one that fits"});
+                 "sudo ip address add 192.0.2.1/24 dev " + name + "   # use your own address"});
     }
 
     // Adds what is wrong with an interface that beacons should use.
@@ -77,7 +77,7 @@ private:
                 {"ip link show dev " + found.name});
         else if (!found.can_multicast && !found.is_loopback)
             add("no_multicast",
-                "the interface " + found.name + " is not set to multicast, which beacons need",
+                "the interface " + found.name + " has multicast turned off, which discovery needs",
                 {"sudo ip link set dev " + found.name + " multicast on"});
         else
             return false;
@@ -94,8 +94,7 @@ private:
             if (!each.is_loopback) is_explained |= unusable(each);
         if (!is_explained)
             add("no_interface",
-                "no interface of this host carries beacons: none is up, has an address and can "
-                "multicast",
+                "no interface can send discovery beacons: none is up with an address and multicast",
                 {"ip -brief address", config::hint::sudo() + "hearsay connect HOST"});
     }
 
@@ -107,9 +106,9 @@ private:
             });
             if (!is_used || each.mtu == 0 || each.mtu >= kDatagramSize + kIpv4Headers) continue;
             add("mtu",
-                "the interface " + each.name + " carries packets of " + std::to_string(each.mtu) +
-                    " bytes, datagrams of " + std::to_string(kDatagramSize + kIpv4Headers) +
-                    " with their headers are lost",
+                "the interface " + each.name + " has an MTU of " + std::to_string(each.mtu) +
+                    " bytes, so datagrams of " + std::to_string(kDatagramSize + kIpv4Headers) +
+                    " including headers are lost",
                 {"sudo ip link set dev " + each.name + " mtu 1500"});
         }
     }

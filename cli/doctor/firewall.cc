@@ -139,17 +139,15 @@ private:
             // are.
             finding.is_note = is_let_in && !is_alone_;
             finding.text =
-                "the packet filter of this host does not let in " + subject.name + where + ": " +
-                place_text(passage) +
-                (finding.is_note ? "; that is right if no host of this network is there" : "");
+                "this host's firewall blocks " + subject.name + where + ": " + place_text(passage) +
+                (finding.is_note ? "; that is fine if no host of this network is there" : "");
         } else {
             finding.is_note = true;
             finding.text = passage.fate == Fate::some
-                               ? "the packet filter of this host lets in " + subject.name + where +
+                               ? "this host's firewall allows " + subject.name + where +
                                      " from some hosts only: see " + place_text(passage)
-                               : "cannot tell whether the packet filter of this host lets in " +
-                                     subject.name + where + ": that depends on " +
-                                     place_text(passage);
+                               : "cannot tell whether this host's firewall allows " + subject.name +
+                                     where + ": that depends on " + place_text(passage);
             finding.commands = {listing_of(passage)};
         }
         findings_.push_back(std::move(finding));
@@ -209,7 +207,7 @@ std::vector<Finding> judge_firewall(const Json& facts, const LocalFacts& local, 
     if (!local.ruleset.is_null()) found = Gate(facts, local, is_alone).judge();
     if (found.empty() && !local.ruleset_problem.empty())
         return {{"port_blocked",
-                 "cannot tell whether the packet filter of this host lets in UDP port " +
+                 "cannot tell whether this host's firewall allows UDP port " +
                      std::to_string(facts["port"].get<int>()) + ": " + local.ruleset_problem,
                  {local.ruleset_remedy},
                  true}};

@@ -78,13 +78,13 @@ std::string holders_text(const AccessFacts& facts, std::initializer_list<Privile
                     privilege_text(privilege);
     }
     if (!text.empty()) return text;
-    return "whoever is added to the group " + facts.api.group + " may " +
+    return "anyone added to the group " + facts.api.group + " may " +
            privilege_text(*privileges.begin());
 }
 
 // Empty: nothing on this host depends on who administers it.
 std::string why_administration_matters(const AccessFacts& facts) {
-    if (facts.is_keeper) return "holds the keeper key";
+    if (facts.is_keeper) return "holds the admin key";
     for (const config::Handler& handler : facts.handlers) {
         if (handler.takes_orders) return "runs commands for other hosts (" + handler.name + ")";
         if (runs_as_root(handler)) return "runs a handler as root (" + handler.name + ")";
@@ -157,7 +157,7 @@ std::string privilege_text(Privilege privilege) {
         case Privilege::administer:
             return "stop, reload, connect and disconnect the daemon";
         case Privilege::keep:
-            return "read the token, use or export the keeper key, and change the network";
+            return "read the token, use or export the admin key, and change the network";
         case Privilege::run:
             return "start commands with `hearsay run`";
         case Privilege::read_runs:

@@ -61,7 +61,7 @@ bool is_installed(const std::string& program) {
 
 void read_ruleset(LocalFacts& facts) {
     if (geteuid() != 0) {
-        facts.ruleset_problem = "only root may read its rules";
+        facts.ruleset_problem = "only root can read its rules";
         facts.ruleset_remedy =
             Installation::current().is_of_user ? "sudo nft list ruleset" : "sudo hearsay doctor";
         return;
@@ -69,7 +69,7 @@ void read_ruleset(LocalFacts& facts) {
     if (!is_installed("nft")) {
         // Of what makes rules, ufw and docker need the one, and firewalld is the other.
         if (!is_installed("iptables") && !is_installed("firewalld")) return;
-        facts.ruleset_problem = "nft, which shows its rules, is not installed";
+        facts.ruleset_problem = "nft is not installed, so its rules cannot be read";
         facts.ruleset_remedy =
             "sudo apt install nftables && " + config::hint::sudo() + "hearsay doctor";
         return;
@@ -78,7 +78,7 @@ void read_ruleset(LocalFacts& facts) {
     facts.ruleset = Json::parse(text.value_or(""), nullptr, false);
     if (facts.ruleset.is_discarded()) {
         facts.ruleset = nullptr;
-        facts.ruleset_problem = "nft does not tell its rules";
+        facts.ruleset_problem = "nft cannot list its rules";
         facts.ruleset_remedy = "sudo nft list ruleset";  // says why
         return;
     }
@@ -96,7 +96,7 @@ void read_legacy_rules(LocalFacts& facts, const std::string& family) {
         return;
     if (const auto saved = output_of({family + "tables-legacy-save"}))
         return add_legacy_rules(facts.ruleset, family, *saved);
-    facts.ruleset_problem = "it has tables of iptables-legacy, which is not there to show them";
+    facts.ruleset_problem = "it has iptables-legacy tables, but iptables-legacy is not installed";
     facts.ruleset_remedy =
         "sudo apt install iptables && " + config::hint::sudo() + "hearsay doctor";
 }

@@ -42,7 +42,7 @@ std::vector<std::string> split_words(const std::string& option, const std::strin
             *word += c;
         }
     }
-    if (quote != 0) throw CLI::ValidationError(option, "a quote is not closed");
+    if (quote != 0) throw CLI::ValidationError(option, "a closing quote is missing");
     if (word) words.push_back(*word);
     if (words.empty()) throw CLI::ValidationError(option, "a command is needed");
     return words;
@@ -72,8 +72,8 @@ std::string shell_hint(const std::string& text) {
         if (c == '"' || c == '\\') typed += '\\';
         typed += c == '\'' ? "'\\''" : std::string(1, c);
     }
-    return "--exec runs no shell, which $, | and && need; with one: --exec 'sh -c \"" + typed +
-           "\"'";
+    return "--exec does not use a shell, so $, | and && do not work; use: --exec 'sh -c \"" +
+           typed + "\"'";
 }
 
 // This program may itself run for a message, whose headers are not those of its own commands.
@@ -110,7 +110,7 @@ void ExecPool::start(os::Job job) {
         }
         if (error != 0) end.failure = std::string("could not be run: ") + std::strerror(error);
         if (end.exit && end.exit->signal != 0)
-            end.failure = "was ended by signal " + std::to_string(end.exit->signal);
+            end.failure = "was killed by signal " + std::to_string(end.exit->signal);
         if (on_end) on_end(end);
         if (end.failure.empty()) return;
         ++failed_;
@@ -159,10 +159,11 @@ void ExecPool::tell(const std::string& text, bool is_last) {
     if (!text.empty()) std::fprintf(stderr, "hearsay: %s\n", text.c_str());
     if (untold_ > 0) std::fprintf(stderr, "hearsay: %zu more commands failed\n", untold_);
     if (dropped_ > dropped_told_)
-        std::fprintf(stderr,
-                     "hearsay: %zu dropped as %s is too slow: %zu wait and %zu run already\n",
-                     dropped_ - dropped_told_, printable(options_.words[0]).c_str(),
-                     waiting_.size(), pool_.size());
+        std::fprintf(
+            stderr,
+            "hearsay: %zu dropped because %s is too slow: %zu are queued and %zu are running\n",
+            dropped_ - dropped_told_, printable(options_.words[0]).c_str(), waiting_.size(),
+            pool_.size());
     if (!text.empty() || untold_ > 0 || dropped_ > dropped_told_) told_at_ = now;
     untold_ = 0;
     dropped_told_ = dropped_;

@@ -26,7 +26,7 @@ void OnceEvents::add(const hearsay_item& event, os::Job job) {
     // To a host that comes, all others seem to.
     if ((kind == "member_joined" || kind == "link_up") && bids_.lookout().is_young()) return;
     if (waiting_.size() >= ExecPool::kWaitingMax) {
-        std::fprintf(stderr, "hearsay: too many wait; %s is left to other hosts\n",
+        std::fprintf(stderr, "hearsay: the queue is full; %s is left to other hosts\n",
                      job.about.c_str());
         return;
     }

@@ -53,7 +53,7 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
         } catch (const Stop& stop) {
             if (stop.exit_code <= os::kExitBySignal || std::exchange(is_signalled, true)) throw;
             if (!pool.is_idle())
-                tell_of_job("finishing the jobs that run; a second signal stops them");
+                tell_of_job("finishing the running jobs; a second signal stops them");
             continue;
         }
         if ((is_signalled || is_reached(limits, seen)) && !std::exchange(has_left, true))

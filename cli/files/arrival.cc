@@ -9,16 +9,15 @@
 #include "api/names.h"
 #include "api/status.h"
 #include "cli/shared/sending.h"
-#include "config/text/hint.h"
 
 namespace hearsay::client {
 namespace {
 
 std::string words_for_state(const std::string& state, const std::string& problem) {
-    if (state == "no_service") return "takes no files: " + config::hint::enable("hearsay-files");
-    if (state == "too_old") return "its hearsay is too old for files: upgrade it";
-    if (state == "replaced") return "something newer has taken that name";
-    if (state == "unheard") return "has not heard of it, or it is withdrawn";
+    if (state == "no_service") return "takes no files: hearsay-files is not running there";
+    if (state == "too_old") return "its hearsay is too old to receive files: upgrade it";
+    if (state == "replaced") return "a newer file has replaced it";
+    if (state == "unheard") return "has not received the offer, or it was withdrawn";
     if (state == "silent") return "does not answer";
     return printable(problem.empty() ? state : problem);
 }
@@ -264,7 +263,7 @@ std::string Arrival::summary() const {
     if (without > 0) text += ", " + std::to_string(without) + " did not have it";
     if (const auto unchanged = std::ranges::count(all(), true, &Host::is_unchanged); unchanged > 0)
         text += ", " + std::to_string(unchanged) + " had it already";
-    if (!is_over()) text += ", " + counted(Verdict::pending, "is at it", "are at it");
+    if (!is_over()) text += ", " + counted(Verdict::pending, "in progress", "in progress");
     if (!labels(Verdict::failed).empty())
         text += ", " + counted(Verdict::failed, "cannot", "cannot");
     if (const auto off = labels(Verdict::off); !off.empty())
@@ -282,6 +281,16 @@ std::vector<std::string> Arrival::problems() const {
     std::vector<std::string> lines;
     for (const auto& [reason, names] : by_reason) lines.push_back(all_of(names) + ": " + reason);
     return lines;
+}
+
+// Hosts report the state "refused" for other reasons too, and no code that tells them apart.
+std::vector<std::string> Arrival::without_grant() const {
+    std::vector<std::string> found;
+    for (const Host& host : all())
+        if (verdict(host) == Verdict::failed &&
+            (host.state == "no_service" || host.problem.ends_with("files.senders in hearsay.toml")))
+            found.push_back(host.label);
+    return found;
 }
 
 Json Arrival::json() const {

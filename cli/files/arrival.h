@@ -41,6 +41,8 @@ public:
     std::string summary() const;
     // Why hosts lack it, with all of one reason on one line.
     std::vector<std::string> problems() const;
+    // Those that accept no files at all, or none from this host.
+    std::vector<std::string> without_grant() const;
     Json json() const;
 
 private:

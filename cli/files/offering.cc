@@ -98,8 +98,8 @@ void warn_if_private(const std::string& path) try {
             (status.permissions() & fs::perms::others_read) != fs::perms::none)
             return false;
         warn_once(printable(entry.native()) +
-                  " is closed to other users here, but every member can fetch a copy and every "
-                  "local user can read it; to keep it private: --sealed --to HOST");
+                  " is private on this host, but every member can fetch a copy and every local "
+                  "user can read it; to keep it private: --sealed --to HOST");
         return true;
     };
     if (warn_of(path, fs::status(path)) || !fs::is_directory(path)) return;

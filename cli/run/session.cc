@@ -16,6 +16,7 @@
 #include "cli/run/input.h"
 #include "cli/run/live_output.h"
 #include "cli/run/tally.h"
+#include "cli/shared/grant_hint.h"
 #include "cli/shared/sending.h"
 #include "os/signals.h"
 
@@ -92,7 +93,7 @@ private:
 
     void warn_of_input() const {
         if (is_new() && !request_.sends_input && is_input_waiting())
-            warn_once("the command gets empty input; --stdin sends it what is waiting here");
+            warn_once("the command gets no input; add --stdin to send it this standard input");
     }
 
     void open(Client& client) {
@@ -109,8 +110,8 @@ private:
             !visit_.ask<api::Kept>({{"message", id_}}).messages.empty() || is_recorded(client);
         if (!is_known_ && is_sealed() && request_.to.empty())
             throw Stop{kExitUsage,
-                       "this run is not known here, so --sealed needs its --to again; without "
-                       "either, all hosts are asked for it"};
+                       "this host has no record of the run, so --sealed needs the same --to; "
+                       "without both, all hosts are asked"};
         is_sealed() ? client.run_results_sealed(id_, request_.to)
                     : client.run_results(id_, request_.to);
     }
@@ -193,14 +194,23 @@ private:
         return is_sealed() ? text + " --sealed" : text;
     }
 
-    void tell_next_steps() const {
+    // An earlier run may have been queued by another host, and the daemon may be gone by now.
+    std::string sender() try {
+        return is_new() && !failure_ ? visit_.ask("key").value("node", "KEY") : "KEY";
+    } catch (const Stop&) {
+        return "KEY";
+    }
+
+    void tell_next_steps() {
         advise(tally_.notes());
+        if (const auto hosts = tally_.without_grant(); !hosts.empty())
+            advise(run_grant_hint(hosts, sender()));
         const bool is_open =
             !tally_.going_on().empty() || !tally_.with({RunState::later, RunState::lost}).empty();
         if (!is_open && request_.plan.options.later_ms == 0 && run_signal == 0 && !failure_) return;
         const std::string id = id_to_type();
-        advise("hearsay: how it went: hearsay run --results " + id +
-               "\nhearsay: to end it:   hearsay run --stop " + id + "\n");
+        advise("hearsay: to see results: hearsay run --results " + id +
+               "\nhearsay: to stop it:     hearsay run --stop " + id + "\n");
     }
 
     void judge() const {
@@ -210,8 +220,8 @@ private:
         if (run_signal != 0) throw Stop{128 + run_signal, ""};
         if (tally_.size() == 0)
             throw Stop{kExitRefused, request_.to.empty()
-                                         ? "no host was promised this run"
-                                         : "no host is meant by " + all_of(request_.to)};
+                                         ? "this run has no target hosts"
+                                         : "no host matches " + all_of(request_.to)};
         if (!is_new() && !is_known_ &&
             tally_.with({RunState::ok, RunState::failed, RunState::running, RunState::lost})
                 .empty())

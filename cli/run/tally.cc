@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <set>
 #include <sstream>
 
 #include "cli/run/live_output.h"
@@ -37,14 +36,11 @@ std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped
     return notes;
 }
 
-const char* fix_for_refusal(const std::string& cause) {
-    if (cause == "not_running") return "start it there: sudo systemctl start hearsay-handlers";
-    if (cause == "not_in_from")
-        return "give this host a role that `from` in their [[run]] table names, on a keeper: sudo "
-               "hearsay network role ROLE HOST";
-    if (cause == "no_run_table" || cause.empty())
-        return "a host allows it in /etc/hearsay/handlers.d/run.toml: man hearsay-handlers";
-    return nullptr;
+// Hosts without hearsay-handlers, and older ones, give no cause.
+bool lacks_grant(const RunReport& report) {
+    return report.status == RunState::refused &&
+           (report.cause == "not_in_from" || report.cause == "no_run_table" ||
+            report.cause.empty());
 }
 
 }  // namespace
@@ -129,21 +125,23 @@ std::string RunTally::text(const Painter& paint) const {
 
 std::string RunTally::notes() const {
     std::map<std::string, std::vector<std::string>> labels_by_note;
-    std::set<std::string> fixes;
+    bool is_any_stopped = false;
     for (const auto& [id, host] : hosts_) {
         for (const std::string& note : notes_on(host.report, host.dropped))
             labels_by_note[note].push_back(host.label);
-        const char* const fix = fix_for_refusal(host.report.cause);
-        if (host.report.status == RunState::refused && fix != nullptr) fixes.insert(fix);
+        is_any_stopped |=
+            host.report.status == RunState::refused && host.report.cause == "not_running";
     }
     std::string text;
     for (auto& [note, labels] : labels_by_note) {
         std::ranges::sort(labels, is_before_by_name);
         text += "hearsay: " + some_of(labels) + ": " + note + "\n";
     }
-    for (const std::string& fix : fixes) text += "hearsay: " + fix + "\n";
+    if (is_any_stopped) text += "hearsay: start it there: sudo systemctl start hearsay-handlers\n";
     return text;
 }
+
+std::vector<std::string> RunTally::without_grant() const { return labels_where(lacks_grant); }
 
 std::vector<RunTally::Group> RunTally::groups() const {
     std::vector<Group> all;

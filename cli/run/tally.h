@@ -30,8 +30,10 @@ public:
     std::string progress() const;
     // What went wrong stands last, where it is seen.
     std::string text(const Painter& paint) const;
-    // For standard error: reasons, limits that were met, and how to be allowed.
+    // For standard error: reasons, and limits that were met.
     std::string notes() const;
+    // Those that refused because no [[run]] table there allows the sender.
+    std::vector<std::string> without_grant() const;
 
 private:
     struct Entry {

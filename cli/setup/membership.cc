@@ -35,7 +35,8 @@ Membership::Membership(const Options& options)
             throw Stop{kExitUsage, "--create " + config::in_quotes(name_) +
                                        ": a name has 1 to 32 characters of a-z 0-9 -"};
         if (token_file_ == "-")
-            throw Stop{kExitUsage, "setup prints no token; " + network_command("token") + " does"};
+            throw Stop{kExitUsage,
+                       "setup does not print the token; " + network_command("token") + " does"};
         if (token_file_.empty() || !std::filesystem::exists(token_file_)) return;
         const std::string text = read_secret_line(token_file_, "Token");
         given_ = config::digest_of_token(text);
@@ -46,7 +47,7 @@ Membership::Membership(const Options& options)
         token_ = read_token(token_file_);
         given_ = config::digest_of_token(token_);
         if (!given_)
-            throw Stop{kExitRefused, "this is no token, or a damaged one; " +
+            throw Stop{kExitRefused, "the token is invalid or damaged; " +
                                          network_command("token") + " on a member prints it"};
         name_ = given_->name;
     }
@@ -87,7 +88,7 @@ void Membership::create(const Globals& globals, Report& report) const {
         if (token_file_.empty())
             report.add_note("The other hosts need the token that " + network_command("token") +
                             " prints.");
-        report.add_note("Store the recovery line offline, in case this host is lost: " +
+        report.add_note("Store the admin recovery key offline, in case this host is lost: " +
                         network_command("keeper export") + " prints it.");
     }
     if (token_file_.empty() || (given_ && current_ && given_->secrets == current_->secrets)) return;
@@ -98,7 +99,7 @@ void Membership::create(const Globals& globals, Report& report) const {
             throw Stop{kExitRefused,
                        "cannot write " + printable(token_file_) + ": " + error.message()};
     }
-    report.add_change("write", token_file_, "the token; whoever has it can join");
+    report.add_change("write", token_file_, "the token; anyone who has it can join");
 }
 
 void Membership::join(const Globals& globals, Report& report) const {
@@ -121,10 +122,11 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
     const auto rules = visit.ask<api::Rules>();
     if (rules.own == api::Standing::waiting)
         report.add_note("This host waits for admission: " + network_command("accept HOST") +
-                        " on a keeper.");
+                        " on a host with the admin key.");
     if (rules.own == api::Standing::out)
-        throw Stop{kExitRefused, "this host is banned from the network: " +
-                                     network_command("unban HOST") + " on a keeper"};
+        throw Stop{kExitRefused,
+                   "this host is banned from the network: " + network_command("unban HOST") +
+                       " on a host with the admin key"};
     std::set<std::string> roles;
     for (const auto* list : {&request.run_from, &request.files_from})
         for (const std::string& word : *list)
@@ -132,13 +134,14 @@ void check_grants(Visit& visit, const Request& request, Report& report) {
     if (roles.empty()) return;
     if (!rules.untrusted.empty()) throw Stop{kExitRefused, printable(rules.untrusted)};
     if (network->is_open && !rules.keeper.key)
-        return report.add_note("This network has no keeper, so no host has a role.");
+        return report.add_note("This network has no admin key, so no host has a role.");
     // A host that has just joined does not know the roles yet.
     if (!rules.keeper.is_here && !rules.has_compared.value_or(false)) return;
     for (const std::string& role : roles)
         if (!has_role_holder(rules, role))
-            report.add_note("No host has the role " + role + " yet: " +
-                            network_command("role " + role + " HOST") + " on a keeper grants it.");
+            report.add_note("No host has the role " + role +
+                            " yet: " + network_command("role " + role + " HOST") +
+                            " on a host with the admin key grants it.");
 }
 
 }  // namespace hearsay::client::setup

@@ -70,7 +70,7 @@ std::vector<config::Tag> read_tags(const std::vector<std::string>& values) {
         if (sign == 0 || sign == std::string::npos)
             refuse_option("--tag", text, "a tag is KEY=VALUE");
         if (text.find('=', text.find(',')) != std::string::npos)
-            refuse_option("--tag", text, "give each tag a --tag of its own");
+            refuse_option("--tag", text, "give each tag its own --tag");
         const auto entry = by_key.emplace(text.substr(0, sign), text.substr(sign + 1)).first;
         if (entry->second != text.substr(sign + 1))
             refuse_option("--tag", text, "this key is given twice, and a tag has one value");

@@ -63,9 +63,9 @@ void Settings::plan(const std::string& main_file, const char* file_name, const c
         if (has_settings(both, alone.config) ||
             (is_earlier && config::value_text(key, both) == unset))
             continue;
-        throw Stop{kExitRefused, printable(other.name) + " gives " + key.path() +
-                                     " another value than the options; change it there, or "
-                                     "remove it there"};
+        throw Stop{kExitRefused,
+                   printable(other.name) + " gives " + key.path() +
+                       " a different value than the options; change or remove it there"};
     }
     refuse_problems(config::load_text(body, file.path(), others), kExitRefused);
 

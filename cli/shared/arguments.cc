@@ -116,11 +116,11 @@ Milliseconds ago_argument(const std::string& option, const std::string& text) {
     const auto moment = parse_moment(typed);
     if (!moment)
         throw CLI::ValidationError(option, printable(text) +
-                                               " is no time; write 10s, '5 minutes ago', 7d, "
+                                               " is not a time; write 10s, '5 minutes ago', 7d, "
                                                "09:00, yesterday or '2026-03-01 09:00'");
     if (*moment > std::time(nullptr))
         throw CLI::ValidationError(option,
-                                   printable(text) + " is still to come on this host's clock");
+                                   printable(text) + " is in the future by this host's clock");
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::ceil<Milliseconds>(now) - std::chrono::seconds(*moment);
 }
@@ -135,8 +135,7 @@ CLI::Option* add_json_flag(CLI::App& verb, bool& is_json) {
 }
 
 CLI::Option* add_reconnect_flag(CLI::App& verb, bool& reconnects) {
-    return verb.add_flag("--reconnect", reconnects,
-                         "Wait for a daemon that is restarted, and go on");
+    return verb.add_flag("--reconnect", reconnects, "Reconnect if the daemon restarts");
 }
 
 CLI::Option* add_command(CLI::App& verb, const std::string& name, std::vector<std::string>& words,

@@ -71,7 +71,7 @@ std::string add_host_word(std::string_view typed, std::vector<std::string>& word
     if (!is_tag && !config::parse_endpoint(word, std::uint16_t{0}) &&
         (word.empty() || word.find("**") != word.npos ||
          (config::is_host_pattern(word) && !config::expand_ranges(word, kWordsInListMax))))
-        return "has " + printable(std::string(typed)) + ", which is no host or pattern of hosts";
+        return "has " + printable(std::string(typed)) + ", which is not a host or a host pattern";
     words.push_back(word);
     return "";
 }
@@ -85,7 +85,7 @@ std::string add_host_line(std::string_view line, std::vector<std::string>& words
     // may be meant as conditions, and must not select the union.
     if (signs > 1 && parts.size() > 1) return "has several tags; for a condition use --where";
     if (signs > 0 && parts.front().find('=') == std::string::npos)
-        return "has a tag beside other words; write one on each line";
+        return "has a tag next to other words; write one on each line";
     const std::size_t end = line.find_last_not_of(" \t,;") + 1;
     if (signs > 0) return add_host_word(without_quotes(line.substr(0, end)), words);
     for (const std::string& part : parts) {
@@ -181,7 +181,7 @@ std::vector<std::string> parse_host_list(std::string_view bytes, const std::stri
         if (reader.words.size() > 1 &&
             (reader.words.front() == "*" ||
              std::ranges::count(std::span(reader.words).subspan(checked), "*") > 0))
-            mistake = "puts a *, which is all hosts, beside other words";
+            mistake = "has *, which means all hosts, next to other words";
         checked = reader.words.size();
         if (!mistake.empty())
             throw Stop{kExitUsage,

@@ -18,7 +18,7 @@ bool is_tag_word(const std::string& word) { return word.find('=') != std::string
 // hosts instead. The value of a tag may have a comma, though.
 std::string selection_mistake(const std::string& option, const std::string& word) {
     if (word.empty())
-        return option == "--to" ? "is empty; without --to all hosts are meant" : "is empty";
+        return option == "--to" ? "is empty; omit --to to select all hosts" : "is empty";
     if (word.starts_with('&') || word.starts_with('!'))
         return printable(word) + " begins with " + word[0] + "; use --where or --except";
     const std::vector<std::string> parts = split_host_words(word, ",");
@@ -32,7 +32,8 @@ std::string selection_mistake(const std::string& option, const std::string& word
     for (const std::string& part : parts)
         apart += " " + (is_condition && option == "--to" && !apart.empty() ? "--where" : option) +
                  " " + shell_word(part);
-    if (!is_condition || option == "--except") return "is given once for each:" + apart;
+    if (!is_condition || option == "--except")
+        return "takes one value; repeat it for each:" + apart;
     return "takes one tag; for the hosts that have all of these:" + apart;
 }
 
@@ -69,7 +70,7 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
                        "no host is selected: " + printable(paths.back()) + " names none"};
     };
     verb.add_option_function<std::vector<std::string>>("--to-file", add_files,
-                                                       "As --to, for each line of this file")
+                                                       "Like --to, for each line of this file")
         ->type_name("FILE")
         ->allow_extra_args(false);
     add_selecting_option(verb, "--where", "&", to,

@@ -92,9 +92,9 @@ void add_sealed_flag(CLI::App& verb, bool& is_sealed) {
 
 void check_recipients(bool is_sealed, const std::vector<std::string>& to) {
     if (is_sealed && !selection_json(to).contains("to"))
-        throw Stop{kExitUsage,
-                   "--sealed needs recipients: --to KEY, --to @ROLE, or --to NAME for a name that "
-                   "the keeper has signed"};
+        throw Stop{
+            kExitUsage,
+            "--sealed needs recipients: --to KEY, --to @ROLE, or --to NAME for a confirmed name"};
 }
 
 Reach reach_of(const Client& client) {

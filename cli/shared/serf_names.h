@@ -28,7 +28,7 @@ inline std::string in_place_of_serf(std::string_view verb) {
         {"rtt", "hearsay ping"},
     }};
     for (const Name& name : names)
-        if (name.serf == verb) return "; for Serf's, type: " + name.here;
+        if (name.serf == verb) return "; the equivalent of that Serf command is: " + name.here;
     return {};
 }
 

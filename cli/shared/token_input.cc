@@ -82,7 +82,7 @@ std::string read_secret_line(const std::string& file, const char* what) {
         std::cin.read(text.data(), kTokenTextMax);
         text.resize(static_cast<std::size_t>(std::cin.gcount()));
     } else {
-        std::fprintf(stderr, "%s (what you paste is not shown): ", what);
+        std::fprintf(stderr, "%s (input is hidden): ", what);
         text = SecretInput().read_all();
         std::fputc('\n', stderr);
     }
@@ -94,10 +94,10 @@ std::string read_secret_line(const std::string& file, const char* what) {
 std::string read_token(const std::string& file) {
     std::string token = read_secret_line(file.empty() ? credential_file() : file, "Token");
     if (token.find_first_not_of(" \t") == std::string::npos)
-        throw Stop{kExitRefused,
-                   "no token: paste it when asked, or give it on standard input. On a host that is "
-                   "in the network, `" +
-                       config::hint::sudo() + "hearsay network token` prints it"};
+        throw Stop{
+            kExitRefused,
+            "no token: paste it at the prompt, or give it on standard input. On any member, `" +
+                config::hint::sudo() + "hearsay network token` prints it"};
     return token;
 }
 

@@ -39,7 +39,7 @@ bool is_listened_on(const std::string& path) {
 
 std::string removed(const std::string& path) {
     return "hearsayd is stopping, or somebody has removed its socket " + path +
-           ".\nIf it runs, it makes it again within a second: try again, or see " +
+           ".\nA running daemon recreates it within a second: try again, or see " +
            config::hint::log_of();
 }
 
@@ -90,8 +90,8 @@ std::string not_running(const std::string& reason, const std::string& path) {
                ".\nStart it with: hearsayd --user   (or give another --socket)";
     static const bool lacks_sandbox = is_of_system && has_sandbox_failed();  // some verbs try often
     if (lacks_sandbox)
-        return "hearsayd is not running: this kernel or container cannot give it its sandbox. To "
-               "do without: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
+        return "hearsayd is not running: this kernel or container does not support its sandbox. To "
+               "turn the sandbox off: sudo install -Dm644 -t /etc/systemd/system/hearsay.service.d "
                "/usr/share/hearsay/no-sandbox.conf && sudo systemctl daemon-reload";
     return "hearsayd is not running: " + reason + ".\nStart it with: " + config::hint::start() +
            "   (or give another --socket)\n"
@@ -102,14 +102,14 @@ std::string not_running(const std::string& reason, const std::string& path) {
 std::string no_permission(const std::string& path) {
     const std::string group = group_of(path);
     // Nobody should join that group for this; it is where no other was configured.
-    if (group == "root") return kNoPermission + path + ": it is for root.\nUse sudo";
-    return kNoPermission + path + ": it is for root and the group " + group +
+    if (group == "root") return kNoPermission + path + ": only root has access.\nUse sudo";
+    return kNoPermission + path + ": access is limited to root and the group " + group +
            ".\nUse sudo, or join the group and log in again: sudo adduser $USER " + group;
 }
 
 std::string no_answer(const std::string& path) {
-    return "hearsayd does not answer on " + path +
-           ".\nSee what it does: " + config::hint::status() + "; " + config::hint::log_of();
+    return "hearsayd does not answer on " + path + ".\nTo investigate: " + config::hint::status() +
+           "; " + config::hint::log_of();
 }
 
 }  // namespace
@@ -158,8 +158,8 @@ Stop stop_for(const Error& error, const std::string& path) {
                 std::string_view(error.what()).find("is not a key of a request") !=
                     std::string_view::npos)
                 return {kExitRefused,
-                        "hearsayd is older than this command and cannot do that; when it is "
-                        "upgraded: " +
+                        "hearsayd is older than this command and cannot do that; after upgrading "
+                        "it, run: " +
                             config::hint::restart_daemon()};
             break;
         case HEARSAY_OK:
@@ -191,7 +191,7 @@ std::string Visit::ask_line(const char* op, const Json& members) {
 
 Json Visit::ask(const char* op, const Json& members) {
     Json read = Json::parse(ask_line(op, members), nullptr, false);
-    if (!read.is_object()) throw Stop{kExitRefused, "hearsayd gave an answer that is no JSON"};
+    if (!read.is_object()) throw Stop{kExitRefused, "hearsayd sent a reply that is not JSON"};
     return read;
 }
 

@@ -28,7 +28,7 @@ void wait_for_daemon(Client& client, int wait_ms) {
     throw Stop{kExitRefused, "cannot write to standard output"};  // whoever started us ignores it
 }
 
-void keep_showing(const std::function<void()>& show, bool reconnects) {
+void keep_showing(const std::function<void()>& show, bool reconnects, QuitKey* quit) {
     Stop last{kExitOk, ""};
     const auto attempt = [&] {
         try {
@@ -43,9 +43,11 @@ void keep_showing(const std::function<void()>& show, bool reconnects) {
             return false;
         }
     };
-    const auto pause = [](int ms) {
+    const auto pause = [quit](int ms) {
+        const bool reads_keys = quit != nullptr && quit->is_active();
+        if (reads_keys) quit->wait(std::chrono::milliseconds(ms));
         pollfd reader = output_reader();
-        poll(&reader, 1, ms);
+        poll(&reader, 1, reads_keys ? 0 : ms);
         return !has_gone(reader);
     };
     if (!Reconnect().run(attempt, {}, pause)) throw Stop(last);

@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "cli/shared/quit_key.h"
 #include "client/hearsay.hpp"
 
 namespace hearsay::client {
@@ -17,6 +18,7 @@ pollfd output_reader();
 bool has_gone(const pollfd& reader);
 
 // With `reconnects`, begins `show` anew whenever it has stopped for want of a daemon.
-void keep_showing(const std::function<void()>& show, bool reconnects);
+// With `quit`, its key also ends the wait for the daemon.
+void keep_showing(const std::function<void()>& show, bool reconnects, QuitKey* quit = nullptr);
 
 }  // namespace hearsay::client

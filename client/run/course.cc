@@ -331,7 +331,7 @@ void RunCourse::release_parked(bool is_halted) {
     };
     if (!is_halted && std::ranges::any_of(hosts_, is_pending)) return;
     if (client_.fd() < 0 && is_halted) {
-        warn("the queued order is not withdrawn yet, because hearsayd of this host is away");
+        warn("the queued order is not withdrawn yet, because this host's hearsayd is not running");
         if (daemon_lost_at_ == Clock::time_point()) daemon_lost_at_ = Clock::now();
         if (Clock::now() < daemon_lost_at_ + kLostAfter) return;
     }
@@ -341,7 +341,7 @@ void RunCourse::release_parked(bool is_halted) {
         if (is_halted && !is_withdrawn && promise_.order) promise_.order->withdraw(client_);
         is_withdrawn |= is_halted;
     } catch (const Error& error) {
-        if (is_halted) warn(std::string("the queued order still stands: ") + error.what());
+        if (is_halted) warn(std::string("the queued order is still active: ") + error.what());
     }
     for (auto& [id, host] : hosts_) {
         if (host.step != Step::park) continue;
@@ -356,7 +356,7 @@ void RunCourse::release_parked(bool is_halted) {
 void RunCourse::write_to_daemon(bool waits_for_disk) {
     if (!record_.write(hosts_, waits_for_disk))
         warn(
-            "hearsayd of this host cannot write the record of this run, and loses it if it "
+            "this host's hearsayd cannot write the record of this run, and loses it if it "
             "restarts; see its log");
 }
 
@@ -455,7 +455,8 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
     const auto timeout_ms =
         static_cast<std::uint32_t>(kSilentAfterMs + text.size() / kSlowBytesPerMs);
     try {
-        if (client_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
+        if (client_.fd() < 0)
+            throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
         const std::string question = is_sealed
                                          ? client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms)
                                          : client_.ask(api::kRunTopic, text, ids, timeout_ms);

@@ -117,7 +117,7 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
         return opening_.empty() || driving_connection_ == daemon_.get()->opened_at;
     };
     if (unwritten_.empty() && is_driving()) return true;
-    if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "hearsayd of this host is away", "");
+    if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
     if (!is_driving()) {
         send(opening_ + R"(,"wait":false)");
         send_conditions();

@@ -105,7 +105,7 @@ void Roster::watch_daemon() {
 ServiceHealth Roster::health_of(const std::string& id, const std::string& service) {
     const std::string key = std::string(api::kServicePrefix) + service;
     try {
-        if (daemon_.fd() < 0) return {"hearsayd of this host is away", ""};
+        if (daemon_.fd() < 0) return {"this host's hearsayd is not running", ""};
         if (Clock::now() - values_read_at_ > kFreshFor) {
             values_ =
                 ask_for<api::Values>(daemon_, R"("keys":)" + json_list_of({key, api::kCheckerKey}));

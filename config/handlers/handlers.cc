@@ -59,13 +59,13 @@ std::string publisher_hint(const std::string& word) {
     if (plain.starts_with('@')) plain = small_letters(plain);
     if (can_be_publisher(plain)) return "write " + toml_string(plain);
     if (const std::size_t sign = plain.find('='); sign != plain.npos)
-        return "tags do not count here, as each host chooses its own; a role that `hearsay network "
-               "role` gave is written " +
+        return "tags are not accepted here, because each host chooses its own; a role from "
+               "`hearsay network role` is written " +
                in_quotes("@" + plain.substr(sign + 1));
     if (plain.find_first_of("*?") != plain.npos)
-        return "there are no patterns but \"*\"; name each host, or a role as \"@ops\"";
+        return "the only pattern allowed is \"*\"; name each host, or a role such as \"@ops\"";
     if (plain.find_first_of(" ,;") != plain.npos) return "write " + list_of(plain, " ,;");
-    return "a name has A-Z a-z 0-9 . _ -, and a role behind its @ a-z 0-9 -";
+    return "a name has A-Z a-z 0-9 . _ -, and a role after its @ a-z 0-9 -";
 }
 
 // For a program that is not named by its whole path.
@@ -75,7 +75,7 @@ std::string path_hint(const std::string& program) {
         whole = "/home/USER" + whole.substr(whole.find('/'));
     else if (!whole.starts_with('/'))
         whole = "/usr/bin/" + whole.substr(whole.substr(0, whole.find(' ')).rfind('/') + 1);
-    return "the program is named by its whole path, as run = " + list_of(whole, " ") +
+    return "give the program's absolute path, as run = " + list_of(whole, " ") +
            "; there is no shell";
 }
 
@@ -99,9 +99,8 @@ public:
                     problem.key.replace(0, table.size() + 3, table);
         result_.says_nothing = result_.handlers.empty() && result_.problems.empty();
         if (result_.says_nothing)
-            result_.problems.push_back({result_.file, 0, 0, "",
-                                        "says nothing; a handler begins "
-                                        "with the line [[on]]"});
+            result_.problems.push_back(
+                {result_.file, 0, 0, "", "is empty; a handler begins with the line [[on]]"});
         return std::move(result_);
     }
 
@@ -119,7 +118,7 @@ private:
             return;
         }
         report(at.line, at.column, shown(key.str()),
-               "a handler begins with the line [[on]], and its keys stand below");
+               "a handler begins with the line [[on]], and its keys go below it");
     }
 
     Handler begin_table(const Value& table, const char* name) {
@@ -169,10 +168,12 @@ private:
         Handler handler = begin_table(table, "on");
         for (const Value& value : table.items) take(value, handler);
         if (!handler.group.empty() && (!handler.file.empty() || handler.answer || handler.once))
-            report(table.line, table.column, "on", "group goes without file, answer and once");
+            report(table.line, table.column, "on",
+                   "group cannot be combined with file, answer or once");
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
-                report(table.line, table.column, "on", "file goes without topic, answer and once");
+                report(table.line, table.column, "on",
+                       "file cannot be combined with topic, answer or once");
             handler.topic = api::kWholeFileTopic;
         }
         result_.handlers.push_back(handler);
@@ -187,13 +188,14 @@ private:
 
     static std::string missing_text(std::string_view key) {
         const std::string text = std::string(key) + " is missing: ";
-        if (key == "topic") return text + "for which messages it runs";
+        if (key == "topic") return text + "the topic of the messages to handle";
         if (key == "from")
             return text +
-                   "whose messages it runs for, keys, names or roles of hosts; [\"*\"] is "
-                   "everybody";
-        if (key == "run") return text + "the program and its words, [\"/usr/local/bin/deploy\"]";
-        return text + "as whom it runs";
+                   "the keys, names or roles of the hosts whose messages it handles; [\"*\"] is "
+                   "every host";
+        if (key == "run")
+            return text + "the program and its arguments, such as [\"/usr/local/bin/deploy\"]";
+        return text + "the user that runs the command";
     }
 
     void take(const Value& value, Handler& handler) {
@@ -202,12 +204,12 @@ private:
             take_text(value, handler.topic);
             if (handler.topic.size() > kTopicMax) refuse(value, "a topic has at most 255 bytes");
             if (const auto bare = trimmed(handler.topic); bare != handler.topic)
-                note_dead(value, in_quotes(handler.topic) + " has a blank at its edge; write " +
+                note_dead(value, in_quotes(handler.topic) + " begins or ends with a space; write " +
                                      in_quotes(bare));
         } else if (key == "file") {
             take_text(value, handler.file);
             if (handler.file.find('/') != std::string::npos)
-                refuse(value, "this is the name that it is shared under, without a folder");
+                refuse(value, "this is the name that it is shared under, without a directory");
         } else if (key == "group") {
             take_text(value, handler.group);
             if (!is_group_name(handler.group))
@@ -216,7 +218,8 @@ private:
             take_text(value, handler.user);
         } else if (key == "from") {
             take_list(value, handler.from);
-            if (std::ranges::count(handler.from, "") > 0) refuse(value, "a host has a name");
+            if (std::ranges::count(handler.from, "") > 0)
+                refuse(value, "a host name cannot be empty");
             for (const std::string& word : handler.from)
                 if (!word.empty() && !can_be_publisher(word))
                     note_dead(value, in_quotes(word) + " matches no host: " + publisher_hint(word));
@@ -277,7 +280,7 @@ private:
         if (value.type != ValueType::string || !parsed)
             return refuse(value, "expected a duration in quotes, as \"30s\" or \"5min\"");
         if (*parsed < std::chrono::seconds(1) || *parsed > kTimeoutMax)
-            return refuse(value, in_quotes(value.text) + " is out of bound; 1s to 1d");
+            return refuse(value, in_quotes(value.text) + " is out of range; 1s to 1d");
         timeout = *parsed;
         if (const std::string doubt = duration_doubt(value.text); !doubt.empty())
             result_.doubts.push_back(
@@ -329,9 +332,10 @@ HandlerFile judge(const FileText& file, std::set<std::string>& told) {
     if (!file.name.ends_with(".toml")) result.problems.push_back({file.name, 0, 0, "", kNotRead});
     struct stat about {};
     if (stat(file.name.c_str(), &about) == 0 && (about.st_mode & S_IWOTH) != 0)
-        result.problems.push_back({file.name, 0, 0, "",
-                                   "everybody may write it, and so run commands as others: `" +
-                                       hint::sudo() + "chmod o-w " + file.name + "`"});
+        result.problems.push_back(
+            {file.name, 0, 0, "",
+             "any user can write to it, and so run commands as other users: `" + hint::sudo() +
+                 "chmod o-w " + file.name + "`"});
     else
         add_writer_doubts(file.name, told, result.doubts);
     return result;

@@ -29,7 +29,7 @@ constexpr std::array<std::string_view, 6> kSecretHeaderWords{"auth", "cookie", "
 constexpr std::ptrdiff_t kDotsInServiceMax = 4096;  // as in load.cc: the library nests by them
 constexpr const char* kNameRule =
     "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
-constexpr const char* kNotUtf8 = "has letters that are not UTF-8; save the file as UTF-8";
+constexpr const char* kNotUtf8 = "has characters that are not UTF-8; save the file as UTF-8";
 constexpr const char* kCheckForms =
     "expected \"http://localhost:8080/health\", \"tcp://localhost:5432\" or a command as a list, "
     "[\"/usr/bin/pg_isready\", \"-q\"]";
@@ -46,9 +46,9 @@ std::string take_url(std::string_view text, Service& service) {
     const bool lacks_port = !is_http && (place.find(':') == place.npos || place.ends_with(']'));
     if ((!is_http && scheme != "tcp") || lacks_port || !parse_host_port(place)) return kCheckForms;
     if (place.substr(0, place.find(':')) != "localhost" && !parse_endpoint(place, 1))
-        return "a check looks at this host: write localhost, or one of its addresses; for a "
+        return "a check must target this host: write localhost, or one of its addresses; for a "
                "virtual host, add headers = { Host = \"NAME\" }";
-    if (rest.find(' ') != rest.npos) return "an address has no blanks; write %20";
+    if (rest.find(' ') != rest.npos) return "an address cannot contain spaces; write %20";
     service.check_url = scheme + "://" + std::string(rest);
     return "";
 }
@@ -123,7 +123,7 @@ std::string take_time(const Value& value, Duration& time) {
     const auto parsed = parse_duration(value.text);
     if (!parsed) return "expected a duration in quotes, as \"5s\" or \"1min\"";
     if (*parsed < std::chrono::milliseconds(100) || *parsed > std::chrono::hours(1))
-        return in_quotes(value.text) + " is out of bound; 100ms to 1h";
+        return in_quotes(value.text) + " is out of range; 100ms to 1h";
     time = *parsed;
     return "";
 }
@@ -169,7 +169,7 @@ std::string complete_service(const std::string& file, Service& service) {
     const std::string base = file.substr(file.rfind('/') + 1);
     if (service.name.empty()) service.name = small_letters(base.substr(0, base.rfind('.')));
     if (is_service_name(service.name)) return "";
-    return std::string("name is missing, and that of the file will not do: ") + kNameRule;
+    return std::string("name is missing, and the file's name is not a valid one: ") + kNameRule;
 }
 
 std::string why_unusable(const FileText& file) {
@@ -177,7 +177,7 @@ std::string why_unusable(const FileText& file) {
     if (std::ranges::count(file.text, '.') > kDotsInServiceMax) return "has more than 4096 dots";
     struct stat about {};
     if (stat(file.name.c_str(), &about) != 0 || (about.st_mode & S_IWOTH) == 0) return "";
-    return "everybody may write it, and so run commands as others: `" + hint::sudo() +
+    return "any user can write to it, and so run commands as other users: `" + hint::sudo() +
            "chmod o-w " + file.name + "`";
 }
 
@@ -201,7 +201,7 @@ ServiceFile read_service(const FileText& file, std::set<std::string>& told) {
     if (has_secret(result.service) && stat(file.name.c_str(), &about) == 0 &&
         (about.st_mode & S_IROTH) != 0)
         result.doubts.push_back({file.name, 0, 0, "",
-                                 "has credentials, and everybody may read it: `" + hint::sudo() +
+                                 "has credentials, and any user can read it: `" + hint::sudo() +
                                      "chmod o-r " + file.name + "`"});
     return result;
 }

@@ -253,13 +253,13 @@ std::string_view to_text(UnitError error) {
         case UnitError::no_unit:
             return "has no unit";
         case UnitError::unknown_unit:
-            return "has a unit that is not known";
+            return "has an unknown unit";
         case UnitError::two_ways:
-            return "has a comma that may part thousands or begin a fraction";
+            return "has a comma, which could separate thousands or decimals";
         case UnitError::too_fine:
-            return "is finer than can be told apart";
+            return "is too precise";
         case UnitError::too_large:
-            return "is too large to be stored";
+            return "is too large";
     }
     return {};
 }

@@ -182,7 +182,7 @@ std::string_view to_text(EndpointError error) {
         case EndpointError::bad_host:
             return "is neither an address nor a host name";
         case EndpointError::bad_scope:
-            return "has an interface that does not fit";
+            return "has an invalid interface";
         case EndpointError::bad_port:
             return "has a port that is not a number up to 65535";
         case EndpointError::no_port:

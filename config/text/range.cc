@@ -98,22 +98,23 @@ std::string explain(RangeError error, std::string_view text) {
             return shown + " has no prefix length; a range is \"10.1.2.0/24\" or "
                            "\"2001:db8::7:0/112\", and a single host is a seed";
         case RangeError::bad_address:
-            return shown + " is no range of addresses; \"10.1.2.0/24\" and "
-                           "\"2001:db8::7:0/112\" are";
+            return shown +
+                   " is not an address range such as \"10.1.2.0/24\" or \"2001:db8::7:0/112\"";
         case RangeError::bad_prefix:
-            return shown + " has a prefix length that does not fit; 16 to 32 for IPv4, 112 to "
-                           "128 for IPv6";
+            return shown +
+                   " has an invalid prefix length; use 16 to 32 for IPv4, 112 to 128 for IPv6";
         case RangeError::too_large:
             return shown + " is too large to scan; at most 65536 addresses, which is /16 for IPv4 "
                            "and /112 for IPv6";
         case RangeError::host_bits:
             return shown +
-                   " begins within its range; its first address stands before the slash "
-                   "(did you mean " +
+                   " is not the start of its range; put the first address before the slash (did "
+                   "you mean " +
                    in_quotes(corrected(text)) + "?)";
         case RangeError::not_unicast:
-            return shown + " is no range of hosts that could be dialled; unicast addresses are, "
-                           "but no link-local ones";
+            return shown +
+                   " is not a range that can be scanned; use unicast addresses that are not "
+                   "link-local";
     }
     return {};
 }

@@ -222,7 +222,7 @@ void Control::Parts::keep_file() {
         socket->follow_group(warn);
         if (socket->is_in_place()) return;
         listen();
-        warn("the API socket " + hub.config().socket + " was removed, and has been made again");
+        warn("the API socket " + hub.config().socket + " was removed, and has been recreated");
     } catch (const StartupError& error) {
         warn_once(error.what());
     }
@@ -287,10 +287,9 @@ std::optional<Finding> Control::Parts::crowd() {
     return Finding{"api_clients",
                    Severity::notice,
                    "there are " + std::to_string(places.taken()) +
-                       " connections already to the local API, " +
-                       std::to_string(most->connections) + " of them from the user " + name +
-                       ": programs that do not close theirs, or too low a `clients` in [api] of "
-                       "the configuration",
+                       " open connections to the local API, " + std::to_string(most->connections) +
+                       " of them from the user " + name +
+                       ": a program is leaking connections, or api.clients is too low",
                    {"ps -f -u " + name + "   # which programs"}};
 }
 

@@ -19,13 +19,13 @@ constexpr mode_t kMode = 0660;
 std::string reason(int error) { return std::generic_category().message(error); }
 
 [[noreturn]] void fail(int exit_code, const std::string& path, const std::string& what) {
-    throw StartupError(exit_code, "cannot make the API socket " + path + ": " + what);
+    throw StartupError(exit_code, "cannot create the API socket " + path + ": " + what);
 }
 
 [[noreturn]] void fail_with(int error, const std::string& path) {
     const bool is_permission = error == EACCES || error == EPERM || error == EROFS;
     fail(is_permission ? kExitNoPermission : kExitCannotCreate, path,
-         reason(error) + "; `socket` in [api] of the configuration says where it goes");
+         reason(error) + "; api.socket in the configuration sets its path");
 }
 
 sockaddr_un address_of(const std::string& path) {
@@ -59,11 +59,11 @@ void remove_stale(const std::string& path) {
     struct stat status {};
     if (lstat(path.c_str(), &status) != 0) return;  // bind() will say what is wrong, if anything
     if (!S_ISSOCK(status.st_mode))
-        fail(kExitCannotCreate, path, "a file that is no socket is in the way");
+        fail(kExitCannotCreate, path, "a file that is not a socket is in the way");
     if (!is_stale(path))
-        fail(kExitUnavailable, path,
-             "another hearsayd is listening there; stop it, or give this one another `socket` in "
-             "[api] of its configuration");
+        fail(
+            kExitUnavailable, path,
+            "another hearsayd is listening there; stop it, or set another api.socket for this one");
     unlink(path.c_str());
 }
 
@@ -82,8 +82,8 @@ ControlSocket::ControlSocket(const config::Api& api, const AccountNames& names,
         group_ = names.group(api.group);
         group_->wait_until(std::chrono::steady_clock::now() + LocalRights::kPatience);
         if (!group_->is_answered())
-            warn("the user directory has not said yet who the group " + api.group +
-                 " is: until then only root can use the API at " + path_);
+            warn("the name service has not yet resolved the group " + api.group +
+                 ": until then only root can use the API at " + path_);
         follow_group(warn);
     }
     struct stat status {};

@@ -20,7 +20,7 @@ std::string security_module() {
     const std::string label = kernel_line("/proc/self/attr/current");
     if (label.ends_with(" (enforce)"))
         return "; AppArmor confines it as " + label.substr(0, label.rfind(' ')) +
-               ": allow in that profile what `sudo dmesg | grep DENIED` shows";
+               ": allow what `sudo dmesg | grep DENIED` shows in that profile";
     if (kernel_line("/sys/fs/selinux/enforce") == "1" && label.find(":unconfined_") == label.npos)
         return "; SELinux confines it as " + label +
                ": `sudo ausearch -m avc -ts recent | audit2why` says what to allow";
@@ -33,7 +33,7 @@ std::string with_confinement(std::string failure) {
     // As strerror() and libuv say it, who differ in the first letter.
     const auto says = [&](const char* words) { return failure.find(words) != failure.npos; };
     if (says("unction not implemented"))
-        return failure + "; this kernel or container lacks a system call: take a newer one";
+        return failure + "; this kernel or container lacks a system call: use a newer one";
     if (says("ddress family not supported"))
         return failure + "; the kernel or a sandbox has to allow such sockets";
     const bool is_denied = says("ermission denied");
@@ -43,8 +43,8 @@ std::string with_confinement(std::string failure) {
     const std::string module = security_module();
     if (module.empty() && !is_denied && kernel_line("/proc/self/status", "Seccomp:\t") == "2")
         return failure +
-               "; a filter of system calls is in force: allow it in the container's seccomp "
-               "profile or the unit's SystemCallFilter=";
+               "; a system call filter is active: allow it in the container's seccomp profile or "
+               "the unit's SystemCallFilter=";
     return failure + module;
 }
 

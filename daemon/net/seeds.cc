@@ -57,7 +57,7 @@ void Seeds::look_up(const config::HostPort& host) {
 
 void Seeds::handle_found(const config::HostPort& host, const std::vector<Endpoint>& found) {
     if (found.empty())
-        log_.warning("seed", "no address is known for the seed " + host.host + "; trying again");
+        log_.warning("seed", "cannot resolve the seed " + host.host + "; trying again");
     Seed* seed = find(host);
     if (seed == nullptr) return;  // taken out meanwhile
     // While the name server is away the old addresses are the best there are.

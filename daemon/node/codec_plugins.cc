@@ -27,9 +27,9 @@ std::string file_problem(const std::string& path) {
     if (stat(path.c_str(), &facts) != 0)
         return errno == ENOENT ? "there is no such file"
                                : std::string("cannot be read: ") + std::strerror(errno);
-    if (!S_ISREG(facts.st_mode)) return "is no file but a folder or a device";
+    if (!S_ISREG(facts.st_mode)) return "is a directory or a device, not a file";
     if ((facts.st_mode & S_IWOTH) != 0)
-        return "every user of this host can replace it; take that right away (`" +
+        return "any user of this host can replace it; remove that permission (`" +
                config::hint::sudo() + "chmod o-w " + path + "`)";
     return {};
 }
@@ -49,8 +49,8 @@ const wire::CodecPlugin* find_plugin(uv_lib_t& library, const std::string& path,
     }
     void* symbol = nullptr;
     if (uv_dlsym(&library, wire::kCodecPluginSymbol, &symbol) != 0 || symbol == nullptr) {
-        problem = std::string("is no codec of hearsay: it has no symbol ") +
-                  wire::kCodecPluginSymbol;
+        problem =
+            std::string("is not a hearsay codec: it has no symbol ") + wire::kCodecPluginSymbol;
         return nullptr;
     }
     return static_cast<const wire::CodecPlugin*>(symbol);
@@ -62,8 +62,8 @@ std::string version_problem(const wire::CodecPlugin& plugin) {
                " of the codec interface, this hearsayd has edition " +
                std::to_string(wire::kCodecAbi) + ": build it again with this version's headers";
     if (plugin.layout != wire::frame_layout() || plugin.make == nullptr)
-        return "was built with other headers or another compiler than this hearsayd, whose frames "
-               "lie otherwise in memory: build it again with this version's libhearsay-dev";
+        return "was built with other headers or another compiler than this hearsayd, so its memory "
+               "layout differs: build it again with this version's libhearsay-dev";
     return {};
 }
 
@@ -79,7 +79,7 @@ std::string self_test_problem(wire::Codec& codec) {
     const std::string more =
         wrong.size() == 1 ? "" : " (and " + std::to_string(wrong.size() - 1) + " more)";
     return "failed its self-test, " + wrong.front() + more +
-           "; `hearsay-codec-check` tells all of it";
+           "; `hearsay-codec-check` lists all problems";
 }
 
 [[noreturn]] void refuse(const std::string& what) { throw StartupError(kExitConfig, what); }
@@ -139,7 +139,7 @@ std::unique_ptr<wire::Codec> open_codec(const std::string& path, std::string& pr
         return nullptr;
     }
     std::unique_ptr<wire::Codec> codec(plugin->make());
-    if (codec == nullptr) problem = "makes no codec";
+    if (codec == nullptr) problem = "returns no codec";
     return codec;
 }
 
@@ -147,7 +147,7 @@ std::unique_ptr<wire::Codec> load_codec(const std::string& path, std::string& pr
     std::unique_ptr<wire::Codec> codec = open_codec(path, problem);
     if (codec == nullptr) return nullptr;
     if (!is_codec_name(codec->name()))
-        problem = "has a codec without a proper name; 1 to 32 of a-z 0-9 . _ -";
+        problem = "has a codec with an invalid name; use 1 to 32 of a-z 0-9 . _ -";
     else
         problem = self_test_problem(*codec);
     return problem.empty() ? wire::guard(std::move(codec)) : nullptr;
@@ -185,7 +185,7 @@ wire::CodecRegistry make_codecs(const config::Wire& wire, os::Log& log) {
             refuse("wire.codecs: there is no codec " + name + "; there are: " + names_of(all) +
                    (wire.plugins.empty() ? " (others come with wire.plugins)" : ""));
         if (found->codec == nullptr || !registry.add(std::move(found->codec)))
-            refuse("wire.codecs: " + name + " stands twice; each entry once");
+            refuse("wire.codecs: " + name + " is listed twice");
     }
     for (const Loaded& one : all)
         if (one.codec && !one.path.empty())

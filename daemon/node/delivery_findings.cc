@@ -77,8 +77,9 @@ void find_losses(const gossip::Snapshot& snapshot, const config::Flood& flood,
         {"messages_missed",
          Severity::error,
          std::to_string(batches) + (batches == 1 ? " batch" : " batches") + " of messages from " +
-             some_of({publishers.begin(), publishers.end()}) + " never reached this host, last " +
-             rounded(age) + " ago; subscribers got a gap",
+             some_of({publishers.begin(), publishers.end()}) +
+             " never reached this host, most recently " + rounded(age) +
+             " ago; subscribers got a gap",
          {"hearsay links   # slow, lossy or recently lost?", receive_less_command(flood)}});
 }
 
@@ -87,7 +88,7 @@ void find_slow_hosts(const gossip::Snapshot& snapshot, std::vector<Finding>& fin
     if (const auto slow = describe_slow_hosts(snapshot, false, kLasting); !slow.empty()) {
         findings.push_back({"slow_host",
                             Severity::notice,
-                            slow_hosts_text(slow) + "; a host with flood.leaf slows nobody",
+                            slow_hosts_text(slow) + "; set flood.leaf there to stop that",
                             {make_leaf}});
         if (slow.size() > 1)
             findings.back().commands.push_back(
@@ -150,24 +151,22 @@ void find_hub_shortage(const gossip::Snapshot& snapshot, std::vector<Finding>& f
 
 void find_full_tables(const NodeFacts& facts, std::vector<Finding>& findings) {
     if (facts.has_evicted_streams)
-        findings.push_back(
-            {"streams_full",
-             Severity::error,
-             "there are more publishers than limits.streams: messages of those that were "
-             "forgotten may be repeated, or missed without a gap",
-             {edit_command("limits.streams, then restart")}});
+        findings.push_back({"streams_full",
+                            Severity::error,
+                            "there are more publishers than limits.streams: messages of forgotten "
+                            "publishers may be repeated, or missed without a gap",
+                            {edit_command("limits.streams, then restart")}});
     // Most are refused because they have expired. Room can be the cause only at these bounds.
     using gossip::KeptUse;
     const KeptUse& use = facts.snapshot.kept;
     const bool may_be_full = use.bytes >= use.bytes_max || use.bytes >= 2 * KeptUse::kShareBytes ||
                              use.messages >= 2 * KeptUse::kShareMessages;
     if (facts.has_refused_kept && may_be_full && !use.is_short_of_room)
-        findings.push_back(
-            {"kept_refused",
-             Severity::notice,
-             "kept messages were refused, perhaps because their publisher's share of the room is "
-             "full: this host may have missed some",
-             {"hearsay kept", "hearsay withdraw ID   # where it was published"}});
+        findings.push_back({"kept_refused",
+                            Severity::notice,
+                            "durable messages were refused, perhaps because their publisher's "
+                            "quota is full: this host may have missed some",
+                            {"hearsay kept", "hearsay withdraw ID   # where it was published"}});
 }
 
 }  // namespace
@@ -225,7 +224,7 @@ std::string slowed_text(const gossip::Snapshot& snapshot, Duration at_least) {
     const gossip::WaitingSnapshot& waiting = snapshot.waiting;
     if (text.empty() && at_least == Duration::zero() && waiting.member &&
         waiting.reason == gossip::WaitingSnapshot::Reason::link)
-        text = "publishing waits for room on the way through " +
+        text = "publishing is waiting for capacity on the link to " +
                label_or_key(labels_of(snapshot), *waiting.member);
     return text;
 }
@@ -245,7 +244,7 @@ Finding uncovered_finding(const std::vector<std::string>& patterns) {
     return {"leaf_filter",
             Severity::warning,
             "programs subscribe to " + some_of(patterns) +
-                ", which flood.topics does not cover: outside it this leaf receives only kept "
+                ", which flood.topics does not cover: outside it this leaf receives only durable "
                 "messages and those addressed to it",
             {edit_command("flood.topics"), config::hint::reload_daemon()}};
 }

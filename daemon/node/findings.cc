@@ -66,7 +66,7 @@ public:
             find_member_problems(facts_.snapshot, findings_);
             find_keeping_problems(facts_, findings_);
         } else {
-            error("no_network", "this host is in no network yet, so it talks to nobody",
+            error("no_network", "this host is in no network yet",
                   {config::hint::sudo() + "hearsay network create NAME   # on the first host",
                    config::hint::sudo() +
                        "hearsay network join          # with the token of an existing network"});
@@ -109,30 +109,30 @@ private:
     void strangers() {
         const gossip::DiscoverySnapshot& seen = facts_.discovery;
         if (is_long_alone() && is_fresh(seen.wrong_network, kStrangerShown))
-            error("wrong_network",
-                  "nobody of the network " + *facts_.status.network + " is heard, but " +
-                      config::to_text(seen.wrong_network->at) +
-                      " is in another one; networks of one name may still be two",
-                  {config::hint::sudo() +
-                       "hearsay network show    # on both hosts: one id, one network",
-                   config::hint::sudo() +
-                       "hearsay network token   # on a host that is in the right one",
-                   config::hint::sudo() + "hearsay network leave && " + config::hint::sudo() +
-                       "hearsay network join   # on the other"});
+            error(
+                "wrong_network",
+                "no host of the network " + *facts_.status.network + " was found, but " +
+                    config::to_text(seen.wrong_network->at) +
+                    " is in another network; two networks can have the same name",
+                {config::hint::sudo() + "hearsay network show    # on both hosts: compare the ids",
+                 config::hint::sudo() +
+                     "hearsay network token   # on a host that is in the right one",
+                 config::hint::sudo() + "hearsay network leave && " + config::hint::sudo() +
+                     "hearsay network join   # on the other"});
         if (is_fresh(seen.wrong_secret, kMemberShown))
-            error("wrong_secret",
-                  config::to_text(seen.wrong_secret->at) +
-                      " speaks for this network, but under another secret: it was rotated there "
-                      "or here only",
-                  {config::hint::sudo() + "hearsay network token   # on a host with the new secret",
-                   config::hint::sudo() + "hearsay network join    # on the other, with that "
-                                          "token, unless it is banned"});
+            error(
+                "wrong_secret",
+                config::to_text(seen.wrong_secret->at) +
+                    " is in this network but has a different secret: only one side has rotated it",
+                {config::hint::sudo() + "hearsay network token   # on a host with the new secret",
+                 config::hint::sudo() + "hearsay network join    # on the other, with that "
+                                        "token, unless it is banned"});
         if (is_fresh(seen.no_common_codec, kMemberShown))
             error(
                 "no_common_codec",
                 "no link is possible with " + config::to_text(seen.no_common_codec->at) +
-                    ", which reads the codec " + facts_.their_codecs + ", this host " +
-                    facts_.our_codecs,
+                    ", which supports the codec " + facts_.their_codecs +
+                    ", while this host supports " + facts_.our_codecs,
                 {config::hint::sudo() +
                      "hearsay config show | grep codecs   # on both hosts: one in common is needed",
                  config::hint::edit_config()});
@@ -151,7 +151,7 @@ private:
         if (std::chrono::abs(offset) >= kClockWorthTelling) {
             const std::string apart = rounded(std::chrono::abs(offset));
             const std::string beyond = std::chrono::abs(offset) > config_.flood.clock_skew_max
-                                           ? ", so far that nothing can be published here"
+                                           ? ", which is too far to publish from here"
                                            : "";
             if (is_one_against_one())
                 return error(
@@ -172,7 +172,7 @@ private:
             "clock",
             "the clock of " + config::to_text(other->at) + " is " +
                 rounded(std::chrono::abs(theirs)) + (theirs > 0s ? " ahead of" : " behind") +
-                " this host's, so its beacons are not believed",
+                " this host's, so its beacons are ignored",
             {"timedatectl   # on both hosts", "sudo timedatectl set-ntp true   # where it is off"});
     }
 
@@ -183,10 +183,10 @@ private:
                 heard.age <= silence_max())
                 warn("port_blocked",
                      "beacons of " + config::to_text(heard.at) +
-                         " are heard, but it does not answer: UDP port " + port_ +
+                         " arrive, but it does not answer: UDP port " + port_ +
                          " is blocked there or on the way",
                      {config::hint::sudo() +
-                          "hearsay doctor   # there: it looks at that host's packet filter",
+                          "hearsay doctor   # there: it checks that host's firewall",
                       kWatchPort + port_ + " and host " + bare_address_of(heard.at)});
         if (!config_.discovery.beacon) return;
         if (!facts_.beacon_problem.empty())
@@ -205,8 +205,8 @@ private:
         std::string others;
         for (const std::string& name : names) others += (others.empty() ? "" : ", ") + name;
         error("no_interface",
-              "beacons are to use the interface " + missing +
-                  " (discovery.interfaces), which does not exist; there are " + others,
+              "discovery is set to use the interface " + missing +
+                  " (discovery.interfaces), which does not exist; available: " + others,
               {config::hint::edit_config(), config::hint::reload_daemon()});
     }
 
@@ -221,13 +221,13 @@ private:
             const std::string address = config::to_text(link.at);
             warn("multicast_blocked",
                  "the link to " + address + " runs over " + interface.name +
-                     ", but no beacon was heard there" + (last ? " for " + rounded(*last) : "") +
-                     ": multicast does not pass (a switch with IGMP snooping and no querier, "
-                     "Wi-Fi client isolation, a packet filter), or beacons are off at the others; "
-                     "hosts that start find nobody this way",
+                     ", but no beacon arrived there" + (last ? " for " + rounded(*last) : "") +
+                     ": multicast is blocked (a switch with IGMP snooping and no querier, Wi-Fi "
+                     "client isolation, a firewall), or the other hosts have beacons off; new "
+                     "hosts will not discover the network",
                  {"sudo tcpdump -ni " + interface.name + " udp port 4327 and multicast",
                   config::hint::sudo() + "hearsay network join --seed " + address +
-                      "   # on hosts that find nobody"});
+                      "   # on hosts that discover no others"});
             return true;
         }
         return false;
@@ -237,7 +237,7 @@ private:
         for (const SeedFacts& seed : facts_.seeds) {
             const std::string& name = seed.host.host;
             if (seed.addresses.empty())
-                warn("seed_unknown", "no address is known for the seed " + name,
+                warn("seed_unknown", "cannot resolve the seed " + name,
                      {"getent hosts " + name,
                       config::hint::edit_config() + std::string("   # discovery.seeds"),
                       config::hint::sudo() +
@@ -246,8 +246,8 @@ private:
                      failures_of(seed, facts_.snapshot) >= kSeedFailures)
                 warn("seed_silent",
                      "the seed " + config::to_text(seed.host) +
-                         " does not answer: no hearsayd of this network and secret runs there, or "
-                         "its UDP port is blocked there or on the way",
+                         " does not answer: it runs no hearsayd with this network and secret, or a "
+                         "firewall blocks its UDP port",
                      {config::hint::sudo() + "hearsay doctor   # on " + name, "ping -c 3 " + name,
                       kWatchPort + port_ + "   # on both hosts"});
         }
@@ -257,27 +257,27 @@ private:
         if (!is_long_alone()) return;
         const config::Discovery& ways = config_.discovery;
         if (!ways.beacon && facts_.seeds.empty() && facts_.snapshot.scan.ranges.empty())
-            error("no_way", "beacons are off and no seed is known, so this host finds nobody",
+            error("no_way",
+                  "beacons are off and no seed is set, so this host cannot discover others",
                   {config::hint::sudo() + "hearsay connect HOST",
                    config::hint::edit_config() + std::string("   # discovery.beacon or seeds")});
-        error(
-            "alone",
-            "alone for " + rounded(*facts_.alone_for) + ": no other host of the network " +
-                *facts_.status.network + " is alive" +
-                (ways.beacon ? "" : ", and discovery.beacon is off"),
-            {config::hint::sudo() +
-                 "hearsay doctor         # here and on another host: looks for what is in the way",
-             config::hint::sudo() + "hearsay connect HOST   # a host on another subnet"});
+        error("alone",
+              "alone for " + rounded(*facts_.alone_for) + ": no other host of the network " +
+                  *facts_.status.network + " is alive" +
+                  (ways.beacon ? "" : ", and discovery.beacon is off"),
+              {config::hint::sudo() + "hearsay doctor         # here and on another host: checks "
+                                      "interfaces and firewall",
+               config::hint::sudo() + "hearsay connect HOST   # a host on another subnet"});
     }
 
     void kept() {
         const gossip::KeptUse& use = facts_.snapshot.kept;
         if (use.is_short_of_room)
-            error(
-                "kept_room",
-                "kept messages need more than the " + config::format_size(use.bytes_max) +
-                    " that this host has for them: it holds the newest, and may have missed others",
-                {"hearsay kept", "hearsay withdraw ID   # where it was published"});
+            error("kept_room",
+                  "durable messages need more than the " + config::format_size(use.bytes_max) +
+                      " that this host has for them: it stores the newest, and may have missed "
+                      "others",
+                  {"hearsay kept", "hearsay withdraw ID   # where it was published"});
     }
 
     void host() {
@@ -299,16 +299,15 @@ private:
                   {"top", config::hint::edit_config() + std::string("   # listen.receive_buffer")});
         if (const Duration lag = facts_.status.loop_lag_max; lag >= kLagWorthTelling)
             note("late",
-                 "this daemon was up to " + rounded(lag) +
+                 "this daemon ran up to " + rounded(lag) +
                      " late in the last minute: the host is overloaded or was suspended",
                  {"top"});
         if (!facts_.disk_problem.empty())
-            error(
-                "disk",
-                facts_.disk_problem +
-                    "; hearsayd goes on and tries again, but a restart would lose what it has not "
-                    "saved",
-                {"df " + config_.node.state_dir, "ls -ld " + config_.node.state_dir});
+            error("disk",
+                  facts_.disk_problem +
+                      "; hearsayd keeps running and retrying, but a restart would lose unsaved "
+                      "changes",
+                  {"df " + config_.node.state_dir, "ls -ld " + config_.node.state_dir});
     }
 
     const NodeFacts& facts_;
@@ -357,8 +356,8 @@ Finding duplicate_finding(const std::optional<Endpoint>& at, Duration ago,
     return {"duplicate_identity",
             Severity::error,
             "another host uses this host's identity" +
-                (at ? ", at " + config::to_text(*at) : ", at an address not known yet") +
-                " (a copied disk image?): give one of the two another one" +
+                (at ? ", at " + config::to_text(*at) : ", at an unknown address") +
+                " (a cloned disk image?): give one of them a new identity" +
                 (ago < 1s ? ""
                           : ", unless that was done in the last " +
                                 rounded(std::chrono::ceil<std::chrono::seconds>(ago))),

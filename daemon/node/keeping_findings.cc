@@ -41,25 +41,25 @@ void judge_this_host(const KeepingSnapshot& keeping, const crypto::NodeId& self,
                      std::vector<Finding>& findings) {
     const auto keepers = names_of(keeping, [](const auto& host) { return host.is_keeper; });
     const std::string where =
-        keepers.empty() ? "where the network is kept" : "on " + some_of(keepers);
+        keepers.empty() ? "on a host with the admin key" : "on " + some_of(keepers);
     if (keeping.own == gossip::Standing::out)
         findings.push_back({"banned",
                             Severity::error,
                             "this host was banned from the network" +
-                                day_of_decision(keeping, self) + ", and nobody talks to it",
+                                day_of_decision(keeping, self) + ", so other hosts ignore it",
                             {config::hint::sudo() + "hearsay network unban HOST   # " + where}});
     if (keeping.own == gossip::Standing::waiting)
         findings.push_back(
             {"waiting",
              Severity::error,
-             "this host was not let into the network yet: its token is an old one",
+             "this host has not been admitted yet: it joined with an old token",
              {config::hint::sudo() + "hearsay network accept HOST   # " + where,
               config::hint::sudo() + "hearsay network join          # or here, with a new token"}});
     if (keeping.refused_topic)
         findings.push_back({"no_role",
                             Severity::notice,
                             "a message on " + *keeping.refused_topic +
-                                " was refused: a rule of the network keeps that topic for others",
+                                " was refused: an ACL restricts that topic to other roles",
                             {"hearsay network rules"}});
 }
 
@@ -69,9 +69,9 @@ Finding untrusted_finding(const NetworkTrust& trust) {
     return {"untrusted_network",
             Severity::warning,
             "the user " + trust.changed_by +
-                " has changed the network or its keeper, so roles and names in `from` and "
+                " has changed the network or its admin key, so roles and names in `from` and "
                 "`files.senders` grant nothing on this host",
-            {config::hint::sudo() + "hearsay network trust   # if that change was meant"}};
+            {config::hint::sudo() + "hearsay network trust   # if that change was intended"}};
 }
 
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings) {
@@ -86,7 +86,8 @@ void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& finding
         findings.push_back(
             {"hosts_wait",
              Severity::notice,
-             hosts_text(waiting, "a host waits to be let in", "hosts wait to be let in"),
+             hosts_text(waiting, "a host is waiting for approval",
+                        "hosts are waiting for approval"),
              {config::hint::sudo() + "hearsay network accept HOST", "hearsay network rules"}});
     const auto old =
         names_of(keeping, [](const auto& host) { return host.is_too_old && host.is_here; });
@@ -95,18 +96,16 @@ void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& finding
             {"too_old",
              Severity::warning,
              hosts_text(old,
-                        "a host is too old to refuse anybody, so who is out still "
-                        "hears and reaches it",
-                        "hosts are too old to refuse anybody, so who is out still hears "
-                        "and reaches them"),
+                        "a host is too old to enforce bans, so banned hosts can still reach it",
+                        "hosts are too old to enforce bans, so banned hosts can still reach them"),
              {"sudo apt install hearsay   # there"}});
     if (!keeping.claims.empty()) {
         std::vector<std::string> keys;
         for (const auto& claim : keeping.claims) keys.push_back(crypto::short_text(claim.keeper));
         findings.push_back({"keeper_claimed",
                             Severity::notice,
-                            "neighbours follow a keeper of this network, and this host does not: " +
-                                some_of(keys) + ". Ask whoever made it for its key",
+                            "neighbours trust an admin key that this host does not: " +
+                                some_of(keys) + ". Confirm the key with the person who created it",
                             {"hearsay network keeper"}});
     }
 }

@@ -75,12 +75,12 @@ void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>
              some_of(failed) + (failed.size() == 1 ? " has failed" : " have failed"),
              {config::hint::status() + "   # there"});
     if (const auto odd = odd_clocks_in(snapshot, labels); !odd.empty())
-        note("member_clock", "clocks of neighbours are off: " + some_of(odd),
+        note("member_clock", "the clocks of these neighbours are wrong: " + some_of(odd),
              {"sudo timedatectl set-ntp true   # there"});
     const auto shared = find_shared_names(snapshot);
     for (std::size_t i = 0; i < std::min(shared.size(), kNamed); ++i)
         note("shared_name", sharers_text(shared[i], snapshot, labels),
-             {config::hint::edit_config() + "   # node.name: one of its own for each host",
+             {config::hint::edit_config() + "   # node.name: a different one for each host",
               config::hint::restart_daemon() + "       # there"});
     if (shared.size() > kNamed)
         note("shared_name",

@@ -440,7 +440,7 @@ std::optional<Refusal> Node::connect(const config::HostPort& at) {
         return std::nullopt;
     }
     const bool is_accepted = p.connects.resolve(at, [&p, at](const std::vector<Endpoint>& found) {
-        if (found.empty()) p.log.warning("connect", "no address is known for the host " + at.host);
+        if (found.empty()) p.log.warning("connect", "cannot resolve the host " + at.host);
         for (const Endpoint& endpoint : found)
             p.add_candidate(endpoint, gossip::LearntFrom::operator_);
     });
@@ -587,7 +587,7 @@ ReloadResult Node::reload() {
     }
     for (const auto& doubt : loaded.doubts) p.log.warning("", config::to_text(doubt));
     if (!loaded.is_good()) {
-        p.log.error("", "the configuration has not been reloaded: the former one stays in force");
+        p.log.error("", "the configuration was not reloaded: the previous one stays in effect");
         return result;
     }
     result.is_ok = true;
@@ -598,7 +598,7 @@ ReloadResult Node::reload() {
             path == "flood.topics" && p.config.flood.leaf && !loaded.config.flood.leaf;
         if (!config::is_reloadable(path) || is_filter_needed) {
             result.needs_restart.push_back(path);
-            p.log.warning("", path + " has changed and waits for a restart");
+            p.log.warning("", path + " has changed and needs a restart");
             continue;
         }
         copy_key(*config::find_key(path), loaded.config, p.config);

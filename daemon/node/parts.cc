@@ -487,8 +487,8 @@ void Node::Parts::read_interfaces() {
     const auto missing = missing_interfaces(config.discovery);
     if (std::exchange(missing_told, missing) != missing)
         for (const std::string& one : missing)
-            log.warning("interfaces", "there is no interface " + one +
-                                          ", which discovery.interfaces wants for beacons");
+            log.warning("interfaces",
+                        "there is no interface " + one + ", which discovery.interfaces names");
     if (engine) act(engine->handle_interfaces(served_interfaces(), Loop::both()));
     if (has_changed) log.debug("interfaces", "the network interfaces have changed");
 }
@@ -666,9 +666,9 @@ void Node::Parts::handle_event(const gossip::Event& event) {
             return log_decision(member() + " was let into the network");
         case EventKind::value_restored:
             return log.warning(cause,
-                               "the state folder is older than what this host has set (a backup?): "
-                               "the newer value of " +
-                                   event.text + " is taken over from its neighbours");
+                               "the state directory is older than what this host has set (a "
+                               "backup?): the newer value of " +
+                                   event.text + " is restored from its neighbours");
         case EventKind::withdrawn:
             return log.info(cause, "the kept message " + crypto::to_hex(event.id.uid.view()) +
                                        " of " + member() + " has ended early");

@@ -81,8 +81,8 @@ KeptFile::KeptFile(Loop& loop, os::Log& log, std::string path, const crypto::Net
                [&log](std::string_view cause, std::string_view text) { log.warning(cause, text); },
                std::move(path),
                {"kept " + crypto::to_hex(network.view().first(8)),
-                "neighbours bring again the kept messages that are missing, and some may come once "
-                "more, marked as repeats"}) {}
+                "missing durable messages are fetched from neighbours again, and some may be "
+                "delivered again, marked as repeats"}) {}
 
 KeptFile::~KeptFile() {
     if (since_rewrite_) os::discard_draft(path_);

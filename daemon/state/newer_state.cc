@@ -55,7 +55,7 @@ void refuse_above(std::uint64_t readable, std::uint64_t version, const std::stri
                                         ", and this hearsayd reads version " +
                                         std::to_string(readable) +
                                         "; install the newer hearsay again, or set node.state_dir "
-                                        "to another folder. Nothing has been changed");
+                                        "to another directory. Nothing has been changed");
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ std::string_view explain(StateFileError error) {
         case StateFileError::no_permission:
             return "may not be read by this user";
         case StateFileError::is_folder:
-            return "is a folder";
+            return "is a directory";
         case StateFileError::cannot_read:
             return "cannot be read";
         case StateFileError::too_large:

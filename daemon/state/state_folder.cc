@@ -39,7 +39,7 @@ std::string_view explain(crypto::TokenError error) {
         case crypto::TokenError::not_a_token:
             return "holds no network token";
         case crypto::TokenError::truncated:
-            return "holds a token of which the end is missing";
+            return "holds a truncated token";
         case crypto::TokenError::bad_checksum:
             return "holds a token with a wrong character";
         case crypto::TokenError::bad_version:
@@ -63,23 +63,24 @@ struct Loss {
     std::string_view text;
 };
 constexpr Loss kLosses[] = {
-    {"identity", "this host is a new member now, and the one it was will be listed as failed"},
+    {"identity", "this host has a new identity now, and the old one will be listed as failed"},
     {"network", "this host is in no network until it joins again"},
-    {"epoch", "the clock takes the place of the number of the last start"},
+    {"epoch", "the clock replaces the start counter"},
     {"members",
      "the addresses of the members are forgotten, unless the file settled has them; "
      "beacons and seeds find them again"},
     {"settled",
-     "what was delivered before this start is forgotten; messages that still live may "
-     "come once more, marked as repeats"},
+     "the record of delivered messages is lost; unexpired ones may be delivered again, marked as "
+     "repeats"},
     {"deliveries",
-     "who comes back with `--since` is told of a gap, and gets again what neighbours still have"},
+     "subscribers that resume with `--since` get a gap, and again receive what neighbours still "
+     "have"},
     {"progress", "messages that expired while this host was not running are not reported"},
-    {"decisions", "neighbours tell them again"},
-    {"values", "what was set here with `hearsay set` comes back only if neighbours still have it"},
-    {"hosts", "`hearsay kept` and `hearsay run` do not name the hosts that are off now"},
+    {"decisions", "they are fetched from neighbours again"},
+    {"values", "values set here with `hearsay set` return only if neighbours still have them"},
+    {"hosts", "`hearsay kept` and `hearsay run` do not name the hosts that are offline now"},
     {"tags", "the tags of `hearsay tags set --persist` are lost; set them again"},
-    {"pass", "if this host is not let in, ask for a new token"},
+    {"pass", "if this host is not admitted, ask for a new token"},
     {"trust", "roles and names grant nothing here until `hearsay network trust`"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},
 };
@@ -110,14 +111,14 @@ StartProblem start_problem_of(int error) {
         case EACCES:
         case EPERM:
             // Never to take the folder over: it may be that of the service.
-            return {kExitConfig, other_ways() + "set node.state_dir to a folder of this user (" +
+            return {kExitConfig, other_ways() + "set node.state_dir to a directory of this user (" +
                                      std::to_string(geteuid()) + "), mode 0700"};
         case ENOTDIR:
             return {kExitConfig, "move the file away, or set node.state_dir"};
         case EROFS:
             return {kExitCannotCreate, "mount its file system writable, or set node.state_dir"};
         default:
-            return {kExitCannotCreate, "make it, or set node.state_dir"};
+            return {kExitCannotCreate, "create it, or set node.state_dir"};
     }
 }
 
@@ -135,7 +136,7 @@ StateFolder::StateFolder(Loop& loop, const config::Config& config, os::Log& log)
       log_(log),
       writer_(loop, [this](std::string_view problem) { log_.warning("state", problem); }) {
     if (const std::error_code error = os::make_folder(folder_, 0700))
-        refuse("cannot make the state folder " + folder_, error.value());
+        refuse("cannot create the state directory " + folder_, error.value());
     lock();
     undo_fs_group();
     refuse_newer_state(folder_, network_file_);
@@ -145,10 +146,10 @@ StateFolder::StateFolder(Loop& loop, const config::Config& config, os::Log& log)
 void StateFolder::lock() {
     lock_ = os::FileDescriptor(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!lock_.is_open() || access(folder_.c_str(), R_OK | W_OK | X_OK) != 0)
-        refuse("cannot use the state folder " + folder_, errno);
+        refuse("cannot use the state directory " + folder_, errno);
     if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        throw StartupError(kExitUnavailable, "another hearsayd uses the state folder " + folder_ +
-                                                 "; stop it, or set node.state_dir");
+        throw StartupError(kExitUnavailable, "another hearsayd uses the state directory " +
+                                                 folder_ + "; stop it, or set node.state_dir");
 }
 
 // At each mount of a volume with `fsGroup`, Kubernetes gives everything to that group of the pod,
@@ -209,7 +210,7 @@ std::optional<crypto::Network> StateFolder::network() {
     if (!network)
         throw StartupError(kExitConfig, "the network file " + network_file_ + " " +
                                             std::string(explain(network.error())) +
-                                            "; put a whole token there, or delete it and run `" +
+                                            "; put a complete token there, or delete it and run `" +
                                             config::hint::sudo() + "hearsay network join`");
     return std::move(*network);
 }

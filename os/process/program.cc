@@ -15,7 +15,7 @@
 namespace hearsay::os {
 namespace {
 
-constexpr const char* kNoShebang = "its first line has to say what runs it, as #!/bin/sh";
+constexpr const char* kNoShebang = "its first line must name an interpreter, such as #!/bin/sh";
 
 bool is_file(const std::string& path) {
     std::error_code error;
@@ -57,7 +57,7 @@ std::string flaw_of_script(const std::string& path) {
     if (!line.starts_with("#!") || begin == std::string::npos) return kNoShebang;
     const std::string interpreter = line.substr(begin, line.find_first_of(" \t", begin) - begin);
     if (access(interpreter.c_str(), F_OK) == 0 || errno != ENOENT) return {};
-    return "its first line names " + config::printable(interpreter) + ", which is not there";
+    return "its first line names " + config::printable(interpreter) + ", which does not exist";
 }
 
 std::string explain_exec_error(const std::string& name, int error) {

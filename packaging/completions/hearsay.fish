@@ -44,10 +44,10 @@ complete -c hearsay -l color -x -a 'auto always never' -d 'When to use colour'
 complete -c hearsay -n __hearsay_verb_is -l version -d 'Print the version'
 complete -c hearsay -l help -d 'Print help'
 
-complete -c hearsay -n __hearsay_verb_is -a status -d 'This host: network, links, rates, health'
+complete -c hearsay -n __hearsay_verb_is -a status -d 'Network, links, rates and health of this host'
 complete -c hearsay -n __hearsay_verb_is -a doctor -d 'Why hosts do not find each other'
 complete -c hearsay -n __hearsay_verb_is -a members -d 'List the hosts in the network'
-complete -c hearsay -n __hearsay_verb_is -a links -d 'The neighbours this host talks to directly'
+complete -c hearsay -n __hearsay_verb_is -a links -d 'List the direct neighbours of this host'
 complete -c hearsay -n __hearsay_verb_is -a ping -d 'Measure the latency to a member'
 complete -c hearsay -n __hearsay_verb_is -a tags -d 'Show, set and remove the tags of this host'
 complete -c hearsay -n __hearsay_verb_is -a connect -d 'Connect to a host by its address'
@@ -56,8 +56,8 @@ complete -c hearsay -n __hearsay_verb_is -a forget -d 'Take a member that is gon
 complete -c hearsay -n __hearsay_verb_is -a publish -d 'Send a message to every member, or to some'
 complete -c hearsay -n __hearsay_verb_is -a groups -d 'List queue groups, their workers and their jobs'
 complete -c hearsay -n __hearsay_verb_is -a kept -d 'List durable messages that wait for offline hosts'
-complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'Cancel a kept message before it expires'
-complete -c hearsay -n __hearsay_verb_is -a subscribe -d 'Show messages as they come'
+complete -c hearsay -n __hearsay_verb_is -a withdraw -d 'Cancel a durable message before it expires'
+complete -c hearsay -n __hearsay_verb_is -a subscribe -d 'Print messages as they arrive'
 complete -c hearsay -n __hearsay_verb_is -a events -d 'Show joins, failures and links'
 complete -c hearsay -n __hearsay_verb_is -a ask -d 'Ask all hosts, or some'
 complete -c hearsay -n __hearsay_verb_is -a run -d 'Run a command on all hosts, or some'
@@ -88,10 +88,10 @@ complete -c hearsay -n __hearsay_verb_is -a version -d 'Show the versions of thi
 for verb in setup status share files doctor handlers members links ping tags publish groups kept withdraw subscribe events ask set get unset top key reload version check
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
 end
-complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep showing them'
+complete -c hearsay -n '__hearsay_verb_is members' -l watch -d 'Keep the list updated'
 for verb in services duties
     complete -c hearsay -n "__hearsay_verb_is $verb" -l json -d 'JSON, for programs'
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l watch -d 'Keep showing them'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l watch -d 'Keep the list updated'
 end
 for verb in once hold
     complete -c hearsay -n "__hearsay_verb_is $verb" -l prefer -x -a '(__hearsay_ask members)' -d 'This host if it can'
@@ -101,10 +101,10 @@ complete -c hearsay -n '__hearsay_verb_is once' -l within -x -d 'Calls so near c
 complete -c hearsay -n '__hearsay_verb_is hold' -l grace -x -d 'From SIGTERM to SIGKILL'
 complete -c hearsay -n '__hearsay_verb_is events' -l once -d 'One of all hosts runs the command'
 complete -c hearsay -n '__hearsay_verb_is ping' -a '(__hearsay_ask members)'
-complete -c hearsay -n '__hearsay_verb_is ping' -l count -x -d 'How many times'
+complete -c hearsay -n '__hearsay_verb_is ping' -l count -x -d 'Number of pings'
 complete -c hearsay -n '__hearsay_verb_is ping' -l interval -x -a '100ms 1s'
 complete -c hearsay -n '__hearsay_verb_is top' -l interval -x -a '1s 5s'
-complete -c hearsay -n '__hearsay_verb_is top' -l count -x -d 'End after so many views'
+complete -c hearsay -n '__hearsay_verb_is top' -l count -x -d 'Exit after this many updates'
 complete -c hearsay -n '__hearsay_is_behind tags' -a 'set remove'
 complete -c hearsay -n '__hearsay_verb_is tags remove' -a '(__hearsay_ask tags)' -d Tag
 complete -c hearsay -n '__hearsay_verb_is tags set; or __hearsay_verb_is tags remove' -l persist -d 'Also after a restart'
@@ -125,7 +125,7 @@ complete -c hearsay -n '__hearsay_verb_is subscribe' -l since -x -a '30s 5min 1h
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l ordered -d 'Each publisher in its order'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l follow -d 'Outlive the daemon, miss and repeat nothing'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l group -x -d 'Each message goes to one worker of this queue group'
-complete -c hearsay -n '__hearsay_verb_is subscribe' -l attempts -x -d 'Give a job up after so many'
+complete -c hearsay -n '__hearsay_verb_is subscribe' -l attempts -x -d 'Give up on a job after this many attempts'
 complete -c hearsay -n '__hearsay_verb_is subscribe' -l confirm-timeout -x -a '5s 30s 5min' -d 'The jobs of a worker that hangs go to others then'
 for verb in publish ask answer
     complete -c hearsay -n "__hearsay_verb_is $verb" -l header -x -d 'Send this NAME=VALUE with it'
@@ -133,8 +133,8 @@ end
 for verb in subscribe events
     complete -c hearsay -n "__hearsay_verb_is $verb" -l count -x -d 'Exit after N items'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l timeout -x -a '5s 10s 30s 1min'
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Wait for a daemon that is restarted'
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l exec -x -a '(__fish_complete_command)' -d 'Run this for each, without a shell'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Reconnect if the daemon restarts'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l exec -x -a '(__fish_complete_command)' -d 'Run this for each item, without a shell'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-jobs -x -d 'So many at once at most'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l exec-timeout -x -a '5s 10s 30s 1min'
 end
@@ -173,9 +173,9 @@ complete -c hearsay -n '__hearsay_verb_is run' -l script -r -F -d 'Run this loca
 complete -c hearsay -n '__hearsay_verb_is run' -l chdir -x -d 'Directory on the targets'
 complete -c hearsay -n '__hearsay_verb_is run' -l env -x -d 'Set a variable'
 complete -c hearsay -n '__hearsay_verb_is run' -l list -d 'List the runs of this host'
-complete -c hearsay -n '__hearsay_verb_is run' -l timeout -x -a '30s 5min 1h' -d 'End it after this time'
+complete -c hearsay -n '__hearsay_verb_is run' -l timeout -x -a '30s 5min 1h' -d 'Kill the command after this time'
 complete -c hearsay -n '__hearsay_verb_is run' -l results -x -d 'How an earlier run stands'
-complete -c hearsay -n '__hearsay_verb_is run' -l stop -x -d 'End an earlier run'
+complete -c hearsay -n '__hearsay_verb_is run' -l stop -x -d 'Stop an earlier run'
 complete -c hearsay -n '__hearsay_verb_is run' -l json -d 'JSON, for programs'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec -x -a '(__fish_complete_command)' -d 'Run this for each; stands last'
 complete -c hearsay -n '__hearsay_verb_is answer' -l exec-jobs -x -d 'So many at once at most'
@@ -184,9 +184,9 @@ for verb in set get unset
 end
 complete -c hearsay -n '__hearsay_verb_is set' -l for -x -a '1min 10min 1h' -d 'TTL: it expires after this time'
 complete -c hearsay -n '__hearsay_verb_is set' -l while-running -x -a '(__fish_complete_command)' -d 'Until this ends; stands last'
-complete -c hearsay -n '__hearsay_verb_is get' -l watch -d 'Then each change'
+complete -c hearsay -n '__hearsay_verb_is get' -l watch -d 'Then print each change'
 for verb in get members top
-    complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Wait for a daemon that is restarted'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l reconnect -d 'Reconnect if the daemon restarts'
 end
 complete -c hearsay -n '__hearsay_verb_is get' -l raw -d 'Values and nothing else'
 complete -c hearsay -n '__hearsay_is_behind key' -a show -d 'The public key'
@@ -197,7 +197,7 @@ complete -c hearsay -n '__hearsay_verb_is check' -l members -x -d 'Critical when
 complete -c hearsay -n '__hearsay_verb_is setup' -l create -x -d 'Create this network'
 complete -c hearsay -n '__hearsay_verb_is setup' -l join -d 'Join with a token'
 complete -c hearsay -n '__hearsay_verb_is setup' -l token-file -r -F -d 'Read the token there, or with --create write it'
-complete -c hearsay -n '__hearsay_verb_is setup' -l seed -x -a '(__fish_print_hostnames)' -d 'A member to dial'
+complete -c hearsay -n '__hearsay_verb_is setup' -l seed -x -a '(__fish_print_hostnames)' -d 'A member to connect to'
 complete -c hearsay -n '__hearsay_verb_is setup' -l tag -x -d 'A persistent tag'
 complete -c hearsay -n '__hearsay_verb_is setup' -l allow-run -x -d 'Let a role run commands here'
 complete -c hearsay -n '__hearsay_verb_is setup' -l run-as -x -a '(__fish_complete_users)' -d 'The account that runs them'
@@ -233,12 +233,12 @@ complete -c hearsay -n '__hearsay_verb_is network token' -l new -d 'Create an in
 complete -c hearsay -n '__hearsay_verb_is network token' -l role -x -d 'Role of the hosts that join with it'
 complete -c hearsay -n '__hearsay_verb_is network token' -l expires -x -d 'It ends by itself'
 complete -c hearsay -n '__hearsay_verb_is network token' -l passing -d 'Its hosts come and go'
-complete -c hearsay -n '__hearsay_verb_is network join' -l token-file -r -F -d 'Read it from there'
+complete -c hearsay -n '__hearsay_verb_is network join' -l token-file -r -F -d 'Read the token from this file'
 complete -c hearsay -n '__hearsay_verb_is network join' -l seed -x -a '(__fish_print_hostnames)'
 complete -c hearsay -n '__hearsay_is_behind network rotate' -a 'add promote finish'
 complete -c hearsay -n '__hearsay_verb_is network rotate' -l wait -x -d 'So long for hosts that are away'
-complete -c hearsay -n '__hearsay_verb_is network rotate' -l force -d 'Also if hosts are cut off'
-complete -c hearsay -n '__hearsay_verb_is network keeper' -l recover -d 'Restore the admin key here from its recovery line'
+complete -c hearsay -n '__hearsay_verb_is network rotate' -l force -d 'Finish even if that locks out hosts'
+complete -c hearsay -n '__hearsay_verb_is network keeper' -l recover -d 'Restore the admin key from the recovery key'
 for verb in create join token show rotate rules trust
     complete -c hearsay -n "__hearsay_verb_is network $verb" -l json -d 'JSON, for programs'
 end

@@ -100,7 +100,7 @@ def test_scan(ground):
     scan = scan_of(b)
     assert scan["tried"] == scan["addresses"] == 254 and scan["answered"] <= 1, scan
     assert scan["next_pass"] is None and not scan["running"], scan
-    assert "not again while there are links" in b.command("status").stdout
+    assert "paused while this host has links" in b.command("status").stdout
 
 
 def test_scan_by_reload(ground):

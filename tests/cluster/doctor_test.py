@@ -158,7 +158,7 @@ def test_no_network(ground):
     (host.folder / "state/network").unlink()
     host.start()
     host.wait_ready()
-    require(host, "no_network", "talks to nobody", command="hearsay network join")
+    require(host, "no_network", "in no network yet", command="hearsay network join")
 
 
 def test_duplicate_identity(ground):
@@ -232,9 +232,9 @@ def test_port_blocked(ground):
     a, b = ground.places["a"], ground.places["b"]
     nft(a, "add rule inet filter input udp dport 4327 drop")
     blocked, other = ground.start("a", "b")
-    require(blocked, "port_blocked", "does not let in UDP port 4327", "inet filter input",
+    require(blocked, "port_blocked", "firewall blocks UDP port 4327", "inet filter input",
             command="nft insert rule inet filter input udp dport 4327 accept")
-    require(other, "port_blocked", "10.89.0.1:4327 are heard, but it does not answer",
+    require(other, "port_blocked", "10.89.0.1:4327 arrive, but it does not answer",
             command="sudo hearsay doctor", timeout=25)
     run("ip", "netns", "exec", a, "nft", "insert rule inet filter input udp dport 4327 accept")
     eventually(lambda: are_linked(blocked, other), "the remedy mends it", 15)
@@ -291,7 +291,7 @@ def test_no_way(ground):
 def test_wrong_network(ground):
     (host,) = ground.start("a")
     ground.make("b", network=Network("lab")).start()
-    require(host, "wrong_network", "10.89.0.2:4327 is in another one", "networks of one name",
+    require(host, "wrong_network", "10.89.0.2:4327 is in another network", "can have the same name",
             command="hearsay network token")
 
 
@@ -335,7 +335,7 @@ def test_own_clock(ground):
     start_under(b, "env", f"LD_PRELOAD={shim}")
     link(a, b)
     for host in (a, b):
-        require(host, "clock", "its only neighbour are 60min apart", "nothing can be published",
+        require(host, "clock", "its only neighbour are 60min apart", "too far to publish",
                 command="timedatectl set-ntp true")
 
 

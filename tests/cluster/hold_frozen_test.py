@@ -21,7 +21,7 @@ class Frozen(Holding):
         a.signal(signal.SIGCONT)
         until(lambda: f"waiting: {heir[1:]} holds it" in a.said(), "it waits behind the other")
         self.expect(f"+h1 {heir} -h1")
-        self.assertRegex(a.said(), r"stood still for \d\ds; .* may have run beside")
+        self.assertRegex(a.said(), r"was stalled for \d\ds; .* may have run on both")
 
     def test_a_daemon_that_hangs_and_a_next_one_that_is_stopped(self):
         a, _, c = self.lan(3)
@@ -30,7 +30,7 @@ class Frozen(Holding):
         second.send_signal(signal.SIGSTOP)
         a.host.process.send_signal(signal.SIGSTOP)
         self.expect("+h1 -h1 +h3")
-        self.assertNotIn("letting go", c.said())
+        self.assertNotIn("releasing the duty", c.said())
         second.send_signal(signal.SIGCONT)
         self.expect("+h1 -h1 +h3 -h3 +h2")
 

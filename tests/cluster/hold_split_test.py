@@ -26,14 +26,14 @@ class Split(Holding):
         self.lab.replug("h3", "br0")
         self.expect("+h1 +h3 -h3")
         until(lambda: c.said().count("waiting: h1 holds it") == 2, "h3 waits again")
-        self.assertNotIn("letting go", a.said() + b.said())
+        self.assertNotIn("releasing the duty", a.said() + b.said())
 
     def test_among_leaves_it_to_the_larger_side(self):
         a, _, _ = self.lan(3)
         self.hold_everywhere("--among", "3", *IN_ORDER)
         self.lab.unplug("h1")
         until(lambda: sorted(lines_of(self.notes)) == ["+h1", "+h2", "-h1"], "only the two hold it")
-        self.assertIn("letting go: it takes 2 of 3 hosts", a.said())
+        self.assertIn("releasing the duty: it needs 2 of 3 candidate hosts", a.said())
         self.assertEqual(a.once(self.notes, "backup", "--among", "3").wait(60), 1)
         self.assertEqual(len(lines_of(self.notes)), 3)
 

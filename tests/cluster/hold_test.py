@@ -40,7 +40,7 @@ class Hold(Holding):
             until(lambda: len(lines_of(self.notes)) == count, "it runs")
             getattr(holder, end)()
             until(lambda: not is_running(lines_of(self.notes)[-1]), "what it has started has ended")
-        self.assertIn("has not ended in time", a.said())
+        self.assertIn("did not stop in time", a.said())
 
     def test_a_preferred_host_that_keeps_failing_backs_off(self):
         a, b = self.lan(2)
@@ -62,7 +62,7 @@ class Hold(Holding):
         self.hold_everywhere(*IN_ORDER)
         self.keep_for("duty/job*", b)
         until(lambda: sorted(lines_of(self.notes)) == ["+h1", "+h2", "-h1"], "it goes to who may")
-        self.assertIn("a rule keeps duty/job", a.said())
+        self.assertIn("an ACL restricts duty/job", a.said())
 
 
 if __name__ == "__main__":

@@ -232,7 +232,7 @@ def test_dead_user_directory(lab):
     with dead_name_server(lab, "deaf-users", files, api={"publishers": ["@far"], "group": "far"}) \
             as (host, server):
         assert b"far" in server.recv(1000), "it asks the directory"
-        assert "has not said yet who the group far is" in host.log_tail(), host.log_tail()
+        assert "has not yet resolved the group far" in host.log_tail(), host.log_tail()
         assert host.ask(op="reload")["ok"]
         require_quick_stop(host, "a group is looked up")
 

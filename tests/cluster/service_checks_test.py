@@ -32,7 +32,7 @@ class Checks(Served):
         self.wait_for_verdict(a, "hangs", "took longer than 2s")
         until(lambda: not is_running(lines_of(self.notes)[0]), "what the check has started ends with it")
         self.assertEqual(a.serve().wait(30), 1)
-        self.assertIn("it runs already", a.said())
+        self.assertIn("it is already running", a.said())
 
     def test_one_that_flaps_stays_out_until_it_is_steady(self):
         a, = self.lan(1)
@@ -42,7 +42,7 @@ class Checks(Served):
         until(lambda: len(lines_of(self.notes)) > 22, "it has calmed down")
         self.wait_for_verdict(a, "web", "well")
         self.assertEqual(a.said().count("web: well"), 3)
-        self.assertIn("it comes and goes", a.said())
+        self.assertIn("it is flapping", a.said())
 
     def test_http_and_tcp_on_this_host(self):
         a, b = self.lan(2)
@@ -58,12 +58,12 @@ class Checks(Served):
         b.wait_for("plain", a)
         b.wait_for("http", a)
         self.wait_for_verdict(a, "lost", "HTTP status 404")
-        self.wait_for_verdict(a, "closed", "nothing listens")
+        self.wait_for_verdict(a, "closed", "nothing is listening on port")
         self.wait_for_verdict(b, "copied", "an address that this host does not have")
         server.kill()
         b.wait_for("plain")
         a.offer("http", prot=1)
-        until(lambda: "http.toml has a mistake" in b.host.command("services").stdout, "the mistake is shown")
+        until(lambda: "http.toml has an error" in b.host.command("services").stdout, "the mistake is shown")
         self.assertEqual(b.leads("http"), {a.address})
         a.offer("http", address="10.81.0.77")
         until(lambda: b.leads("http") == {"10.81.0.77"}, "the address of the file")

@@ -96,8 +96,8 @@ class Reach(Served):
                 ("filtered", {"port": 8011, "check": None}, {a.address}),
                 ("log", {"port": 8012}, {a.address}),
                 ("udp", {"port": 8012, "check": None, "protocol": "udp"}, {a.address}),
-                ("no-udp", {"port": 8000, "check": None, "protocol": "udp"}, "nothing listens on its UDP port"),
-                ("no-tcp", {"port": 8012, "check": None}, "nothing listens where its check looks"),
+                ("no-udp", {"port": 8000, "check": None, "protocol": "udp"}, "nothing is listening on UDP port 8000"),
+                ("no-tcp", {"port": 8012, "check": None}, "nothing is listening on port 8012"),
                 ("quiet", {"port": 8013}, {a.address, V6}),
                 ("device", {"port": 8014}, loopback.replace("8004", "8014")),
                 ("chosen", {"port": 8000, "check": None, "address": SECOND}, {SECOND}),
@@ -209,7 +209,7 @@ class Reach(Served):
         a.offer("typo", prot="s3cret")
         checker = a.serve()
         until(lambda: "web is unhealthy (exit 3: no database | time=1s)" in findings(), "the failing check")
-        self.assertIn("typo.toml has a mistake", findings())
+        self.assertIn("typo.toml has an error", findings())
         self.assertNotIn("s3cret", findings())
         self.assertEqual(a.serve().wait(30), 1)
         self.assertNotIn("is not running", findings(), "a second copy has spoken for the first")

@@ -47,7 +47,7 @@ def hosts_behind_firewalls_and_nat_get_it(lan):
 def a_publisher_that_cannot_be_dialled_is_told_why(lan):
     restart_with_old_tls(lan, 2)
     run(*lan.hosts[2].inside(["nft", "delete table inet f"]))
-    causes = {1: "cannot reach f1: its firewall has to let in TCP port 4327",
+    causes = {1: "cannot reach f1: its firewall must allow TCP port 4327",
               2: "TLS with f2 has failed (tlsv1 alert protocol version)",
               3: f"cannot reach f3: it is behind NAT ({lan.address(3)})"}
 

@@ -67,7 +67,7 @@ class Asking(Verbs):
         result = alpha.command("ask", "load", "slow", "--timeout", "1min")
         self.assertEqual(result.returncode, 1)
         self.assertLess(time.monotonic() - began, 15)
-        self.assertEqual(result.stderr, "hearsay: failed or left while they were asked: beta\n")
+        self.assertEqual(result.stderr, "hearsay: failed or left before replying: beta\n")
 
     def test_who_was_away_before_is_named_for_as_long_as_it_is_listed(self):
         alpha, beta, gamma = self.network_of("alpha", "beta", "gamma")
@@ -77,7 +77,7 @@ class Asking(Verbs):
         eventually(lambda: [m["state"] for m in alpha.members().values()] == ["alive", "failed", "left"], "both")
         result = alpha.command("ask", "load", "--timeout", "1h")
         self.assertEqual((result.returncode, result.stdout), (1, "alpha: 0.7\n"))
-        self.assertIn("not there to be asked: beta (failed), gamma (left);", result.stderr)
+        self.assertIn("offline, so not asked: beta (failed), gamma (left);", result.stderr)
         *answers, end = map(json.loads, alpha.command("ask", "load", "--json").stdout.splitlines())
         self.assertEqual([(one["status"], one.get("state")) for one in answers],
                          [("ok", None), ("gone", "failed")])
@@ -95,7 +95,7 @@ class Asking(Verbs):
         eventually(lambda: alpha.members()["beta"]["state"] == "left", "the goodbye")
         result = alpha.command("ask", "load")
         self.assertEqual((result.returncode, result.stdout), (0, "alpha: 0.7\n"))
-        self.assertIn("not there to be asked: beta (left);", result.stderr)
+        self.assertIn("offline, so not asked: beta (left);", result.stderr)
         self.assertEqual(alpha.command("ask", "load", "--json").returncode, 0)
         self.assertEqual(alpha.command("ask", "load", "--to", "beta").returncode, 1)
         self.assertIn("off: beta\n", alpha.command("run", "--to", "beta", "true").stdout)
@@ -104,7 +104,7 @@ class Asking(Verbs):
         alpha, _ = self.network_of("alpha", "beta")
         result = alpha.command("ask", "load")
         self.assertEqual(result.returncode, 1)
-        self.assertIn("nobody answers load; to do so, on a host: hearsay answer load --exec", result.stderr)
+        self.assertIn("nobody answers load; to start a responder, run on any host: hearsay answer load --exec", result.stderr)
 
     def test_only_some_are_meant(self):
         alpha, beta, gamma = self.network_of("alpha", "beta", "gamma")
@@ -116,7 +116,7 @@ class Asking(Verbs):
         self.assertEqual(sorted(result.stdout.splitlines()), ["beta: yes", "gamma: yes"])
         nobody = alpha.command("ask", "load", "--to", "role=db")
         self.assertEqual((nobody.returncode, nobody.stderr),
-                         (1, "hearsay: no living host is meant by role=db\n"))
+                         (1, "hearsay: no live host matches role=db\n"))
         wrong = alpha.command("ask", "load", "--to", "delta")
         self.assertEqual((wrong.returncode, len(wrong.stderr.splitlines())), (1, 1))
         with beta.api() as at_beta, gamma.api() as at_gamma:

@@ -108,7 +108,7 @@ class Recovery(Kept):
         self.assertEqual(len(created.stdout.split()), 1)
         line = created.stderr.split()[-1]
         b = self.let_in("beta", a.call("network.invite")["token"], a)
-        eventually(lambda: "no recovery line" in b.command("status").stdout, "status to say so")
+        eventually(lambda: "it has no backup" in b.command("status").stdout, "status to say so")
         self.assertNotIn("recovery", a.command("check").stdout)
         a.stop()
         eventually(lambda: "--recover" in b.command("network", "token", "--new").stderr, "the advice")
@@ -118,7 +118,7 @@ class Recovery(Kept):
         recover = ("network", "keeper", "--recover")
         other = self.daemon("other").start()
         self.assertIn("network join", typed(other, line, *recover).stderr)
-        self.assertIn("not the key", typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
+        self.assertIn("not the admin key", typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
         self.assertIn(f"has {len(line)} characters", typed(c, line[:-3], *recover).stderr)
         self.good(typed(c, f"From the safe:\r\n{line[:40].upper()}\r\n {line[40:]}\r\n", *recover))
         eventually(lambda: host_at(c, "alpha").get("by") == "keeper", "gamma to get the list")
@@ -129,7 +129,7 @@ class Recovery(Kept):
 
     def test_status_is_content_once_the_key_was_exported(self):
         a, = self.network_of("alpha")
-        eventually(lambda: "no recovery line" in a.command("status").stdout, "status to say so")
+        eventually(lambda: "it has no backup" in a.command("status").stdout, "status to say so")
         self.good(a.command("network", "keeper", "export"))
         a.stop()
         self.assertNotIn("recovery", a.start().command("status").stdout)

@@ -112,7 +112,7 @@ class Denied(SharedNetwork):
         self.configure('runners = ["root"]\n')
         for program in (command, python, self.command("run", "--sealed", "--to", "alpha", "--", "true")):
             self.assertEqual(program.wait(), 1)
-            self.assertIn("`runners` in [api]", program.output())
+            self.assertIn("api.runners", program.output())
             self.assertNotIn("went away", program.output())
         self.assertRegex(command.output(), r"goes on: alpha\n.*hearsay run --results")
 

@@ -103,7 +103,7 @@ class Follow(Case):
             api.call("subscribe", topics=["t"], name="jobs")
             outcome = a.command("subscribe", "t", "--follow=jobs")
             self.assertEqual(outcome.returncode, 1)
-            self.assertIn("another program reads as jobs", outcome.stderr)
+            self.assertIn("another program is subscribed as jobs", outcome.stderr)
             with self.assertRaises(Refused):
                 api.call("confirm", message="0" * 32 + "/0")
         outcome = a.command("subscribe", "t", "--follow", "--since", "0" * 32 + "/0")
@@ -151,7 +151,7 @@ class FollowInPython(Case):
         self.assertEqual(asyncio.run(rest()), ["4", "5"])
         with hearsay.follow("t", name="jobs", path=path) as messages:
             self.assertIsNone(messages.receive(timeout=0.3))
-            with self.assertRaisesRegex(hearsay.Refused, "another program reads as jobs"):
+            with self.assertRaisesRegex(hearsay.Refused, "another program is subscribed as jobs"):
                 hearsay.follow("t", name="jobs", path=path)
 
 

@@ -69,10 +69,10 @@ class Commands(HandlersCase):
                 ('"ci"', '"role=web"', 'is written "@web"'),
                 ('"ci"', '"ci "', 'write "ci"'),
                 ('"ci"', '"ci, db"', 'write ["ci", "db"]'),
-                ('"ci"', '"web*"', "no patterns"),
+                ('"ci"', '"web*"', "the only pattern allowed"),
                 ('"ci"', '"@Ops"', 'write "@ops"'),
                 ('"t"', '"t "', 'write "t"'),
-                ('"t"', "\u201ct\u201d", 'not curly: topic = "t";'),
+                ('"t"', "\u201ct\u201d", 'not curly ones: topic = "t";'),
                 ('["/bin/true"]', '"~/bin/x"', 'run = ["/home/USER/bin/x"]'),
                 ('["/bin/true"]', '["~/bin/x"]', 'run = ["/home/USER/bin/x"]'),
                 ('["/bin/true"]', '"/bin/ls | wc"', 'run = ["/bin/sh", "-c", "/bin/ls | wc"]')):
@@ -80,8 +80,8 @@ class Commands(HandlersCase):
                 checked = self.check(GOOD.replace(old, new))
                 self.assertIn(advice, checked.stderr)
                 self.assertEqual(checked.returncode, 1)
-        self.assertIn("quotes of its own", self.check(GOOD.replace("true", "true -x")).stderr)
-        self.assertIn("gets > as it stands", self.check(GOOD.replace("true", 'true", ">", "log')).stderr)
+        self.assertIn("needs its own quotes", self.check(GOOD.replace("true", "true -x")).stderr)
+        self.assertIn("gets > literally", self.check(GOOD.replace("true", 'true", ">", "log')).stderr)
         self.assertEqual(self.check(GOOD.replace('"ci"', '"Ci.lan", "ci#k3nq", "@ops", "*"')).stderr, "")
 
     def test_a_file_goes_on_working_beside_a_word_that_matches_nobody(self):
@@ -101,7 +101,7 @@ class Commands(HandlersCase):
 
     def test_a_script_that_cannot_start_is_explained_before_and_when_it_fails(self):
         flaws = {b"#!/bin/sh\r\ntrue\r\n": "Windows line ends", b"true\n": "as #!/bin/sh",
-                 b"\xef\xbb\xbf#!/bin/sh\n": "byte order mark", b"#!/no/python -u\n": "/no/python, which is not there"}
+                 b"\xef\xbb\xbf#!/bin/sh\n": "byte order mark", b"#!/no/python -u\n": "/no/python, which does not exist"}
         for number, (text, told) in enumerate(flaws.items()):
             self.handlers.write(str(number), "")
             script = self.a.folder / f"{number}.sh"

@@ -36,7 +36,7 @@ class Edits(HandlersCase):
         self.edit(lambda: self.handlers.write_file("job", self.file.read_text() + "tiemout = 3\n"))
         self.say(1)
         self.expect("1")
-        self.assertIn("job.toml: its last good version goes on", self.handlers.log)
+        self.assertIn("job.toml: its last valid version stays in use", self.handlers.log)
         self.handlers.stop()
         self.say(2)
         self.handlers.start()
@@ -111,7 +111,7 @@ class Edits(HandlersCase):
         self.begin_with_two_waiting()
         self.edit(self.file.unlink)
         self.handlers.ran.with_suffix(".gate").touch()
-        eventually(lambda: "removed; 2 messages that waited do not run" in self.handlers.log, "it to be told")
+        eventually(lambda: "removed; 2 queued messages will not run" in self.handlers.log, "it to be told")
         self.expect("begin 1", "end 1")
 
     def test_a_handler_that_feeds_itself_on_three_hosts_is_named_and_slowed(self):

@@ -109,7 +109,7 @@ class Commands(HandlersCase):
                 api.sock.sendall(b'{"op":"publish","topic":"t","sizes":[%s]}\n' %
                                  b",".join([b"1"] * 100) + b"x" * 100)
                 self.assertTrue(api.read()[0]["ok"])
-        eventually(lambda: "found no room and were dropped" in handlers.log, "it to be told")
+        eventually(lambda: "were dropped because the queue was full" in handlers.log, "it to be told")
         eventually(lambda: handlers.status()["slow.toml"]["dropped"] >= 100, "the status")
 
     def test_a_mistake_stops_only_its_file_and_is_mended_while_it_runs(self):

@@ -64,14 +64,14 @@ class Keeper(Case):
         eventually(lambda: self.standing(b, "gamma") == "in", "gamma to be in")
         self.join(d, old, a)
         eventually(lambda: self.standing(b, "delta") == "waiting", "delta to wait")
-        eventually(lambda: "not let into" in d.command("status").stdout, "delta to be told")
+        eventually(lambda: "not been admitted yet" in d.command("status").stdout, "delta to be told")
         self.assertIn("delta", a.command("status").stdout)
         self.run_ok(a, "network", "accept", "delta")
         eventually(lambda: self.standing(b, "delta") == "in", "delta to be in")
 
         self.run_ok(a, "network", "allow", "deploy*", "web")
         eventually(lambda: self.rules(b)["topics"], "beta to know the rule")
-        self.assertIn("keeps this topic for others", b.command("publish", "deploy", "v2").stderr)
+        self.assertIn("restricts this topic to other roles", b.command("publish", "deploy", "v2").stderr)
         with b.api() as listening:
             listening.call("subscribe", topics=["deploy"])
             self.run_ok(c, "publish", "deploy", "v2")
@@ -94,8 +94,8 @@ class Keeper(Case):
         shutil.rmtree(b.state)  # installed anew
         b.start()
         self.join(b, old, a)
-        eventually(lambda: "not let into" in b.command("status").stdout, "the new one to be told")
-        self.assertIn("does not belong", b.command("publish", "t", "x").stderr)
+        eventually(lambda: "not been admitted yet" in b.command("status").stdout, "the new one to be told")
+        self.assertIn("is not admitted", b.command("publish", "t", "x").stderr)
         self.run_ok(a, "network", "accept", "beta")
         eventually(lambda: b.command("publish", "t", "x").returncode == 0, "it to be let in")
 
@@ -133,7 +133,7 @@ class Keeper(Case):
         eventually(lambda: c.call("status")["links"] == 0, "gamma to be out")
         spoilt = subprocess.run(c.command_line("network", "keeper", "import"), input=key[:-9],
                                 text=True, capture_output=True, timeout=20, check=False)
-        self.assertIn("missing or changed", spoilt.stderr)
+        self.assertIn("invalid or incomplete", spoilt.stderr)
 
     def test_an_open_network_gets_a_keeper_that_others_follow_by_hand(self):
         a, b = self.daemon("alpha").start(), self.daemon("beta").start()

@@ -18,7 +18,7 @@ class Kept(KeptCase):
         come_back(b, a)
         done = a.command("publish", "t", "v3", "--lifetime", "7d", "--to", "bench7", "--to", "b", "--json")
         self.assertIn("bench7", json.loads(done.stdout)["away"])
-        self.assertRegex(done.stderr, "off, will get it: .*bench7")
+        self.assertRegex(done.stderr, "offline, will get it later: .*bench7")
         eventually(lambda: kept(a)[0]["waiting"] == ["bench7"], "b's receipt")
         self.assertRegex(b.command("kept").stdout, r"\n\w{12} +t +2B +a +20\d\d-\d\d-\d\d \d\d:\d\d +bench7\n")
         self.assertRegex(a.command("status").stdout, "kept +1 in .* from this host 1 of 1024")

@@ -130,13 +130,13 @@ class Lifecycle(Case):
         eventually(lambda: 'lifetime = "5s"' in a.call("config.show")["text"], "the reload")
         self.assertNotIn("links = 7", a.call("config.show")["text"])
         self.assertIn("flood.lifetime has changed", a.log)
-        self.assertIn("limits.links has changed and waits for a restart", a.log)
+        self.assertIn("limits.links has changed and needs a restart", a.log)
 
     def test_a_reload_of_a_bad_file_keeps_the_running_configuration(self):
         a = self.daemon("alpha").start()
         a.write_config('[flood]\nlifetime = "5 parsecs"\n')
         a.process.send_signal(signal.SIGHUP)
-        eventually(lambda: "former one stays in force" in a.log, "the refusal in the log")
+        eventually(lambda: "previous one stays in effect" in a.log, "the refusal in the log")
         self.assertIn("flood.lifetime", a.log)
         self.assertIn('lifetime = "1min"', a.call("config.show")["text"])
 

@@ -99,7 +99,7 @@ class Messages(Case):
     def test_what_is_typed_wrong_is_answered_with_what_to_do(self):
         a = self.daemon("alpha").start()
         for words, exit_code, told in (
-                (("publish", "deploy", "v2", "is", "out"), 2, "not expected: is out; a text of"),
+                (("publish", "deploy", "v2", "is", "out"), 2, "not expected: is out; put quotes around"),
                 (("connect", "no-such-host.invalid"), 1, "no-such-host.invalid cannot be resolved"),
                 (("subscribe", "x", "--exec", ""), 2, "--exec")):
             result = a.command(*words)

@@ -115,7 +115,7 @@ class Secrets(Host):
         lines = self.type("network create office").splitlines()
         token = self.type("network token")
         self.assertEqual(lines[-2:], ["The join token, on standard output:", token.strip()])
-        self.assertRegex(lines[-5], "^The recovery line, .*not for joining:$")
+        self.assertRegex(lines[-5], "^Admin recovery key. Store it offline: .* controls the network.$")
         self.type("network keeper --recover", input=lines[-4])
         for words in ("network token --new", "network rotate add"):
             self.assertRegex(self.type(words), r"\nThe join token, on standard output:\nhearsay1-\w+\n\Z")
@@ -178,7 +178,7 @@ class Hardening(Host):
         self.assertRegex(self.notes()["open_administration"], "restricts api.publishers.*; bob may read the token")
         self.assertIn("api.publishers names _hearsay-files", self.notes()["unused_grant"])
         self.type("network create office")
-        self.assertIn("holds the keeper key", self.notes()["open_administration"])
+        self.assertIn("holds the admin key", self.notes()["open_administration"])
         self.assertNotIn("open_runners", self.notes())
         self.type(f"network role ops {self.key()}")
         self.assertRegex(self.notes()["open_runners"], "role @ops.*ann, bob may read the commands.*; bob may start")
@@ -270,7 +270,7 @@ class Imaging(Host):
         self.assertEqual(tree("/var/lib"), ["hearsay/network"])
         self.assertTrue(outside.exists())
         self.assertEqual(re.findall("^    .*", planned, re.M), re.findall("^    .*", said, re.M))
-        self.assertRegex(said, r"(?s)Deleted the shared files.*    report\n.*whoever has the image has the network's")
+        self.assertRegex(said, r"(?s)Deleted the shared files.*    report\n.*anyone with the image has the network's")
         self.assertNotIn("Deleted the", self.type("prepare-image --keep-token"))
 
         clone = self.start()
@@ -298,7 +298,7 @@ class Imaging(Host):
         self.assertIn("/srv/data/a copy", self.type("prepare-image", code=1))
         said = self.type("prepare-image --delete-keeper-key")
         self.assertEqual((tree("/srv"), tree("/var/lib")), (theirs, []))
-        self.assertIn("left alone, in /srv/www:\n    index.html\n", said)
+        self.assertIn("so not deleted, in /srv/www:\n    index.html\n", said)
         self.assertIn("every clone will be called template", said)
 
     def test_an_exported_keeper_key_counts_as_one(self):

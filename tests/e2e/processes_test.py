@@ -25,10 +25,10 @@ FLAWS = {
     "crlf": (SCRIPT.replace("\n", "\r\n").encode(), 0o755, "it has Windows line ends: sed -i", 127),
     "bom": (SCRIPT.encode("utf-8-sig"), 0o755, "it begins with a byte order mark: sed -i", 126),
     "utf16": (SCRIPT.encode("utf-16"), 0o755, "it is saved as UTF-16; save it as UTF-8", 126),
-    "no-interpreter": (b"#!/no/such\n", 0o755, "its first line names /no/such, which is not there", 127),
+    "no-interpreter": (b"#!/no/such\n", 0o755, "its first line names /no/such, which does not exist", 127),
     "no-x-bit": (SCRIPT.encode(), 0o644, "Permission denied", 126),
     "missing-program": (None, 0, "No such file", 127),
-    "no-shebang": (b"exit 7\n", 0o755, "its first line has to say what runs it, as #!/bin/sh", 126),
+    "no-shebang": (b"exit 7\n", 0o755, "its first line must name an interpreter, such as #!/bin/sh", 126),
 }
 OWN_EXIT_CODE = {"subscribe": 1, "answer": 2, "once": 127, "hold": 127}  # for any flaw
 SHELL_FALLBACK = {("check", "path"), ("check", "PATH"), ("run", "PATH")}
@@ -204,7 +204,7 @@ class Processes(Case):
         for program, user, warning in (("/bin/true", USER, ""),
                                        ("/bin/true", "nosuch", "there is no user nosuch"),
                                        ("/no/such", USER, "there is no program /no/such"),
-                                       ("/bin/true -q", USER, "in quotes of its own"),
+                                       ("/bin/true -q", USER, "needs its own quotes"),
                                        ("pg_isready -q", USER, "pg_isready"),
                                        ("true", USER, ""),
                                        (crlf, USER, "it has Windows line ends")):

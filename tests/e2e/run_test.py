@@ -73,7 +73,7 @@ class Run(RunCase):
         for words, told in (([], "a command is needed"), (["df -h"], "-- sh -c 'df -h'"),
                             (["--later", "5min", "true"], "1h to 30d"), (["--results", "../x"], "not the id"),
                             (["--later", "2h", "--results", "abcdef"], "excludes"),
-                            (["--to", "a=b", "true"], "no host is meant"), (["echo", "x" * 70000], "64 KiB")):
+                            (["--to", "a=b", "true"], "no host matches"), (["echo", "x" * 70000], "64 KiB")):
             done = self.a.command("run", *words)
             self.assertIn(told, done.stderr)
             self.assertNotEqual(done.returncode, 0)

@@ -187,7 +187,7 @@ class Scripts(Case):
             for words, code in ((("check",), 3), (("status",), 1), (("publish", "t", "x"), 1)):
                 result = beta.command(*words)
                 self.assertEqual(result.returncode, code)
-                self.assertIn(f"there are {len(held)} connections already",
+                self.assertIn(f"there are {len(held)} open connections",
                               result.stdout + result.stderr)
 
     def test_a_hung_daemon_is_told_to_monitoring_before_it_gives_up(self):

@@ -104,7 +104,7 @@ class SealedRun(SharedNetwork):
         self.assertEqual(self.typed(*hint, code=1).stdout, "goes on: db1\nnot run: web1\n")
         self.assertEqual(self.typed(*hint[:-1], code=1).stdout, "goes on: db1\nnot run: web1\n")
         self.assertEqual(self.typed(*hint[:3], "--sealed", code=1).stdout, "goes on: db1\n")
-        self.assertIn("needs its --to", self.typed(*hint[:3], "--sealed", at=self.hosts["db2"], code=2).stderr)
+        self.assertIn("needs the same --to", self.typed(*hint[:3], "--sealed", at=self.hosts["db2"], code=2).stderr)
         elsewhere = self.typed(*hint[:3], "--to", "db1", at=self.hosts["db2"], code=1)
         self.assertEqual(elsewhere.stdout, "does not allow it: db1\n")
         self.assertEqual(self.typed("run", "--stop", hint[2], "--to", "db1").stdout, 'db1: was stopped, "secret"\n')

@@ -107,7 +107,7 @@ class Sealed(SharedNetwork):
     def test_the_flag_behind_the_command_gives_a_warning(self):
         done = self.typed("run", "--to", "@db", "--", "echo", "--sealed")
         self.assertEqual(done.stdout, "db1: exit 0\n  --sealed\n")
-        self.assertIn("sent in plain text", done.stderr)
+        self.assertIn("this is not sealed", done.stderr)
 
     def test_the_command_and_output_of_a_run(self):
         for later in ([], ["--later", "7d"]):

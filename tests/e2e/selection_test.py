@@ -113,7 +113,7 @@ class Selection(Case):
         for words in (["ask", "t"], ["ask", "t", "--to", "web2"]):
             done = ops.command(*words)
             self.assertEqual(done.returncode, 1)
-            self.assertIn("not there to be asked: web2 (failed)", done.stderr)
+            self.assertIn("offline, so not asked: web2 (failed)", done.stderr)
         self.assertEqual(ops.command("publish", "--to", "web2", "t", "would be lost").returncode, 1)
 
         web1.stop()  # it hears of it only when it is back

@@ -170,7 +170,7 @@ class ServicesFolder(Folder, Case):
 
     def shows_problem(self):
         done = self.a.command("services")
-        return "job.toml has a mistake" in done.stdout + done.stderr
+        return "job.toml has an error" in done.stdout + done.stderr
 
     def test_without_a_state_folder_the_last_good_version_lasts_until_a_restart(self):
         state = self.a.config_file / "state"  # below a file, where root cannot write either

@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import subprocess
 import unittest
 
@@ -105,6 +106,41 @@ class Setup(Case):
         self.assertEqual(alpha.run("network role ops alpha").returncode, 0)
         eventually(lambda: "it-works" in alpha.run("run --to app=web -- echo it-works").stdout, "the run")
 
+    def test_the_line_that_a_refusal_suggests_allows_the_run_or_the_share(self):
+        alpha, beta = Home(self, "alpha").start(), Home(self, "beta").start()
+        token = alpha.path / "token"
+        alpha.changes(f"--create office --token-file {token}")
+        beta.changes(f"--token-file {token} --seed {alpha.ask('status')['self']['addresses'][0]}")
+        self.assertEqual(alpha.run("wait --members 2").returncode, 0)
+        for host in (alpha, beta):
+            host.write("conf.d/port.toml", "[files]\nport = 0\n")
+            self.assertEqual(host.run("reload").returncode, 0)
+
+        def start(host, name):
+            host.begin(BUILD / f"{name}/hearsay-{name}")
+            eventually(lambda: f"{name} running" in host.run("status").stdout, f"hearsay-{name}")
+
+        def suggestion(words):
+            refused = alpha.run(words)
+            self.assertEqual(refused.returncode, 1, refused.stdout + refused.stderr)
+            line, = re.findall(r"run on beta:\n  hearsay (setup .*)\n", refused.stderr)
+            return line
+
+        start(alpha, "files")
+        run, share = "run --to beta -- echo it-works", f"share {alpha.write('notes', 'text')} --to beta"
+        for words, name in ((run, "handlers"), (share, "files")):
+            line = suggestion(words)
+            start(beta, name)  # with systemd, setup does this
+            if name == "handlers":
+                beta.changes(GRANTS)  # for other senders
+            eventually(lambda words=words: re.search("not in `from`|no files from", alpha.run(words).stderr), "a refusal")
+            self.assertEqual(suggestion(words), line)
+            typed = subprocess.run(["sh", "-c", f'"$0" {line}', HEARSAY], env=beta.environment, capture_output=True,
+                                   text=True, timeout=PATIENCE, check=False)
+            self.assertEqual(typed.returncode, 0, typed.stdout + typed.stderr)
+            eventually(lambda words=words: alpha.run(words).returncode == 0, f"{words} to be allowed")
+            self.assertNotIn("hearsay setup", alpha.run(words).stderr)
+
     def test_options_replace_their_own_part_and_leave_the_rest(self):
         host = Home(self, "alpha").start()
         host.changes(f"--create office --tag app=web --tag zone=b {GRANTS}")
@@ -155,7 +191,7 @@ class Setup(Case):
         other.changes(f"--create office --token-file {token}")
         for options, words, code in (
                 ("--allow-run *", "name a role", 2), ("--allow-files app=web", "tags and names grant nothing", 2),
-                ("--tag zone", "KEY=VALUE", 2), ("--tag a=b,c=d", "of its own", 2), ("--tag Zone=b", "node.tags", 2),
+                ("--tag zone", "KEY=VALUE", 2), ("--tag a=b,c=d", "its own --tag", 2), ("--tag Zone=b", "node.tags", 2),
                 ("--tag app=db", "twice", 2), ("--create Office!", "1 to 32", 2), ("--seed a:b", "--seed", 2),
                 ("--enable wep", 'did you mean "web"', 2), ("--socket /nowhere", "not the socket", 2),
                 ("--allow-run ops --run-as no-such-user", "no user", 1), ("--join", "no token", 1),

@@ -75,7 +75,7 @@ class Names(SharingCase):
         for target in (file, "../other", "here/.."):
             odd.unlink()
             odd.symlink_to(target)
-            self.assert_refused(alpha.run("share", file.parent), "the link odd may lead out of the folder")
+            self.assert_refused(alpha.run("share", file.parent), "the link odd may point outside the directory")
         os.truncate(file, (1 << 40) + 1)
         self.assert_refused(alpha.run("share", file), "larger than 1TiB")
         self.assertEqual(alpha.names(), [])

@@ -182,7 +182,7 @@ class Store(unittest.TestCase):
         self.assertEqual(self.alpha.run("share", key.parent, "--as", "open").stderr, "")
         key.chmod(0o600)
         for path in (key, key.parent):
-            self.assertRegex(self.alpha.run("share", path).stderr, f"{key} is closed to other users .*--sealed")
+            self.assertRegex(self.alpha.run("share", path).stderr, f"{key} is private on this host.*--sealed")
         self.assertEqual(self.alpha.run("share", key, "--as", "shut", "--sealed", "--to", self.beta.key).stderr, "")
 
     def test_hosts_are_selected_as_for_other_verbs(self):

@@ -87,7 +87,7 @@ class Share(SharingCase):
         self.assertEqual(alpha.names(), [])
         self.assert_refused(alpha.run("share", one, "--to", "nobody"), "no host and no role is called nobody")
         eventually(lambda: len(alpha.parts()) == 2, "the draft to go")
-        self.assert_refused(alpha.run("share", one, "--to", "role=none"), "no host is meant by role=none")
+        self.assert_refused(alpha.run("share", one, "--to", "role=none"), "no host matches role=none")
 
     def test_who_takes_no_files_is_named_and_gets_them_when_that_is_mended(self):
         alpha, *others = self.hosts(alpha={}, off=None, shy={"senders": None}, strict={"senders": ["ops", "alpha"]},
@@ -96,7 +96,7 @@ class Share(SharingCase):
         image = self.original("lab.img", noise(MIB))
         done = alpha.run("share", image)
         self.assertEqual((done.returncode, done.stdout), (1, "lab.img 1.0MiB: 1 host has it, 4 cannot\n"))
-        for words in ("off: takes no files: sudo systemctl", "shy, strict: takes no files from alpha", "files.room"):
+        for words in ("off: takes no files: hearsay-files is not running", "shy, strict: takes no files from alpha", "files.room"):
             self.assertIn(words, done.stderr)
         self.assert_refused(off.run("share", image), "enable --now hearsay-files", code=3)
         self.assert_refused(tight.run("share", image), "raise files.room")

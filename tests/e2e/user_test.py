@@ -151,7 +151,7 @@ class WrongUse(AtHome):
         self.assert_one_line(self.type(*NO_CAPABILITIES, HEARSAYD), "no capabilities here: run the container as")
 
     def test_a_system_call_is_missing_or_filtered(self):
-        for error, advice in ((errno.ENOSYS, "take a newer one"), (errno.EPERM, "seccomp profile")):
+        for error, advice in ((errno.ENOSYS, "use a newer one"), (errno.EPERM, "seccomp profile")):
             self.assert_one_line(self.type(*refusing("timerfd_create", error), HEARSAYD, "--user"),
                                  "timerfd_create.*" + advice)
 

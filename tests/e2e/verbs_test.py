@@ -5,6 +5,7 @@ import pathlib
 import pty
 import shutil
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -22,7 +23,7 @@ class Tags(Case):
         eventually(lambda: b.members()["alpha"]["tags"] == {"role": "db", "rack": "7"},
                    "the tags to be seen", seconds=1)
         self.assertEqual(changed.stdout, "role=db\nrack=7\n")
-        self.assertIn("until the daemon ends", changed.stderr)
+        self.assertIn("until the daemon stops", changed.stderr)
         a.command("tags", "remove", "rack")
         eventually(lambda: b.members()["alpha"]["tags"] == {"role": "db"},
                    "the removal to be seen", seconds=1)
@@ -87,8 +88,20 @@ class Mistakes(Case):
 
         self.assertIn("sudo apt install nftables", doctor_with("iptables"))
         self.assertIn("sudo apt install nftables", doctor_with("firewalld"))
-        self.assertNotIn("packet filter", doctor_with())  # nobody can have made rules
+        self.assertNotIn("firewall", doctor_with())  # nobody can have made rules
         self.assertIn("sudo nft list ruleset", doctor_with("nft"))  # it says nothing
+
+    def test_status_shows_refusal_counters_only_next_to_a_problem(self):
+        a, = self.network_of("alpha")
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as stray:
+            stray.sendto(b"x", ("127.0.0.1", a.port()))
+        eventually(lambda: json.loads(a.command("status", "--json").stdout)["counters"]["refused_too_short"],
+                   "the datagram to be counted")
+        healthy = a.command("status").stdout
+        self.assertIn("Only alpha has the admin key, and it has no backup. On alpha, run:", healthy)
+        self.assertNotIn("too short", healthy)
+        a.call("network.leave")
+        self.assertRegex(a.command("status").stdout, r"refused since the daemon started:\n +1  datagrams that are too short")
 
     def test_two_networks_of_one_name_are_shown_with_different_ids(self):
         first, second, other = (self.daemon(name).start() for name in ("alpha", "beta", "gamma"))

@@ -47,7 +47,7 @@ expect "it runs where namespaces are not permitted" container 'sudo hearsay netw
 install_on kernel EINVAL
 # shellcheck disable=SC2016
 expect "one line where the kernel has none" kernel \
-    'sudo hearsay status 2>said; [ $(wc -l <said) = 1 ] && grep "cannot give it its sandbox" said'
+    'sudo hearsay status 2>said; [ $(wc -l <said) = 1 ] && grep "does not support its sandbox" said'
 on kernel 'sed "s/.*To do without: //" said | sh' || true
 expect "typed, that line lets it run" kernel 'sudo hearsay network create office'
 ! grep -q '^FAILED *sandbox:' "$RESULTS"

@@ -33,7 +33,7 @@ std::string service_is_gone() {
 
 FileDescriptor unix_socket() {
     FileDescriptor made(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    if (!made.is_open()) fail("cannot make a socket");
+    if (!made.is_open()) fail("cannot create a socket");
     return made;
 }
 
@@ -74,7 +74,7 @@ FileDescriptor Line::listen_in(const std::string& folder) {
     if (!path.work.is_open() || (unlink(path.address.sun_path) != 0 && errno != ENOENT) ||
         bind(door.get(), path.get(), sizeof path.address) != 0 ||
         chmod(path.address.sun_path, 0660) != 0 || listen(door.get(), SOMAXCONN) != 0)
-        fail("cannot make a socket in " + folder);
+        fail("cannot create a socket in " + folder);
     return door;
 }
 

@@ -56,8 +56,8 @@ void ListingCheck::add(const Entry& entry) {
     const bool is_link = entry.kind == Entry::Kind::link;
     if (entries_ > 1 || !entry.path.empty() || is_link) place(entry.path);
     if (is_link && !stays_inside(entry.target, above_.size() - 1))
-        throw Trouble("the link " + entry.path.substr(1) + " may lead out of the folder, to " +
-                      entry.target + ": put a copy in its place, or pack the folder with tar");
+        throw Trouble("the link " + entry.path.substr(1) + " may point outside the directory, to " +
+                      entry.target + ": replace it with a copy, or pack the directory with tar");
     if (entry.kind == Entry::Kind::folder) above_.push_back({entry.path, ""});
 }
 
@@ -67,7 +67,7 @@ void ListingCheck::place(const std::string& path) {
     while (!above_.empty() && above_.back().path != path.substr(0, slash)) above_.pop_back();
     if (above_.empty() || name <= above_.back().last_name || name == "." || name == ".." ||
         name.size() > NAME_MAX)
-        throw Trouble("its list of files has \"" + path + "\" where that cannot be");
+        throw Trouble("its list of files has \"" + path + "\" in an invalid place");
     above_.back().last_name = name;
 }
 

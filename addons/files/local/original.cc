@@ -17,8 +17,9 @@ Entry entry_for(const std::string& top, const std::string& path, const struct st
         return {(status.st_mode & S_IXUSR) != 0 ? Entry::Kind::program : Entry::Kind::file,
                 static_cast<std::uint64_t>(status.st_size), path, ""};
     if (!S_ISLNK(status.st_mode))
-        throw Trouble(top + path + " is a device, a pipe or a socket, which cannot be shared: " +
-                      (path.empty() ? "copy it into a file first" : "move it out of the folder"));
+        throw Trouble(
+            top + path + " is a device, a pipe or a socket, which cannot be shared: " +
+            (path.empty() ? "copy it into a file first" : "move it out of the directory"));
     char target[PATH_MAX];
     const ssize_t size = readlink((top + path).c_str(), target, sizeof target);
     if (size < 0) fail("cannot read " + top + path);
@@ -119,7 +120,8 @@ Original::Seen Original::look() const {
 
 void Original::refuse_if_changed() const {
     if (look().stamp != seen_.stamp)
-        throw Trouble(top_ + " has changed while it was read: share it when nothing writes to it");
+        throw Trouble(top_ +
+                      " changed while it was being read: share it when nothing writes to it");
 }
 
 void Original::walk(const std::string& path, const Visit& visit) const {

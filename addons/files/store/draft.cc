@@ -27,7 +27,7 @@ void Draft::add(std::uint64_t offset, ByteView bytes) {
     const std::uint64_t begin = file_begin_ + offset;
     if (offset > kSharedSizeMax || begin < shape_.size + begun_.size() ||
         begin + bytes.size() > check_.size())
-        throw Trouble("bytes came that have no place");
+        throw Trouble("received data outside the file");
     if (!is_zeros(bytes)) write_at(file_, offset, bytes);
     cut_zeros_until(begin);
     cut(bytes);

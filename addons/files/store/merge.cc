@@ -41,7 +41,7 @@ void Merge::merge_entry(const std::string& content, const std::string& path) {
     } else if (there != Type::directory) {
         move_path(present, fresh);
     } else {
-        if (mkdir(fresh.c_str(), 0700) != 0) fail("cannot make " + fresh);
+        if (mkdir(fresh.c_str(), 0700) != 0) fail("cannot create " + fresh);
         merge_directory(content, path);
         // Else it stays for its foreign entries, or for what is mounted on it.
         if (rmdir(present.c_str()) != 0 && errno != ENOTEMPTY && errno != EEXIST && errno != EBUSY)

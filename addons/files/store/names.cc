@@ -27,7 +27,7 @@ bool is_readable_by_all(const std::string& path) {
 
 // A swap would leave the old content in every mount of it.
 void require_place(const std::string& name, const std::string& content, bool changes_sealing) {
-    const std::string fix = ": share it without --in-place, and mount it anew";
+    const std::string fix = ": share it without --in-place, and mount it again";
     if (changes_sealing)
         throw Trouble(name + " cannot change between plain and sealed in place" + fix);
     if (type_of(name) != type_of(content))

@@ -22,7 +22,7 @@ std::uint64_t amount_in(const Json& payload, const char* key) {
     constexpr std::uint64_t kExactMax = std::uint64_t{1} << 53;  // in every reader of JSON
     const Json& value = payload.at(key);
     if (!value.is_number_unsigned() || value.get<std::uint64_t>() > kExactMax)
-        throw Trouble(std::string(key) + " is no amount");
+        throw Trouble(std::string(key) + " is not a valid size");
     return value;
 }
 
@@ -46,15 +46,15 @@ std::string landing_name(const std::string& typed) {
         name == kWorkFolder || name.find('/') != std::string::npos ||
         config::printable(typed) != typed)
         throw Trouble("\"" + typed +
-                      "\" cannot be the name: that is one line of up to 255 bytes without \"/\"; "
-                      "give another with --as NAME");
+                      "\" is not a valid name (one line of up to 255 bytes without \"/\"); choose "
+                      "another with --as NAME");
     return name;
 }
 
 Offer Offer::read(Envelope envelope, const Json& payload) {
     const std::uint64_t format = amount_in(payload, "format");
     if (format != kPlainFormat && format != kSealedFormat)
-        throw Trouble("it is of a later version of hearsay");
+        throw Trouble("it is from a later version of hearsay");
     Offer offer{std::move(envelope),           landing_name(payload.at("name")),
                 amount_in(payload, "version"), std::nullopt,
                 payload.value("draft", ""),    payload.value("held_for", "")};
@@ -72,7 +72,7 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
     offer.shape =
         Shape{hash_in(payload.at("root")), amount_in(payload, "size"), amount_in(payload, "stored"),
               amount_in(payload, "entries"), amount_in(payload, "listing_size")};
-    if (!offer.shape->is_possible()) throw Trouble("its sizes are out of bounds");
+    if (!offer.shape->is_possible()) throw Trouble("its sizes are out of range");
     return offer;
 }
 

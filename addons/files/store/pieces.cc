@@ -194,7 +194,7 @@ void Pieces::land(const std::function<bool(const std::string& content)>& merge) 
 }
 
 void Pieces::require_wanted() const {
-    if (is_abandoned_) throw Trouble("it is wanted no more");
+    if (is_abandoned_) throw Trouble("it is no longer needed");
 }
 
 const Tree& Pieces::tree() {

@@ -29,7 +29,7 @@ void SealedNames::add(const std::string& name, const std::set<std::string>& host
     const std::size_t known = all.size();
     all.insert(hosts.begin(), hosts.end());
     if (all.size() == known) return;
-    if (mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) fail("cannot make " + folder_);
+    if (mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) fail("cannot create " + folder_);
     if (const auto error = os::sync_folder_of(folder_))
         fail("cannot write " + folder_, error.value());
     if (known == 0) make_room();

@@ -173,7 +173,7 @@ Share Share::load(const std::string& work, const std::string& folder) {
         throw;
     } catch (const std::exception&) {
         // Not the parser's words: they may quote a sealed name.
-        throw NoRecord("its record is damaged, or of a later version of hearsay");
+        throw NoRecord("its record is damaged, or from a later version of hearsay");
     }
 }
 

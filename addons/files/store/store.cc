@@ -388,7 +388,7 @@ void Store::look_after(Share& share, const Terms& terms) {
 }
 
 void Store::repair(Share& share) {
-    share.log("damaged or changed on this disk: mending it");
+    share.log("damaged or changed on this disk: repairing it");
     if (share.has_landed()) share.keep_after_ms = share.has_only_gaps ? 0 : os::unix_ms();
     share.set_pieces(Pieces::Found::nothing);
     share.stage = Stage::coming;

@@ -29,7 +29,7 @@ bool is_made(const std::string& top, const Entry& entry) {
     if (entry.kind == Entry::Kind::folder) return S_ISDIR(status.st_mode);
     if (entry.kind == Entry::Kind::link) return S_ISLNK(status.st_mode);
     if (!S_ISREG(status.st_mode)) return false;
-    if (truncate(path.c_str(), static_cast<off_t>(entry.size)) != 0) fail("cannot make " + path);
+    if (truncate(path.c_str(), static_cast<off_t>(entry.size)) != 0) fail("cannot create " + path);
     return true;
 }
 
@@ -42,12 +42,12 @@ FileDescriptor create_entry(const std::string& top, const Entry& entry, bool is_
         const int result = entry.kind == Entry::Kind::folder
                                ? mkdir(path.c_str(), mode)
                                : symlink(entry.target.c_str(), path.c_str());
-        if (result != 0) fail("cannot make " + path);
+        if (result != 0) fail("cannot create " + path);
         return FileDescriptor();
     }
     FileDescriptor file = open_file(path, O_WRONLY | O_CREAT | O_EXCL,
                                     entry.kind == Entry::Kind::program ? mode : mode & 0666);
-    if (ftruncate(file.get(), static_cast<off_t>(entry.size)) != 0) fail("cannot make " + path);
+    if (ftruncate(file.get(), static_cast<off_t>(entry.size)) != 0) fail("cannot create " + path);
     return file;
 }
 

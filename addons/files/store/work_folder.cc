@@ -19,7 +19,7 @@ namespace {
 
 // Also if it is there: a crash may have come between the two steps.
 void make_folder(const std::string& path, mode_t mode = 0700) {
-    if (mkdir(path.c_str(), mode) != 0 && errno != EEXIST) fail("cannot make " + path);
+    if (mkdir(path.c_str(), mode) != 0 && errno != EEXIST) fail("cannot create " + path);
     if (const auto error = os::sync_folder_of(path)) fail("cannot write " + path, error.value());
 }
 
@@ -45,7 +45,7 @@ WorkFolder::WorkFolder(const std::string& folder)
     : path_(folder + "/" + kWorkFolder), serial_(os::unix_ms() * 1000) {
     try {
         // Its parent need not be readable, so it is not synced.
-        if (mkdir(folder.c_str(), 0755) != 0 && errno != EEXIST) fail("cannot make " + folder);
+        if (mkdir(folder.c_str(), 0755) != 0 && errno != EEXIST) fail("cannot create " + folder);
         make_folder(path_, 0750);
     } catch (const Trouble& trouble) {
         throw Trouble(trouble.what() +

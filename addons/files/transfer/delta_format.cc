@@ -58,7 +58,8 @@ std::vector<Chunk> receive_chunks(Stream& stream, std::size_t piece_size,
         if (chunk.size == 0) throw Stream::Broken("it has listed an empty chunk");
         total += chunk.size;
     }
-    if (count > 0 && total != piece_size) throw Stream::Broken("its chunks do not make the piece");
+    if (count > 0 && total != piece_size)
+        throw Stream::Broken("its chunks do not add up to the piece");
     return chunks;
 }
 

@@ -41,7 +41,7 @@ void Scout::complain(const PeerKey& feeder, Piece piece) {
 }
 
 std::string Scout::excuse() const {
-    return unreachable_.empty() ? "no host that is up has the rest" : unreachable_;
+    return unreachable_.empty() ? "no online host has the rest" : unreachable_;
 }
 
 Scout::Round Scout::begin_round() {

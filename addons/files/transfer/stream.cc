@@ -80,7 +80,7 @@ FileDescriptor connect_to(const Endpoint& address) {
         fail("cannot use a connection", ENOMEM);
     if (error != SSL_ERROR_SSL || ERR_SYSTEM_ERROR(first) ||
         ERR_GET_REASON(first) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
-        throw Stream::Broken("it has hung up");
+        throw Stream::Broken("it closed the connection");
     throw Stream::Broken(openssl_reason(), Cause::tls);
 }
 
@@ -138,7 +138,7 @@ Stream Stream::dial(const Tls& tls, const Peers& peers, const PeerKey& key,
         fail("cannot open a connection", ENOMEM);
     stream.peer_ = key;
     stream.shake_hands(SSL_connect);
-    if (stream.peer() != key) throw Broken("somebody else is there", Cause::other_peer);
+    if (stream.peer() != key) throw Broken("a different host answered", Cause::other_peer);
     return stream;
 }
 
@@ -169,7 +169,7 @@ void Stream::send(ByteView bytes) {
     repeat(deadline,
            [&] { return SSL_write_ex(session_.get(), bytes.data(), bytes.size(), &put); });
     for (BIO* const buffer = SSL_get_wbio(session_.get()); BIO_flush(buffer) != 1;) {
-        if (!BIO_should_retry(buffer)) throw Broken("it has hung up");
+        if (!BIO_should_retry(buffer)) throw Broken("it closed the connection");
         await(POLLOUT, deadline);
         require_member();
     }
@@ -212,11 +212,11 @@ void Stream::repeat(Clock::time_point deadline, const std::function<int()>& step
 }
 
 void Stream::require_member() const {
-    if (peer_ && !peers_->has(*peer_)) throw Broken("it is no member");
+    if (peer_ && !peers_->has(*peer_)) throw Broken("it is not a member");
 }
 
 void Stream::await(short events, Clock::time_point deadline) const {
-    if (Clock::now() >= deadline) throw Broken("it is silent");
+    if (Clock::now() >= deadline) throw Broken("it does not respond");
     pollfd ready{socket_.get(), events, 0};
     if (poll(&ready, 1, kPeerLookMs) < 0 && errno != EINTR) fail("cannot wait for a connection");
 }

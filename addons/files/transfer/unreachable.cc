@@ -15,16 +15,16 @@ std::string why_unreachable(const Peer& peer, const Endpoint& address,
                "cipher";
     if (peer.is_behind_nat && error.cause != Cause::ended)
         return start + "it is behind NAT (" + config::address_text(peer.addresses.front()) +
-               "); forward " + port + " to it, or share from a host that others can dial";
+               "); forward " + port + " to it, or share from a host that others can connect to";
     if (error.cause == Cause::dropped)
-        return start + "its firewall has to let in " + port +
+        return start + "its firewall must allow " + port +
                (peer.is_linked ? "" : ", or it is behind NAT");
     if (error.cause == Cause::refused)
         return start + port + " refuses connections; its hearsay-files has stopped, or a " +
                "firewall rejects them";
     if (error.cause == Cause::no_route)
         return start + error.what() + " (" + config::to_text(address) +
-               "); check the route, and any packet filter on the way";
+               "); check the route, and any firewall on the way";
     if (error.cause == Cause::other_peer)
         return start + "another hearsay-files answers at " + config::to_text(address);
     return start + "its " + port + " is open, but " + error.what() +

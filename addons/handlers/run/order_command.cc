@@ -18,7 +18,7 @@ std::string script_as_unix_text(std::string_view text) {
     if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
     const std::string_view first = text.substr(0, text.find('\n'));
     if (first.find('\0') != std::string_view::npos)
-        throw std::runtime_error("the script is no text; copy a program with `hearsay share`");
+        throw std::runtime_error("the script is not text; copy a program with `hearsay share`");
     if (!first.ends_with('\r')) return std::string(text);
     std::string plain;
     for (std::size_t i = 0; i < text.size(); ++i)

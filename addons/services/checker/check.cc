@@ -109,7 +109,10 @@ std::string Check::plan_default_check(Addresses& targets) {
     std::string failure = why_unreachable(service_, probed_.bound, of_host);
     if (!failure.empty()) return failure;
     // UDP has no connection to try.
-    if (!probed_.has_tcp) return probed_.bound.empty() ? "nothing listens on its UDP port" : "";
+    if (!probed_.has_tcp)
+        return probed_.bound.empty()
+                   ? "nothing is listening on UDP port " + std::to_string(service_.port)
+                   : "";
     if (probed_.forwarded_to) {
         targets = {*probed_.forwarded_to};
         return "";
@@ -172,7 +175,8 @@ void Check::judge(std::string failure, Moment now) {
         passes_needed_ = std::clamp(2 * passes_needed_, 1U, kPassesMax);
     if (passes_needed_ > 1 && passes_ < passes_needed_)
         failure += (failure.empty() ? "" : "; ") +
-                   ("it comes and goes, and is back after " + std::to_string(passes_needed_)) +
+                   ("it is flapping, and counts as healthy again after " +
+                    std::to_string(passes_needed_)) +
                    " passes in a row";
     if (since_ms_ == 0 || failure.empty() != why_not_.empty())
         since_ms_ = wall_ms();

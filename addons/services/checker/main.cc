@@ -20,8 +20,9 @@ constexpr unsigned kTurnSecondsMax = 60;
 constexpr const char* kUsage =
     "Usage: hearsay-services [--user] [--services DIR] [--state DIR] [--names FILE]\n"
     "                        [--socket PATH]\n"
-    "Checks and offers what /etc/hearsay/services.d names, and keeps the names of all services of\n"
-    "the network for this host. See hearsay-services(8).\n";
+    "Checks and announces the services in /etc/hearsay/services.d, and maintains this host's "
+    "table\n"
+    "of the network's service names. See hearsay-services(8).\n";
 
 struct Places {
     std::optional<std::string> services;

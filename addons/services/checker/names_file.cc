@@ -30,7 +30,7 @@ NamesFile::NamesFile(std::string path, DaemonWatcher& lookout)
         return;
     }
     close(lock_);
-    throw InUse("it runs already: `" + config::hint::status("hearsay-services") + "`");
+    throw InUse("it is already running: `" + config::hint::status("hearsay-services") + "`");
 }
 
 NamesFile::~NamesFile() { close(lock_); }

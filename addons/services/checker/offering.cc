@@ -89,8 +89,8 @@ void Offering::tell() {
     // Not the mistake itself: it quotes a file that other hosts have no business with.
     std::string problem;
     if (!folder_.problems().empty())
-        problem = folder_.problems()[0].file + " has a mistake; there: `" + config::hint::sudo() +
-                  "hearsay config check`";
+        problem = folder_.problems()[0].file + " has an error; run there: `" +
+                  config::hint::sudo() + "hearsay config check`";
     for (const auto& [key, check] : checks_) {
         lookout_.leave(key, value_for(key, check));
         if (const std::string refusal = lookout_.refusal(key); !refusal.empty())
@@ -112,7 +112,7 @@ void Offering::tell() {
 std::vector<HealthReport::Problem> Offering::problems() const {
     std::vector<HealthReport::Problem> problems;
     for (const config::Problem& problem : folder_.problems()) {
-        HealthReport::Problem broken{"config", problem.file + " has a mistake: `" +
+        HealthReport::Problem broken{"config", problem.file + " has an error: `" +
                                                    config::hint::sudo() + "hearsay config check`"};
         if (problems.empty() || problems.back() != broken) problems.push_back(std::move(broken));
     }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <optional>
 
 #include "addons/services/checker/listeners.h"
 #include "config/text/typed.h"
@@ -16,7 +17,6 @@
 namespace hearsay::services {
 namespace {
 
-constexpr const char* kNothingListens = "nothing listens where its check looks";
 constexpr const char* kForeignAddress = "its check names an address that this host does not have";
 
 int fail(const std::string& why) {
@@ -24,10 +24,15 @@ int fail(const std::string& why) {
     return 1;
 }
 
+int fail_unanswered(std::uint16_t port) {
+    return fail("nothing is listening on port " + std::to_string(port));
+}
+
 // A file that was copied from another host would else say how that one is.
-curl_socket_t open_if_local(void* has_tried, curlsocktype, curl_sockaddr* at) {
-    if (!is_of_this_host(os::endpoint_of(&at->addr))) return CURL_SOCKET_BAD;
-    *static_cast<bool*>(has_tried) = true;
+curl_socket_t open_if_local(void* tried_port, curlsocktype, curl_sockaddr* at) {
+    const Endpoint target = os::endpoint_of(&at->addr);
+    if (!is_of_this_host(target)) return CURL_SOCKET_BAD;
+    *static_cast<std::optional<std::uint16_t>*>(tried_port) = target.port;
     return socket(at->family, at->socktype, at->protocol);
 }
 
@@ -86,14 +91,14 @@ void add_headers(CURL* curl, const config::Service& service) {
 int probe_url(const config::Service& service) {
     const std::string& url = service.check_url;
     const bool is_tcp = url.starts_with("tcp");
-    bool has_tried = false;
+    std::optional<std::uint16_t> tried_port;
     CURL* const curl = curl_easy_init();  // ends with the process
     curl_easy_setopt(curl, CURLOPT_URL, (is_tcp ? "http" + url.substr(3) : url).c_str());
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, is_tcp ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "hearsay-services");
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_if_local);
-    curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &has_tried);
+    curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &tried_port);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
     Framing framing;
     curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, note_framing);
@@ -103,7 +108,8 @@ int probe_url(const config::Service& service) {
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     const CURLcode result = curl_easy_perform(curl);
-    if (result == CURLE_COULDNT_CONNECT) return fail(has_tried ? kNothingListens : kForeignAddress);
+    if (result == CURLE_COULDNT_CONNECT)
+        return tried_port ? fail_unanswered(*tried_port) : fail(kForeignAddress);
     long status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 400) return fail("HTTP status " + std::to_string(status));
@@ -124,7 +130,7 @@ int begin_connection(const Endpoint& at) {
 
 // All at once. When one has accepted, the others get `patience`: a firewall that drops one family
 // must not fail the other.
-int probe_addresses(const Addresses& targets, platform::Span patience) {
+int probe_addresses(const Addresses& targets, std::uint16_t port, platform::Span patience) {
     if (!targets.empty() && std::ranges::none_of(targets, is_of_this_host))
         return fail(kForeignAddress);
     std::vector<pollfd> pending;
@@ -149,7 +155,7 @@ int probe_addresses(const Addresses& targets, platform::Span patience) {
             close(std::exchange(pending[i].fd, -1));
         }
     }
-    if (!has_accepted) return fail(kNothingListens);
+    if (!has_accepted) return fail_unanswered(targets.empty() ? port : targets.front().port);
     dprintf(STDOUT_FILENO, "%s\n", results.c_str());
     return 0;
 }
@@ -160,7 +166,9 @@ os::ChildOptions probe_of(const config::Service& service, const Addresses& targe
     os::ChildOptions probe{os::Scope::session, service.check_command};
     const auto patience = std::chrono::ceil<platform::Span>(service.timeout / 2);
     if (service.has_default_check())
-        probe.function = [targets, patience] { return probe_addresses(targets, patience); };
+        probe.function = [targets, port = service.port, patience] {
+            return probe_addresses(targets, port, patience);
+        };
     else if (probe.words.empty())
         probe.function = [service] { return probe_url(service); };
     probe.user = service.user.empty() && geteuid() == 0 ? "nobody" : service.user;

@@ -11,8 +11,8 @@ constexpr std::uint16_t kPort = 4353;
 
 constexpr const char* kUsage =
     "Usage: hearsay-dns [--user] [--listen ADDRESS[:PORT]]... [--names FILE]\n"
-    "Answers for NAME.service.hearsay.internal, on 127.0.0.1:4353 unless told otherwise.\n"
-    "See hearsay-dns(8).\n";
+    "Answers DNS queries for NAME.service.hearsay.internal, on 127.0.0.1:4353 by default.\nSee "
+    "hearsay-dns(8).\n";
 
 std::string add_address(const std::string& text, std::vector<Endpoint>& addresses) {
     const auto at = config::parse_endpoint(text, kPort);

@@ -32,13 +32,14 @@ Addresses offered_addresses(const NetworkState& picture, const Offer& offer,
 }
 
 std::string why_not_offered(const Offer& offer, const ServiceRecord& record, bool has_checker) {
-    if (!offer.is_allowed) return "a rule keeps this name for other roles: `hearsay network rules`";
+    if (!offer.is_allowed)
+        return "an ACL restricts this name to other roles: `hearsay network rules`";
     if (offer.host.state == HostState::failed) return "its host has failed";
     if (offer.host.state == HostState::left) return "its host has left";
     if (!has_checker) return "hearsay-services does not run there";
     if (!record.why.empty() || !offer.addresses.empty()) return record.why;
     return record.listens.empty() || offer.host.addresses.empty()
-               ? "its host has no address but link-local ones"
+               ? "its host has only link-local addresses"
                : "it listens on no address that this host can reach";
 }
 
@@ -83,7 +84,7 @@ void pass_over_suspects(std::vector<Offer>& offers) {
     };
     if (std::ranges::none_of(offers, is_sure)) return;
     for (Offer& offer : offers)
-        if (offer.why_not.empty() && !is_sure(offer)) offer.why_not = "its host has fallen silent";
+        if (offer.why_not.empty() && !is_sure(offer)) offer.why_not = "its host is not responding";
 }
 
 std::string offer_json(const Offer& offer) {

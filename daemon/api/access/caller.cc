@@ -47,7 +47,7 @@ std::vector<std::string> Caller::warn_of_missed(ApiRight right,
     warnings.reserve(hidden.size());
     for (const std::string& match : hidden)
         warnings.push_back(match + " is left out: an [[api.topic]] table of the configuration " +
-                           "reserves it for others");
+                           "restricts it to other users");
     for (const std::string& pattern : patterns)
         if (const std::string own = with_own_wildcards(pattern); own != pattern)
             warnings.push_back("in '" + pattern + "', >, # and + match only themselves: the " +

@@ -12,16 +12,12 @@ namespace {
 
 using Denial = std::optional<std::string_view>;
 
-constexpr std::string_view kByPublishers =
-    "`publishers` in [api] of the configuration says who may, beside root";
-constexpr std::string_view kByAdministrators =
-    "`administrators` in [api] of the configuration says who may, beside root";
-constexpr std::string_view kByRunners =
-    "`runners` in [api] of the configuration says who may, beside root";
-constexpr std::string_view kByKeepers =
-    "`keepers` in [api] of the configuration says who may, beside root";
+constexpr std::string_view kByPublishers = "only root and the users in api.publishers may";
+constexpr std::string_view kByAdministrators = "only root and the users in api.administrators may";
+constexpr std::string_view kByRunners = "only root and the users in api.runners may";
+constexpr std::string_view kByKeepers = "only root and the users in api.keepers may";
 constexpr std::string_view kByTopic =
-    "an [[api.topic]] table of the configuration says who may, beside root";
+    "an [[api.topic]] table of the configuration restricts it to root and the users that it lists";
 constexpr std::string_view kByService = "this service account has only the rights that it needs";
 
 Denial unless(bool is_allowed, std::string_view reason) {
@@ -135,8 +131,8 @@ Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view to
             return deny_keeping(peer);
         case ApiRight::trust:
             return unless(is_named(peer, keepers_.empty() ? administrators_ : keepers_),
-                          "only root may, and whom `keepers` or else `administrators` in [api] of "
-                          "the configuration names");
+                          "only root and the users in api.keepers (or, if that is empty, "
+                          "api.administrators) may");
     }
     return std::nullopt;
 }
@@ -247,7 +243,7 @@ std::vector<std::string> LocalRights::problems() const {
             std::string& problem = problems.emplace_back(key + ": ");
             problem += entry.account.is_answered()
                            ? "there is no " + who + " on this host"
-                           : "the user directory has not said yet who the " + who + " is";
+                           : "the name service has not yet resolved the " + who;
         }
     });
     return problems;

@@ -169,7 +169,7 @@ void Answer::rules() {
     KeepingSnapshot keeping = target_.keeping();
     if (request_.member) {
         const auto id = crypto::node_id_from_text(*request_.member);
-        if (!id) return refuse({"bad_request", "\"member\" is the whole key of a host here"});
+        if (!id) return refuse({"bad_request", "\"member\" must be a host's full key here"});
         std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
     }
     api::Rules reply = rules_of(keeping);
@@ -202,7 +202,7 @@ void Answer::refuse(Refusal error) {
             if (host.has_little_room) names += (names.empty() ? "" : ", ") + host.name;
     if (!names.empty()) refusal.message += ": " + names;
     if (error == refusals::kNotKeeper && !is_any_here)
-        refusal.message += ". If that is lost for good: `" + config::hint::sudo() +
+        refusal.message += ". If that host is lost: `" + config::hint::sudo() +
                            "hearsay network keeper --recover`";
     refuse(refusal);
 }

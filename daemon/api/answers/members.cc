@@ -52,14 +52,14 @@ std::vector<const gossip::MemberSnapshot*> members_called(
 
 ApiError no_such_member() {
     return {"no_such_member",
-            "no member has that name or address, or an id that begins so "
-            "(4 characters or more); see `hearsay members`"};
+            "no member has that name, address or key prefix (4 characters or more); see `hearsay "
+            "members`"};
 }
 
 ApiError ambiguous_member(std::size_t count) {
-    return {"ambiguous_member", std::to_string(count) +
-                                    " members answer to that; give more of the id, "
-                                    "or NAME#KEY as `hearsay members` shows it"};
+    return {"ambiguous_member",
+            std::to_string(count) +
+                " members match; give more of the key, or NAME#KEY as `hearsay members` shows it"};
 }
 
 std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std::string& text,

@@ -29,7 +29,7 @@ std::optional<std::vector<config::HostPort>> seeds_of(const ApiCall& to) {
         const auto seed = config::parse_host_port(text);
         if (!seed) {
             to.refuse({"bad_address", "a seed " + std::string(config::to_text(seed.error())) +
-                                          "; HOST or HOST:PORT is wanted"});
+                                          "; expected HOST or HOST:PORT"});
             return std::nullopt;
         }
         seeds.push_back(*seed);
@@ -126,7 +126,7 @@ void answer_connect(const ApiCall& to) {
     const auto at = config::parse_host_port(*to.request.address);
     if (!at)
         return to.refuse({"bad_address", "the address " + std::string(config::to_text(at.error())) +
-                                             "; HOST or HOST:PORT is wanted"});
+                                             "; expected HOST or HOST:PORT"});
     to.done(to.context.target.connect(*at));
 }
 
@@ -165,8 +165,8 @@ void answer_remove_tags(const ApiCall& to) {
         if (to.request.persist &&
             std::ranges::count(target.config().node.tags, key, &config::Tag::key) > 0)
             return to.refuse({"bad_tag", "the tag " + key +
-                                             " would come back with the next start: remove it "
-                                             "from node.tags in the configuration"});
+                                             " would return at the next start: remove it from "
+                                             "node.tags in the configuration"});
         // It may be stored and not in force, for want of room.
         const auto stored = std::ranges::find(persistent, key, &config::Tag::key);
         if (stored == persistent.end()) continue;

@@ -14,7 +14,8 @@ std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<st
         if (pattern.empty() || pattern.size() > wire::kTopicSizeMax)
             return ApiError{"bad_topic", "a pattern has 1 to 255 bytes"};
         if (!topics.add(pattern))
-            return ApiError{"too_many_topics", "one connection listens to at most 256 patterns"};
+            return ApiError{"too_many_topics",
+                            "a connection can subscribe to at most 256 patterns"};
     }
     return std::nullopt;
 }
@@ -48,8 +49,8 @@ void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings) 
 
 ApiError unsaved_error(const std::string& problem) {
     return {"not_saved", problem +
-                             "; the change is in force and hearsayd tries again to save it, "
-                             "but until then a restart of this host can undo it"};
+                             "; the change is in effect and hearsayd keeps trying to save it, but "
+                             "until then a restart of this host can undo it"};
 }
 
 void add_warning(std::string& reply, std::string_view warning) {

@@ -335,8 +335,9 @@ private:
             return host->member.name.empty();
         });
         if (!keys.empty())
-            selection_.warnings.push_back("left out, as name and tags are not known here: " +
-                                          unmatched_text(keys));
+            selection_.warnings.push_back(
+                "skipped, because their names and tags are not known here: " +
+                unmatched_text(keys));
     }
 
     // ---- the result

@@ -16,7 +16,7 @@ using Json = nlohmann::json;
 
 constexpr std::uint64_t kSizeMax = (std::uint64_t{1} << 53) - 1;
 constexpr double kSecondsMax = 1e9;
-constexpr const char* kOutOfBounds = " is out of all bounds";
+constexpr const char* kOutOfBounds = " is out of range";
 
 std::string in_quotes(std::string_view text) {
     std::string out;
@@ -141,7 +141,7 @@ bool RequestBuilder::key(string_t& name) {
     // Which of two sizes the sender will follow cannot be told.
     if (std::find(seen_.begin(), seen_.end(), key_) != seen_.end()) {
         is_bad_size_ = is_bad_size_ || key_ == "size" || key_ == "sizes";
-        return wrong(in_quotes(key_) + " stands there twice");
+        return wrong(in_quotes(key_) + " is given twice");
     }
     seen_.push_back(key_);
     return true;
@@ -261,10 +261,11 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) const {
     if (!is_whole) return ApiProblem{"", "bad_json", "the line is not a JSON object", false};
     const bool lacks_size = has_null_size_ && !has_size_ && !request_.has_sizes;
     if (is_bad_size_ || lacks_size || (has_size_ && request_.has_sizes))
-        return ApiProblem{request_.id, "bad_size",
-                          "\"size\" is one whole number of bytes, \"sizes\" a list of them, and a "
-                          "line has one of the two; closing, as what follows cannot be told",
-                          true};
+        return ApiProblem{
+            request_.id, "bad_size",
+            "\"size\" is one whole number of bytes, \"sizes\" a list of them, and a line has one "
+            "of the two; closing the connection, because the rest cannot be parsed",
+            true};
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
     return check_api_request(request_);

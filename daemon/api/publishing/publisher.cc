@@ -149,7 +149,7 @@ bool Publisher::publish_payload() {
     if (is_busy && publish.refused == 0) {
         publish.slowed = shared_.why_slowed(true);
         if (!publish.slowed.empty())
-            error.message = "no room for more messages now: " + publish.slowed + "; try again";
+            error.message = "the send queue is full: " + publish.slowed + "; try again";
     }
     // The rest of the request neither waits as long each nor overtakes: it can be sent again whole.
     if (is_busy && publish.may_wait) publish.refusal = error;
@@ -303,7 +303,7 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
         const auto id = message_id_from(*request.question);
         const auto answer = id ? questions_.answering().take(*id, output_) : std::nullopt;
         if (!answer)
-            return ApiError{"no_such_question", "it was answered already, or its time is over"};
+            return ApiError{"no_such_question", "it was already answered, or has timed out"};
         publish_->letter = answer->letter;
         publish_->until = answer->until;
         if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
@@ -327,7 +327,7 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
         if (questions_.asked().count_of(output_) + questions_.for_one().unsent_of(output_) >=
             AskedQuestions::kOpenMax)
-            return ApiError{"busy", "64 questions of this connection are open already"};
+            return ApiError{"busy", "this connection already has 64 open requests"};
         letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
         publish_->timeout = timeout;
         publish_->lifetime = letter_lifetime(timeout);

@@ -252,7 +252,7 @@ std::string RunRecorder::list(const Caller& caller, const ApiRequest& request) {
                             : typed.size() < kRunDigitsMin || !run->id.starts_with(typed);
         });
         if (runs.size() != 1) {
-            const ApiError several{"several_runs", "several runs begin so; give more of the id"};
+            const ApiError several{"several_runs", "several runs match; give more of the id"};
             append_error(line, request.id, runs.empty() ? no_such_run(typed) : several);
             return line;
         }

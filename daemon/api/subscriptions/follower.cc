@@ -26,7 +26,7 @@ std::optional<ApiError> Follower::begin(const ApiRequest& request) {
     if (request.since_id && !start.after)
         problem.message = "\"since\" is a number of seconds, or the id of a message: \"UID/INDEX\"";
     if (start.since && *start.since < Duration::zero())
-        problem.message = "\"since\" is a time that has passed: a negative one has not";
+        problem.message = "\"since\" must not be negative";
     if (!topics_.empty())
         problem.message =
             "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
@@ -127,10 +127,10 @@ void Follower::confirm(const ApiRequest& request) {
     output_.reply_error(
         request,
         reader == nullptr
-            ? ApiError{"bad_request", "nobody reads here: `subscribe` with a \"name\" comes before"}
+            ? ApiError{"bad_request",
+                       "this is not a durable subscription: send `subscribe` with a \"name\" first"}
             : ApiError{"no_such_message",
-                       "no such message has been sent to this reader and waits to be "
-                       "confirmed"});
+                       "no such message is waiting for this subscriber's confirmation"});
 }
 
 // A notice that this reader has missed events comes first.

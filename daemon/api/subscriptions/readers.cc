@@ -107,14 +107,15 @@ NamedReader* NamedReaders::find(uid_t user, const std::string& name) {
 
 NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime now, ApiError& why) {
     if (!is_valid_name(name)) {
-        why = {"bad_name", "the name of a reader has 1 to 64 letters, digits and . _ - @"};
+        why = {"bad_name",
+               "the name of a durable subscription has 1 to 64 letters, digits and . _ - @"};
         return nullptr;
     }
     forget_old(now);
     NamedReader* const known = find(user, name);
     if (known != nullptr && known->is_read()) {
-        why = {"name_taken",
-               "another program reads as " + name + " now; take another name, or end that one"};
+        why = {"name_taken", "another program is subscribed as " + name +
+                                 "; choose another name, or stop that program"};
         return nullptr;
     }
     if (known != nullptr) return known;
@@ -124,7 +125,7 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
     if ((has_share && !make_room(user)) ||
         (readers_.size() >= kCountMax && !make_room(std::nullopt))) {
         why = {"too_many_readers",
-               "16 programs of this user, or 64 in all, read under a name already"};
+               "too many durable subscriptions are open: at most 16 for each user and 64 in all"};
         return nullptr;
     }
     NamedReader& reader = readers_[{user, name}];

@@ -29,7 +29,7 @@ ReadersFile::ReadersFile(Loop& loop, Feed& feed, std::string path, const StateWr
     if (!content && content.error() == StateFileError::not_there) return;
     feed_.readers().note_loss(Loop::wall());
     warn(path_ + " " + std::string(explain(content ? StateFileError::damaged : content.error())) +
-         ": programs that read under a name get a gap, and again all that is still here");
+         ": durable subscriptions get a gap, and receive all stored messages again");
 }
 
 void ReadersFile::save_if_due() {

@@ -17,7 +17,7 @@ std::string subscribed_reply(const ApiRequest& request, const Feed& feed, Output
 
 void Subscriber::subscribe(const ApiRequest& request) {
     TopicPatterns wanted = topics_;
-    auto error = request.topics->empty() ? ApiError{"bad_topic", "a pattern of topics is needed"}
+    auto error = request.topics->empty() ? ApiError{"bad_topic", "a topic pattern is needed"}
                                          : add_patterns(wanted, *request.topics);
     if (!error) error = follower_.begin(request);
     if (error) return output_.reply_error(request, *error);

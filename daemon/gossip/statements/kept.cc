@@ -12,7 +12,7 @@ namespace {
 
 constexpr Refusal kTooManyWithdrawals{
     "kept_share_full",
-    "this host has withdrawn too many messages whose lifetime is not over, and a host of version "
+    "this host has withdrawn too many messages that have not expired yet, and a host of version "
     "0.1.0 cannot take more: upgrade or ban that host, or give shorter lifetimes"};
 
 }  // namespace

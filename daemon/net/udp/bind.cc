@@ -79,7 +79,7 @@ bool has_only_group_sockets(std::uint16_t port) {
     switch (error) {
         case EADDRINUSE:
             throw StartupError(kExitUnavailable,
-                               where + "the port is taken (`sudo ss -ulpn sport = :" + port +
+                               where + "the port is in use (`sudo ss -ulpn sport = :" + port +
                                    "` shows by what); stop that, or set listen.port");
         case EADDRNOTAVAIL:
             throw StartupError(kExitUnavailable, where +

@@ -108,7 +108,7 @@ TEST_CASE("who is missing is named, and the exit code says so") {
     CHECK(talk.outcome.err ==
           "hearsay: beta says error: df: /x: no\n"
           "hearsay: not sent to web8, web9: hearsayd is too old there; upgrade it\n"
-          "hearsay: failed or left while they were asked: gamma\n"
+          "hearsay: failed or left before replying: gamma\n"
           "hearsay: silent for 2s: eps, zeta\n"
           "hearsay: nobody answers load on delta\n");
 }
@@ -119,13 +119,14 @@ TEST_CASE("hosts where nobody answers do not matter unless that is all of them")
     const Outcome nobody = ask_hosts("ask load", none + asked()).outcome;
     CHECK(nobody.exit_code == 1);
     CHECK(nobody.err ==
-          "hearsay: nobody answers load; to do so, on a host: hearsay answer load --exec "
+          "hearsay: nobody answers load; to start a responder, run on any host: hearsay answer "
+          "load --exec "
           "COMMAND\n");
     CHECK_THAT(ask_hosts("ask \"it's up?\"", none + asked()).outcome.err,
                Catch::Contains("hearsay answer 'it'\\''s up?' --exec COMMAND"));
     const Outcome nowhere = ask_hosts("ask load --to role=web", asked(), 0).outcome;
     CHECK(nowhere.exit_code == 1);
-    CHECK(nowhere.err == "hearsay: no living host is meant by role=web\n");
+    CHECK(nowhere.err == "hearsay: no live host matches role=web\n");
     const Outcome old = ask_hosts("ask load --to web9", asked(), 0, R"("web9")").outcome;
     CHECK(old.exit_code == 1);
     CHECK(old.err == "hearsay: not sent to web9: hearsayd is too old there; upgrade it\n");
@@ -155,12 +156,12 @@ TEST_CASE("what is typed wrong in a question is told with what to type") {
     CHECK_THAT(run("ask load --to role=web,zone=b").err,
                Catch::Contains("that have all of these: --to role=web --where zone=b"));
     CHECK_THAT(run("ask load --to alpha,beta").err, Catch::Contains("--to alpha --to beta"));
-    CHECK_THAT(run("ask load --to ''").err, Catch::Contains("--to: is empty; without --to all"));
+    CHECK_THAT(run("ask load --to ''").err, Catch::Contains("--to: is empty; omit --to"));
     for (const char* const words : {"ask load -node web1", "ask load -tag=role=db"})
-        CHECK_THAT(run(words).err, Catch::Contains("some hosts only: --to NAME"));
+        CHECK_THAT(run(words).err, Catch::Contains("to select hosts, use --to NAME"));
     CHECK_THAT(run("ask load --timeout 2h").err, Catch::Contains("100ms to 1h"));
     CHECK_THAT(run("ask disk -h /var -x").out, Catch::Contains("TOPIC"));
-    CHECK_THAT(run("ask disk -x").err, Catch::Contains("stands last, behind --"));
+    CHECK_THAT(run("ask disk -x").err, Catch::Contains("dash last, after --"));
     CHECK(run("ask").exit_code == 2);
 }
 
@@ -188,10 +189,10 @@ TEST_CASE("options behind the command are its own") {
     CHECK(reply_to("", "echo --json -x --socket", "--exec-jobs 1").payload ==
           "--json -x --socket\n");
     CHECK_THAT(run("answer --exec uptime load").err,
-               Catch::Contains("TOPIC is required; all behind --exec is the command"));
+               Catch::Contains("TOPIC is required; everything after --exec is the command"));
     CHECK(run("answer load --exec").exit_code == 2);
     CHECK_THAT(run("answer load --exec true --exec-jobs 2").err,
-               Catch::Contains("--exec-jobs stands before it"));
+               Catch::Contains("put --exec-jobs before it"));
 }
 
 TEST_CASE("a command that fails is an error with what it said") {
@@ -235,7 +236,8 @@ TEST_CASE("a message to some hosts says whom it does not reach") {
           Json::parse(R"({"schema":1,"message":"ab/0","hosts":0,"too_old":["web9"]})"));
     CHECK(old.err == "hearsay: not sent to web9: hearsayd is too old there; upgrade it\n");
     CHECK(publish_to_web(R"("hosts":0,"too_old":[])", request).err ==
-          "hearsay: no living host is meant by role=web; who comes back in time gets it\n");
+          "hearsay: no live host matches role=web; hosts that return before it expires will get "
+          "it\n");
     CHECK(publish_to_web(R"("hosts":2,"too_old":[])", request).err.empty());
 }
 

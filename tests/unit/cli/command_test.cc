@@ -60,7 +60,7 @@ TEST_CASE("a socket nobody listens on: the command says so") {
     close(fd);
     const Outcome outcome = run("members --socket " + path);
     CHECK(outcome.exit_code == 3);
-    CHECK_THAT(outcome.err, Catch::Contains("nothing listens on " + path));
+    CHECK_THAT(outcome.err, Catch::Contains("nothing is listening on " + path));
     std::filesystem::remove_all(std::filesystem::path(path).parent_path());
 }
 
@@ -86,14 +86,14 @@ std::string refused_with_group(gid_t group) {
 TEST_CASE("no permission: the command names the group and what to do") {
     SKIP_UNLESS(geteuid() == 0, "only root can become another user");
     constexpr gid_t kMail = 8;  // Debian's base-passwd has it everywhere
-    CHECK_THAT(refused_with_group(kMail), Catch::Contains("it is for root and the group mail") &&
+    CHECK_THAT(refused_with_group(kMail), Catch::Contains("limited to root and the group mail") &&
                                               Catch::Contains("sudo adduser $USER mail"));
 }
 
 TEST_CASE("no permission: nobody is told to join the group root") {
     SKIP_UNLESS(geteuid() == 0, "only root can become another user");
     const std::string text = refused_with_group(0);
-    CHECK_THAT(text, Catch::Contains("it is for root.") && Catch::Contains("Use sudo"));
+    CHECK_THAT(text, Catch::Contains("only root has access.") && Catch::Contains("Use sudo"));
     CHECK_THAT(text, !Catch::Contains("adduser"));
 }
 
@@ -198,7 +198,7 @@ TEST_CASE("an option without its value, or given twice, is told so in words") {
 }
 
 TEST_CASE("a verb of Serf is answered with what takes its place") {
-    CHECK_THAT(run("query load").err, Catch::Contains("for Serf's, type: hearsay ask\n"));
+    CHECK_THAT(run("query load").err, Catch::Contains("that Serf command is: hearsay ask\n"));
     CHECK_THAT(run("event deploy v2").err, Catch::Contains("hearsay publish\n"));
     CHECK_THAT(run("network monitor").err, !Catch::Contains("Serf"));
 }
@@ -301,7 +301,7 @@ TEST_CASE("a token is read from standard input, not from arguments") {
     CHECK_THAT(line, Catch::Contains(R"("token":"hearsay1-abcdef","seeds":["h:1","i"])"));
     const Outcome seen = run("network join hearsay1-abc");
     CHECK(seen.exit_code == 2);
-    CHECK_THAT(seen.err, Catch::Contains("paste it when asked"));
+    CHECK_THAT(seen.err, Catch::Contains("paste it at the prompt"));
     CHECK_THAT(run("network join --socket /nowhere").err, Catch::Contains("no token"));
 }
 
@@ -313,7 +313,7 @@ TEST_CASE("help is a verb, and half a verb is answered with what it has") {
     CHECK_THAT(half.out, Catch::Contains("rotate"));
     CHECK_THAT(run("network jion").err,
                Catch::Contains("did you mean \"join\"") && Catch::Contains("network --help"));
-    CHECK_THAT(run("--bogus").err, Catch::Contains("no option --bogus"));
+    CHECK_THAT(run("--bogus").err, Catch::Contains("unknown option --bogus"));
 }
 
 TEST_CASE("counts and times of nothing are refused") {
@@ -448,7 +448,7 @@ TEST_CASE("subscribe says in one sentence what is wrong with --since, before it 
     for (const char* const end : {"/", "/x", "/-1", "/99999999999", "a/0", "/0/0"}) {
         const Outcome outcome = run("subscribe t --since " + uid + end);
         CHECK(outcome.exit_code == 2);
-        CHECK_THAT(outcome.err, Catch::Contains("is not the id of a message"));
+        CHECK_THAT(outcome.err, Catch::Contains("is not a message id"));
     }
     const Outcome outcome = run("subscribe t --since lately");
     CHECK(outcome.exit_code == 2);

@@ -27,13 +27,13 @@ TEST_CASE("the doctor finds what keeps a handler from running") {
     CHECK(write("root", program, 0755) == "");
     CHECK(write("root", program, 0644) == "deploy.toml: root may not run " + program + "\n");
     CHECK(write("nobody", program, 0700) == "deploy.toml: nobody may not run " + program + "\n");
-    CHECK(write("nobody", program, 0757) == "deploy.toml: everybody may write " + program + "\n");
+    CHECK(write("nobody", program, 0757) == "deploy.toml: any user can write to " + program + "\n");
     CHECK_THAT(write("root", program, 0757), Catch::Contains("chmod go-w " + program));
     CHECK(write("nobody", program + "y", 0755) ==
           "deploy.toml: there is no program " + program + "y\n");
     CHECK_THAT(write("no such user", program, 0755), Catch::Contains("no user no such user"));
     chmod(file.c_str(), 0666);
-    CHECK_THAT(write("root", program, 0755), Catch::Contains("everybody may write it"));
+    CHECK_THAT(write("root", program, 0755), Catch::Contains("any user can write to it"));
     chmod(file.c_str(), 0644);
     CHECK(write("root", program, 0755) == "");
 }
@@ -63,7 +63,7 @@ TEST_CASE("the doctor finds handlers that nobody may publish for") {
         return all;
     };
     CHECK(found("deploy/*", {}) ==
-          "a.toml: nobody may publish on deploy/*, which takes the role ops or ci "
+          "a.toml: no host may publish on deploy/*, which requires the role ops or ci "
           "sudo hearsay network role ops HOST");
     CHECK(found("deploy/*", {"ci"}) == "");
     CHECK_THAT(found("deploy/web", {"ci"}), Catch::Contains("the role ops or ci and the role web"));

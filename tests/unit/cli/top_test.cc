@@ -52,7 +52,7 @@ TEST_CASE("top off a terminal prints one view without anything a terminal obeys"
     CHECK(outcome.exit_code == 0);
     CHECK_THAT(outcome.out, Catch::StartsWith("alpha, network office, 2 alive, 1 link\n"));
     CHECK(outcome.out.find('\x1b') == std::string::npos);
-    CHECK_THAT(outcome.out, Catch::Contains("datagrams by somebody without the network's secret"));
+    CHECK_THAT(outcome.out, Catch::Contains("datagrams from hosts without the network secret"));
     // The busiest first.
     CHECK(outcome.out.find("ci\\x1b") < outcome.out.find("quiet"));
 }

@@ -50,7 +50,7 @@ std::string on_terminal(const std::string& command, unsigned short columns,
         const ssize_t got = read(master, buffer.data(), buffer.size());
         if (got <= 0) break;
         shown.append(buffer.data(), static_cast<std::size_t>(got));
-        if (is_typed || shown.find("not shown") == std::string::npos) continue;
+        if (is_typed || shown.find("input is hidden") == std::string::npos) continue;
         usleep(100'000);  // the terminal stops echoing just behind that text
         REQUIRE(write(master, typed.data(), typed.size()) == static_cast<ssize_t>(typed.size()));
         is_typed = true;
@@ -220,7 +220,7 @@ TEST_CASE("what is typed in another encoding is sent in UTF-8") {
 }
 
 TEST_CASE("a payload that begins with a dash is told where to stand") {
-    CHECK_THAT(run("publish t -x").err, Catch::Contains("behind --"));
+    CHECK_THAT(run("publish t -x").err, Catch::Contains("after --"));
     CHECK(asked("publish t --lifetime 5s -- -x", R"("ok":true,"message":"a/0")")["size"] == 2);
 }
 

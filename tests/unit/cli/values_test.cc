@@ -52,9 +52,9 @@ TEST_CASE("a value is set as it is typed") {
     CHECK(told.requests[0]["lifetime"] == 600);
     CHECK_FALSE(told.requests[0].contains("while_connected"));
     CHECK(tell("set -- -key -1").requests.at(0)["key"] == "-key");
-    CHECK_THAT(run("set key -x").err, Catch::Contains("stands last, behind --"));
-    CHECK_THAT(run("set key a b").err, Catch::Contains("stands in quotes"));
-    CHECK_THAT(run("set key a --for 10ms").err, Catch::Contains("out of bounds; 1s"));
+    CHECK_THAT(run("set key -x").err, Catch::Contains("dash last, after --"));
+    CHECK_THAT(run("set key a b").err, Catch::Contains("put quotes around"));
+    CHECK_THAT(run("set key a --for 10ms").err, Catch::Contains("out of range; 1s"));
 }
 
 // Under qemu-user posix_spawn() does not learn that a program is missing.

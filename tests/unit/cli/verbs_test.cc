@@ -96,7 +96,7 @@ TEST_CASE("tags are printed as they are written, and a change of run time is sai
     CHECK(outcome.exit_code == 0);
     CHECK(outcome.out == "role=db\n");
     CHECK_THAT(outcome.err,
-               Catch::Contains("until the daemon ends") && Catch::Contains("node.tags"));
+               Catch::Contains("until the daemon stops") && Catch::Contains("node.tags"));
     CHECK(Json::parse(ask(daemon, "tags --json").out)["tags"]["role"] == "db");
 }
 
@@ -108,7 +108,7 @@ TEST_CASE("tags are set and removed as they were given") {
         request_of("tags remove role rack --json", kTags),
         Catch::Contains(R"("op":"tags.remove")") && Catch::Contains(R"("tags":["role","rack"])"));
     CHECK(run("tags set").exit_code == 2);
-    CHECK_THAT(run("tags rm role").err, Catch::Contains("there is no verb \"rm\""));
+    CHECK_THAT(run("tags rm role").err, Catch::Contains("unknown command \"rm\""));
 }
 
 TEST_CASE("links show the neighbours' labels and clocks") {

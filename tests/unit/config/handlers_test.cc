@@ -55,14 +55,14 @@ TEST_CASE("a mistake in a handler is told with its line, its word and what is ri
                                            Catch::Contains("did you mean \"topic\""));
     CHECK_THAT(with("[\"ci\"]", "\"ci db\""), Catch::Contains("from = [\"ci\", \"db\"]"));
     CHECK_THAT(with("/usr/local/bin/deploy", "deploy"),
-               Catch::Contains("deploy.toml:4") && Catch::Contains("whole path"));
+               Catch::Contains("deploy.toml:4") && Catch::Contains("absolute path"));
     CHECK_THAT(with("user = \"deploy\"", ""), Catch::Contains("user is missing"));
     CHECK_THAT(with("user = \"deploy\"", "user = 7"), Catch::Contains("found the integer 7"));
     CHECK_THAT(with("user", "timeout = \"5\"\nuser"), Catch::Contains("deploy.toml:5"));
     CHECK_THAT(with("user", "again = \"yes\"\nuser"), Catch::Contains("true or false"));
     CHECK_THAT(with("user", "topic = \"x\"\nuser"), Catch::Contains("on.topic: given twice"));
     CHECK_THAT(with("[[on]]", "[on]"), Catch::Contains("[[on]]"));
-    CHECK_THAT(wrong_with("# nothing yet\n"), Catch::Contains("says nothing"));
+    CHECK_THAT(wrong_with("# nothing yet\n"), Catch::Contains("is empty"));
     CHECK_THAT(wrong_with(std::string(10'000, '.')), Catch::Contains("dots"));
 }
 

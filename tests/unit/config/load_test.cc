@@ -102,7 +102,7 @@ TEST_CASE("a key in the wrong section is told where it belongs", "[config][load]
           "hearsay.toml:2:1: log.members: unknown key; [log] has level (did you mean "
           "\"limits.members\"?)\n");
     CHECK(problems_of("members = 5\n") ==
-          "hearsay.toml:1:1: members: no section; a key stands below the line of its section "
+          "hearsay.toml:1:1: members: no section; put the key below its section header "
           "(did you mean \"limits.members\"?)\n");
 }
 
@@ -147,7 +147,7 @@ TEST_CASE("a duration without unit is an error that says so", "[config][load]") 
 
 TEST_CASE("a bad unit of a size is told with good ones", "[config][load]") {
     CHECK(problems_of("[limits]\nstore = \"64 acres\"\n") ==
-          "hearsay.toml:2:9: limits.store: \"64 acres\" has a unit that is not known; 1MiB to "
+          "hearsay.toml:2:9: limits.store: \"64 acres\" has an unknown unit; 1MiB to "
           "16GiB, written like 64MiB, 512KiB, 100kB, or an integer of bytes\n");
 }
 
@@ -160,7 +160,7 @@ struct Slip {
 
 TEST_CASE("a text without quotes is told that it needs them", "[config][load]") {
     for (const std::string word : {"web", "new", "front", "5a", "eu-west"}) {
-        const std::string text = "; text stands in quotes: \"" + word + "\"; ";
+        const std::string text = "; put text in quotes: \"" + word + "\"; ";
         CHECK_THAT(problems_of("[node.tags]\nrole = " + word + "  # here\n"),
                    Catch::Contains(text));
         CHECK_THAT(problems_of("[x]\ny = { a = \"b\", c = " + word + " }\n"),
@@ -200,9 +200,9 @@ TEST_CASE("a slip is told with the line that was meant, and that line is read", 
 
 TEST_CASE("a section that stands twice is told with its first place", "[config][load]") {
     CHECK(problems_of("[listen]\nport = 1\n[log]\n[listen]\nport = 70000\n") ==
-          "hearsay.toml:4:1: listen: this section stands twice; move its keys up to line 1, where "
+          "hearsay.toml:4:1: listen: this section appears twice; move its keys up to line 1, where "
           "it begins\n"
-          "hearsay.toml:5:8: listen.port: 70000 is out of bound; 0 to 65535\n");
+          "hearsay.toml:5:8: listen.port: 70000 is out of range; 0 to 65535\n");
 }
 
 TEST_CASE("a file is read in whatever form editors save it", "[config][load]") {
@@ -231,7 +231,7 @@ TEST_CASE("a file is read in whatever form editors save it", "[config][load]") {
 TEST_CASE("letters of another encoding harm a value, not a comment", "[config][load]") {
     CHECK(config_of("# K\xf6ln\n[node]\nname = \"a\"  # \xe4\n").node.name == "a");
     CHECK(problems_of("[node]\ntags = { town = \"K\xf6ln\" }\n") ==
-          "hearsay.toml:2:8: node.tags: \"K\xc3\xb6ln\" has a letter that is not in UTF-8; save "
+          "hearsay.toml:2:8: node.tags: \"K\xc3\xb6ln\" has a character that is not UTF-8; save "
           "the file in UTF-8\n");
 }
 
@@ -291,17 +291,17 @@ TEST_CASE("leaf and site settings that would do nothing get a warning", "[config
 
 TEST_CASE("a value out of bound is told with its bound, as it was written", "[config][load]") {
     CHECK(problems_of("[limits]\nlinks = -1\n") ==
-          "hearsay.toml:2:9: limits.links: -1 is out of bound; 1 to 64\n");
+          "hearsay.toml:2:9: limits.links: -1 is out of range; 1 to 64\n");
     CHECK(problems_of("[limits]\nlinks = 0x41\n") ==
-          "hearsay.toml:2:9: limits.links: 65 is out of bound; 1 to 64\n");
+          "hearsay.toml:2:9: limits.links: 65 is out of range; 1 to 64\n");
     CHECK(problems_of("[listen]\nport = 65536\n") ==
-          "hearsay.toml:2:8: listen.port: 65536 is out of bound; 0 to 65535\n");
+          "hearsay.toml:2:8: listen.port: 65536 is out of range; 0 to 65535\n");
     CHECK(problems_of("[limits]\nstore = 5\n") ==
-          "hearsay.toml:2:9: limits.store: 5 is out of bound; 1MiB to 16GiB\n");
+          "hearsay.toml:2:9: limits.store: 5 is out of range; 1MiB to 16GiB\n");
     CHECK(problems_of("[link]\nheartbeat_interval = \"20ms\"\n") ==
-          "hearsay.toml:2:22: link.heartbeat_interval: \"20ms\" is out of bound; 50ms to 10s\n");
+          "hearsay.toml:2:22: link.heartbeat_interval: \"20ms\" is out of range; 50ms to 10s\n");
     CHECK(problems_of("[wire]\ncodecs = []\n") ==
-          "hearsay.toml:2:10: wire.codecs: 0 entries are out of bound; 1 to 8 entries\n");
+          "hearsay.toml:2:10: wire.codecs: 0 entries are out of range; 1 to 8 entries\n");
 }
 
 TEST_CASE("a refused value leaves the default in its place", "[config][load]") {
@@ -320,38 +320,39 @@ TEST_CASE("an entry of a list is told with its own place", "[config][load]") {
     CHECK(problems_of("[listen]\naddresses = [5, \"127.0.0.1\",\n\"x\"]\n") ==
           "hearsay.toml:2:14: listen.addresses: expected a string in the list, found the integer "
           "5\n"
-          "hearsay.toml:3:1: listen.addresses: \"x\" is not an address; \"::\", \"192.0.2.1\", "
-          "\"2001:db8::1\" and \"fe80::1%3\" are\n");
+          "hearsay.toml:3:1: listen.addresses: \"x\" is not an address; examples: \"::\", "
+          "\"192.0.2.1\", "
+          "\"2001:db8::1\", \"fe80::1%3\"\n");
 }
 
 TEST_CASE("an address with a port is told where the port belongs", "[config][load]") {
-    CHECK(problems_of("[listen]\naddresses = [\"[::1]:4327\"]\n") ==
-          "hearsay.toml:2:14: listen.addresses: \"[::1]:4327\" has brackets or a port; the port "
-          "stands in listen.port\n");
+    CHECK(
+        problems_of("[listen]\naddresses = [\"[::1]:4327\"]\n") ==
+        "hearsay.toml:2:14: listen.addresses: \"[::1]:4327\" has brackets or a port; set the port "
+        "in listen.port\n");
 }
 
 TEST_CASE("a seed given twice is told, the same host with its default port too", "[config][load]") {
     CHECK(problems_of("[discovery]\nseeds = [\"a\", \"a:4327\"]\n") ==
-          "hearsay.toml:2:15: discovery.seeds: \"a:4327\" stands twice; each entry once\n");
+          "hearsay.toml:2:15: discovery.seeds: \"a:4327\" is listed twice\n");
 }
 
 TEST_CASE("a tag that is no string is told with the cure", "[config][load]") {
     CHECK(problems_of("[node]\ntags = { a.b = \"c\", R = \"x\" }\n") ==
-          "hearsay.toml:2:10: node.tags: the tag \"a\" is a table; its value is a string, and a "
-          "key with a dot has quotes\n"
-          "hearsay.toml:2:25: node.tags: \"R\" is no tag; 1 to 32 of a-z 0-9 . _ -\n");
+          "hearsay.toml:2:10: node.tags: the tag \"a\" is a table; values are strings, and a "
+          "key with a dot needs quotes\n"
+          "hearsay.toml:2:25: node.tags: \"R\" is not a valid tag; use 1 to 32 of a-z 0-9 . _ -\n");
 }
 
 TEST_CASE("a contradiction is told where its key stands", "[config][load]") {
     CHECK(problems_of("[link]\nprobe_after = \"2s\"\n") ==
-          "hearsay.toml:2:15: link.probe_after: \"2s\" is not before link.dead_after, \"1500ms\"; "
-          "less than link.dead_after\n");
+          "hearsay.toml:2:15: link.probe_after: \"2s\" is not less than link.dead_after, "
+          "\"1500ms\"\n");
 }
 
 TEST_CASE("a contradiction with a default is told where the other key stands", "[config][load]") {
     CHECK(problems_of("[link]\ndead_after = \"1s\"\n") ==
-          "hearsay.toml:2:14: link.probe_after: \"1s\" is not before link.dead_after, \"1s\"; less "
-          "than link.dead_after\n");
+          "hearsay.toml:2:14: link.probe_after: \"1s\" is not less than link.dead_after, \"1s\"\n");
 }
 
 TEST_CASE("a refused value causes no contradiction on top", "[config][load]") {
@@ -362,7 +363,7 @@ TEST_CASE("a refused value causes no contradiction on top", "[config][load]") {
 TEST_CASE("a key given twice is told and the rest still checked", "[config][load]") {
     CHECK(problems_of("[limits]\nlinks = 5\n  links = 6\nmembers = 1\n") ==
           "hearsay.toml:3:3: limits.links: given twice in this file; each key once\n"
-          "hearsay.toml:4:11: limits.members: 1 is out of bound; 16 to 65536\n");
+          "hearsay.toml:4:11: limits.members: 1 is out of range; 16 to 65536\n");
     CHECK(problems_of("[api]\nclients = 5\nclients = [5,\n6]\n") ==
           "hearsay.toml:3:1: api.clients: given twice in this file; each key once\n");
 }
@@ -396,14 +397,14 @@ TEST_CASE("a long value is cut in a message, not in a character", "[config][load
     for (int i = 0; i < 100; ++i) level += "\xc3\xa9";
     const std::string text = problems_of("[log]\nlevel = \"x" + level + "\"\n");
     CHECK(text.size() < 200);
-    CHECK(text.find("\xc3\xa9...\" is no log level") != text.npos);
+    CHECK(text.find("\xc3\xa9...\" is not a log level") != text.npos);
 }
 
 TEST_CASE("nesting deeper than the stack is refused before it is read", "[config][load]") {
     std::string text = "a";
     for (int i = 0; i < 130'000; ++i) text += ".a";
     CHECK(problems_of(text + " = 1\n") ==
-          "hearsay.toml: has more than 4096 dots; no configuration nests so deep\n");
+          "hearsay.toml: has more than 4096 dots; that is nested too deeply\n");
 }
 
 TEST_CASE("files of conf.d are merged in the order of their names", "[config][files]") {

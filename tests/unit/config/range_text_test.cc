@@ -103,8 +103,9 @@ TEST_CASE("each thing wrong with a range has its own reason", "[config][range]")
 
 TEST_CASE("a bad range is told with its place, its reason and what would do", "[config][range]") {
     CHECK(problem_of(R"(["10.1.2.0/24", "10.1.2.7/24"])") ==
-          "hearsay.toml:2:24: discovery.scan: \"10.1.2.7/24\" begins within its range; its first "
-          "address stands before the slash (did you mean \"10.1.2.0/24\"?)\n");
+          "hearsay.toml:2:24: discovery.scan: \"10.1.2.7/24\" is not the start of its range; put "
+          "the first "
+          "address before the slash (did you mean \"10.1.2.0/24\"?)\n");
     CHECK(problem_of(R"(["10.0.0.0/8"])") ==
           "hearsay.toml:2:9: discovery.scan: \"10.0.0.0/8\" is too large to scan; at most 65536 "
           "addresses, which is /16 for IPv4 and /112 for IPv6\n");

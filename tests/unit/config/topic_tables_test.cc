@@ -51,8 +51,8 @@ TEST_CASE("a mistake in a topic table is reported with its line", "[config][topi
         {"[api]\ntopic = 'db/*'", "f:2:9: api.topic: expected a table"},
         {"[api]\ntopic = ['db/*']", "f:2:10: api.topic: expected a table"},
         {"[api]\nkeepers = 'root'", "did you mean keepers = [\"root\"]?"},
-        {"[api]\nrunners = ['a b']", "f:2:12: api.runners: \"a b\" is neither a user nor a group"},
-        {"[api]\nrunners = ['a@']", "f:2:12: api.runners: \"a@\" is neither a user nor a group"},
+        {"[api]\nrunners = ['a b']", "f:2:12: api.runners: \"a b\" is neither a user such as"},
+        {"[api]\nrunners = ['a@']", "f:2:12: api.runners: \"a@\" is neither a user such as"},
         {"[files]\ngroup = '@adm'", "f:2:9: files.group: \"@adm\" is not the name of a group"}};
     for (const auto& [text, message] : mistakes) {
         const std::string said = lines_of(load_text(text, "f").problems);
@@ -70,7 +70,7 @@ TEST_CASE("a topic table that restricts less than it seems to is a warning", "[c
     const std::pair<const char*, const char*> doubts[] = {
         {"[[api.topic]]\nmatch = 'a'", "f:1:1: api.topic: has no effect"},
         {"[[api.topic]]\nmatch = 'a'\nread = []\nwrite = ['a']", "f:3:8: api.topic: an empty list"},
-        {"[[api.topic]]\nmatch = 'a,b'\nread = ['a']", "each pattern has a table of its own"},
+        {"[[api.topic]]\nmatch = 'a,b'\nread = ['a']", "each pattern needs its own table"},
         {"[[api.topic]]\nmatch = 'a/#'\nread = ['a']", "f:2:9: api.topic: \"a/#\" is matched lit"}};
     for (const auto& [text, message] : doubts) {
         const Loaded loaded = load_text(text, "f");

@@ -150,8 +150,7 @@ TEST_CASE("probing begins before the link is dead", "[config][validate]") {
     REQUIRE(violations.size() == 1);
     CHECK(violations[0].key == "link.probe_after");
     CHECK(violations[0].related == "link.dead_after");
-    CHECK(violations[0].what ==
-          R"("1500ms" is not before link.dead_after, "1500ms"; less than link.dead_after)");
+    CHECK(violations[0].what == R"("1500ms" is not less than link.dead_after, "1500ms")");
 }
 
 TEST_CASE("a neighbour is heard twice before it can be dead", "[config][validate]") {

@@ -74,7 +74,8 @@ std::string excuse_for(const std::function<void(Cable&, FileDescriptor)>& serve)
 }
 
 TEST_CASE("a host that answers is never said to be behind a firewall") {
-    CHECK_THAT(excuse_for([](Cable&, FileDescriptor) {}), Contains("is open, but it has hung up"));
+    CHECK_THAT(excuse_for([](Cable&, FileDescriptor) {}),
+               Contains("is open, but it closed the connection"));
     CHECK_THAT(excuse_for([](Cable& server, FileDescriptor fd) {
                    Stream::accept(Tls(), server.peers, std::move(fd));
                }),
@@ -121,7 +122,7 @@ TEST_CASE("a silent port is a firewall only where the daemon sees no NAT") {
         return why_unreachable({"key", "b", {address}, is_linked, is_behind_nat}, address,
                                Stream::Broken("Network is unreachable", cause));
     };
-    const std::string firewall = "cannot reach b: its firewall has to let in TCP port 4327";
+    const std::string firewall = "cannot reach b: its firewall must allow TCP port 4327";
     CHECK(why(true, false, Cause::dropped) == firewall);
     CHECK(why(false, false, Cause::dropped) == firewall + ", or it is behind NAT");
     CHECK_THAT(why(true, true, Cause::dropped), Contains("it is behind NAT (192.0.2.1)"));

@@ -83,7 +83,7 @@ TEST_CASE("who a directory server knows counts from its answer on, and nobody wa
     CHECK(may_publish(list, {1234, 50, {}}));
     CHECK(list.problems() ==
           std::vector<std::string>{
-              "api.publishers: the user directory has not said yet who the user zoe is"});
+              "api.publishers: the name service has not yet resolved the user zoe"});
     answer.set_value(1002);
     while (!list.problems().empty()) std::this_thread::yield();
     CHECK(may_publish(list, zoe));

@@ -347,7 +347,7 @@ TEST_CASE("status, members and links are JSON of the documented shape") {
     CHECK(status["findings"][0]["code"] == "no_network");
     CHECK(status["findings"][0]["severity"] == "error");
     CHECK(status["findings"][0]["commands"].size() == 2);
-    CHECK_THAT(status["health"][0].get<std::string>(), Catch::Contains("talks to nobody"));
+    CHECK_THAT(status["health"][0].get<std::string>(), Catch::Contains("in no network yet"));
     CHECK(status["sockets"]["sends_together"] == true);
     CHECK(status["sockets"]["sent_together"] == 7);
     CHECK(status["sockets"]["received"] == 9);

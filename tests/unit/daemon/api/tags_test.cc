@@ -26,9 +26,10 @@ TEST_CASE("a tag that is set again keeps its place, others come at the end") {
 
 TEST_CASE("what is no tag is refused with the rule it breaks") {
     CHECK(refusal({"role"}) == "\"role\" has no '='; a tag is written KEY=VALUE");
-    CHECK_THAT(refusal({"Role=web"}), Catch::Contains("\"Role\" is no tag; 1 to 32 of a-z"));
-    CHECK_THAT(refusal({"=web"}), Catch::Contains("is no tag"));
-    CHECK_THAT(refusal({std::string(33, 'k') + "=v"}), Catch::Contains("is no tag"));
+    CHECK_THAT(refusal({"Role=web"}),
+               Catch::Contains("\"Role\" is not a valid tag; use 1 to 32 of a-z"));
+    CHECK_THAT(refusal({"=web"}), Catch::Contains("is not a valid tag"));
+    CHECK_THAT(refusal({std::string(33, 'k') + "=v"}), Catch::Contains("is not a valid tag"));
     CHECK_THAT(refusal({"k=" + std::string(129, 'v')}), Catch::Contains("129 bytes; at most 128"));
     CHECK_THAT(refusal({"k=a\tb"}), Catch::Contains("control characters"));
     CHECK_THAT(refusal({"k=1", "k=2"}), Catch::Contains("\"k\" is given twice"));

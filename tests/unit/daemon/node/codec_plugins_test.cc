@@ -74,22 +74,22 @@ TEST_CASE("a codec is loaded from a shared object and works", "[host][plugins]")
 TEST_CASE("what cannot be loaded is told in a sentence", "[host][plugins]") {
     TemporaryFolder folder;
     CHECK(problem_of(folder / "none.so") == "there is no such file");
-    CHECK(problem_of(folder.path()) == "is no file but a folder or a device");
+    CHECK(problem_of(folder.path()) == "is a directory or a device, not a file");
     std::ofstream(folder / "text.so") << "not a shared object, however long it may be\n";
     CHECK_THAT(problem_of(folder / "text.so"),
                Catch::StartsWith("cannot be loaded as a shared object: "));
     CHECK(problem_of(plugin("no_symbol")) ==
-          "is no codec of hearsay: it has no symbol hearsay_codec_plugin_v1");
+          "is not a hearsay codec: it has no symbol hearsay_codec_plugin_v1");
     CHECK_THAT(problem_of(plugin("other_edition")),
                Catch::StartsWith("was built for edition 2 of the codec interface, this hearsayd "
                                  "has edition 1"));
     CHECK_THAT(problem_of(plugin("other_layout")),
                Catch::StartsWith("was built with other headers or another compiler"));
-    CHECK(problem_of(plugin("no_codec")) == "makes no codec");
-    CHECK_THAT(problem_of(plugin("no_name")), Catch::StartsWith("has a codec without a proper"));
+    CHECK(problem_of(plugin("no_codec")) == "returns no codec");
+    CHECK_THAT(problem_of(plugin("no_name")), Catch::StartsWith("has a codec with an invalid"));
     CHECK_THAT(problem_of(plugin("swaps_fields")),
                Catch::StartsWith("failed its self-test, ") &&
-                   Catch::Contains("more); `hearsay-codec-check` tells all of it"));
+                   Catch::Contains("more); `hearsay-codec-check` lists all problems"));
 }
 
 TEST_CASE("a file that everybody can replace is not loaded", "[host][plugins]") {
@@ -97,7 +97,7 @@ TEST_CASE("a file that everybody can replace is not loaded", "[host][plugins]") 
     const std::string copy = folder / "plain.so";
     std::filesystem::copy_file(plugin("plain"), copy);
     REQUIRE(chmod(copy.c_str(), 0646) == 0);
-    CHECK_THAT(problem_of(copy), Catch::Contains("every user of this host can replace it") &&
+    CHECK_THAT(problem_of(copy), Catch::Contains("any user of this host can replace it") &&
                                      Catch::Contains("`sudo chmod o-w " + copy + "`"));
     REQUIRE(chmod(copy.c_str(), 0644) == 0);
     CHECK(problem_of(copy).empty());
@@ -137,7 +137,7 @@ TEST_CASE("a plugin that cannot be used stops the start and is named", "[host][p
                Catch::EndsWith("its codec is called flatbuffers, as another is, which is built "
                                "in"));
     CHECK_THAT(make(names, {plugin("slow_to_lie"), plugin("no_codec")}).error,
-               Catch::EndsWith("no_codec.so: makes no codec"));
+               Catch::EndsWith("no_codec.so: returns no codec"));
 }
 
 // Goal: what a self-test did not find costs a frame, not the daemon. Method: a codec that is

@@ -125,9 +125,10 @@ TEST_CASE("another secret, and no codec in common, are told for ten minutes", "[
     facts.discovery.no_common_codec = {kOther, 599s};
     facts.their_codecs = "protobuf";
     facts.our_codecs = "flatbuffers";
-    CHECK_THAT(sentence(facts),
-               Catch::StartsWith("no link is possible with 10.0.0.2:4327, which "
-                                 "reads the codec protobuf, this host flatbuffers"));
+    CHECK_THAT(
+        sentence(facts),
+        Catch::StartsWith("no link is possible with 10.0.0.2:4327, which "
+                          "supports the codec protobuf, while this host supports flatbuffers"));
     // `config show` takes a file, no key.
     CHECK(find_problems(facts, {}).front().commands.front().starts_with(
         "sudo hearsay config show | grep codecs "));
@@ -142,9 +143,8 @@ TEST_CASE("clocks that are off are told with their direction, here and there", "
     facts.snapshot.clock_offset_ms = 90'000;
     CHECK_THAT(sentence(facts), Catch::Contains("90s behind") && !Catch::Contains("published"));
     facts.snapshot.clock_offset_ms = -400'000;
-    CHECK_THAT(
-        sentence(facts),
-        Catch::Contains("7min ahead of its neighbours', so far that nothing can be published"));
+    CHECK_THAT(sentence(facts),
+               Catch::Contains("7min ahead of its neighbours', which is too far to publish"));
     facts.snapshot.members = {member("b", 2)};
     facts.snapshot.members[0].clock_offset_ms = -400'000;
     CHECK_THAT(sentence(facts), Catch::Contains("of its only neighbour are 7min apart"));
@@ -258,7 +258,7 @@ TEST_CASE("a neighbour whose clock is far from the median is odd, unless the med
     facts.snapshot.members[1].clock_offset_ms = -2500;
     facts.snapshot.members[2].clock_offset_ms = 1009;  // 999 from the others
     CHECK_THAT(sentence(facts),
-               Catch::StartsWith("clocks of neighbours are off: b by 2.5s behind:"));
+               Catch::StartsWith("the clocks of these neighbours are wrong: b by 2.5s behind:"));
     facts.snapshot.clock_offset_ms = -2500;
     CHECK(codes(facts) == Codes{"clock"});
 }

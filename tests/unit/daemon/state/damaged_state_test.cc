@@ -120,7 +120,7 @@ const Damage kDamages[] = {
          content.at(content.size() - 2) ^= 1;
          write(path, content);
      }},
-    {"is a folder",
+    {"is a directory",
      [](const std::string& path) {
          std::filesystem::remove(path);
          std::filesystem::create_directory(path);
@@ -213,9 +213,10 @@ TEST_CASE("a state folder of somebody else stops the start for good", "[host][st
     REQUIRE(refusal.has_value());
     REQUIRE(refusal->exit_code() == kExitConfig);
     // Whoever types hearsayd must not be led to take the folder of the service.
-    REQUIRE_THAT(refusal->what(), Catch::Contains("`hearsayd --user`") &&
-                                      Catch::Contains("set node.state_dir to a folder of this") &&
-                                      !Catch::Contains("owner"));
+    REQUIRE_THAT(refusal->what(),
+                 Catch::Contains("`hearsayd --user`") &&
+                     Catch::Contains("set node.state_dir to a directory of this") &&
+                     !Catch::Contains("owner"));
 }
 
 TEST_CASE("a first start on a full disk is tried again", "[host][state]") {
