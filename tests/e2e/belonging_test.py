@@ -109,7 +109,7 @@ class Recovery(Kept):
         line = created.stderr.split()[-1]
         b = self.let_in("beta", a.call("network.invite")["token"], a)
         eventually(lambda: "it has no backup" in b.command("status").stdout, "status to say so")
-        self.assertNotIn("recovery", a.command("check").stdout)
+        self.assertNotIn("no backup", a.command("check").stdout)
         a.stop()
         eventually(lambda: "--recover" in b.command("network", "token", "--new").stderr, "the advice")
 
@@ -125,14 +125,14 @@ class Recovery(Kept):
         self.good(c.command("network", "ban", "alpha"))
         self.let_in("delta", c.call("network.invite")["token"], b)
         self.assertEqual(host_at(b, "alpha")["standing"], "out")
-        self.assertNotIn("recovery", c.command("status").stdout)
+        self.assertNotIn("no backup", c.command("status").stdout)
 
     def test_status_is_content_once_the_key_was_exported(self):
         a, = self.network_of("alpha")
         eventually(lambda: "it has no backup" in a.command("status").stdout, "status to say so")
         self.good(a.command("network", "keeper", "export"))
         a.stop()
-        self.assertNotIn("recovery", a.start().command("status").stdout)
+        self.assertNotIn("no backup", a.start().command("status").stdout)
 
 
 class Secret(Kept):

@@ -195,8 +195,8 @@ cloning() {
         return 0
     check "a: the clone is a new host" on_root a "hearsay key show && test \"\$(hearsay key show)\" != $original"
     check "a: in the network" says office on_root a 'hearsay network show'
-    check "a: without the keeper key" refuses 'keep' on_root a 'hearsay network keeper export'
-    check "a: so it cannot give itself a role" refuses 'keep' on_root a 'hearsay network role ops a'
+    check "a: without the keeper key" refuses 'admin key' on_root a 'hearsay network keeper export'
+    check "a: so it cannot give itself a role" refuses 'admin key' on_root a 'hearsay network role ops a'
     check "a: and it knows no run of its original" on_root a 'hearsay kept --json >/root/kept && ! grep hearsay/r /root/kept'
 }
 
