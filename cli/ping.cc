@@ -20,7 +20,7 @@ struct PingOptions {
 std::string presence_words(const Json& reply) {
     if (reply["presence_age"].is_null()) return "nothing has been received from it yet";
     const int hops = reply["hops"].get<int>();
-    return "its latest announcement came over " + std::to_string(hops) +
+    return "its latest presence came over " + std::to_string(hops) +
            (hops == 1 ? " link " : " links ") + age_text(reply["presence_age"].get<double>()) +
            " ago";
 }
@@ -60,7 +60,7 @@ struct Times {
 void print_summary(const Times& times) {
     std::printf("%d sent, %zu answered", times.sent, times.answered.size());
     if (!times.answered.empty())
-        std::printf("; min %s, mean %s, max %s", rtt_text(times.least()).c_str(),
+        std::printf("; least %s, mean %s, most %s", rtt_text(times.least()).c_str(),
                     rtt_text(times.mean()).c_str(), rtt_text(times.most()).c_str());
     std::printf("\n");
 }

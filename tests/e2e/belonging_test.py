@@ -189,7 +189,7 @@ class Secret(Kept):
         token = self.good(a.command("network", "rotate", "promote")).stdout
         refused = a.command("network", "rotate", "finish")
         self.assertEqual((refused.returncode, secrets_of(a)), (1, token))
-        self.assertIn("cut off beta", refused.stderr)
+        self.assertIn("lock out beta", refused.stderr)
         b.call("network.join", token=token)
         self.assertNotIn("beta", self.good(a.command("network", "rotate", "finish")).stderr)
 

@@ -72,7 +72,7 @@ class Commands(HandlersCase):
         handlers.write("again", 'echo again >> $OUT', "again = true")
         handlers.start()
         eventually(lambda: handlers.lines().count("again") == 2, "one to run again")
-        eventually(lambda: "was cut off" in handlers.log, "the other to be reported")
+        eventually(lambda: "was interrupted" in handlers.log, "the other to be reported")
         self.assertEqual(handlers.lines().count("once"), 1)
         eventually(lambda: handlers.status()["once.toml"]["cut_off"] == 1, "the status")
 

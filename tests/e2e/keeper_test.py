@@ -32,7 +32,7 @@ class Keeper(Case):
     def test_a_ban_holds_over_restarts_until_it_is_taken_back(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         said = self.run_ok(a, "network", "ban", "gamma").stderr
-        self.assertIn("gamma is out", said)
+        self.assertIn("gamma is banned", said)
         self.assertIn("beta", said)  # came in the last 7 days
         eventually(lambda: self.standing(b, "gamma") == "out", "beta to know")
         self.assertNotIn("gamma", b.members())

@@ -189,7 +189,7 @@ class Refusals(Case):
         a = self.daemon("alpha").start()
         b = self.daemon("beta")
         b.write_config(listen=f'addresses = ["127.0.0.1"]\nport = {a.port()}\n')
-        self.refused(b, 69, str(a.port()), "taken", "`sudo ss -ulpn ", "listen.port")
+        self.refused(b, 69, str(a.port()), "in use", "`sudo ss -ulpn ", "listen.port")
 
     def test_an_address_of_another_host(self):
         a = self.daemon("alpha")

@@ -315,7 +315,7 @@ class Imaging(Host):
         self.environment["HOME"] = "/srv/home"
         own = write("/srv/home/.local/state/hearsay/identity")
         write(STATE / "identity")
-        self.assertIn(f"{own.parent} stays", self.type("prepare-image"))
+        self.assertIn(f"{own.parent} is not deleted", self.type("prepare-image"))
         self.assertEqual((tree("/var/lib"), own.exists()), ([], True))
         STATE.rmdir()
         self.environment["HOME"] = "/srv/another"

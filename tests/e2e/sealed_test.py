@@ -77,7 +77,7 @@ class Sealed(SharedNetwork):
         self.typed(*follow, "--timeout", "100ms", at=self.db1)
         self.switch_off(self.db1)
         sent = self.typed("publish", "kept", secret, "--sealed", "--to", "@vault", "--lifetime", "7d")
-        self.assertEqual(sent.stderr, "hearsay: off, will get it: db1\n")
+        self.assertEqual(sent.stderr, "hearsay: offline, will get it later: db1\n")
         self.typed("publish", "kept", plain, "--to", "db1", "--lifetime", "7d")
         self.assertRegex(self.typed("kept", "kept").stdout, r"\n\w+ +kept \(sealed\) .* db1\n\w+ +kept  .* db1\n$")
         self.switch_on(self.db1)

@@ -128,7 +128,7 @@ class Share(SharingCase):
         alpha, beta, late = self.hosts(alpha={}, beta={}, late=None)
         alpha.run("share", self.original("one/x", b"a file"))
         folder = self.original("two/x/y", b"a folder").parent
-        self.assertIn("takes the place of the one from alpha", beta.run("share", folder).stderr)
+        self.assertIn("replaces the version from alpha", beta.run("share", folder).stderr)
         late.start()
         eventually(lambda: (late.folder / "x/y").exists(), "the later one")
         for host in (alpha, beta, late):

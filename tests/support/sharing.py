@@ -149,5 +149,6 @@ class SharingCase(Case):
         self.assertTrue(contents(host.folder / (name or original.name)) == contents(original), host.name)
 
     def assert_refused(self, done, words, code=1):
-        self.assertEqual((done.returncode, len(done.stderr.splitlines())), (code, 1), done)
+        reason = done.stderr.partition("hearsay: to allow it, run on ")[0]
+        self.assertEqual((done.returncode, len(reason.splitlines())), (code, 1), done)
         self.assertIn(words, done.stderr)

@@ -208,7 +208,7 @@ TEST_CASE("a command that cannot run is told of before the first message") {
     const Outcome outcome = listen("subscribe t --timeout 100ms --exec /etc/passwd", "");
     CHECK(outcome.exit_code == 0);
     CHECK_THAT(outcome.err,
-               Catch::Contains("cannot run /etc/passwd: Permission denied; the first"));
+               Catch::Contains("cannot run /etc/passwd: Permission denied; unless that"));
 }
 
 TEST_CASE("--exec is checked before anything is subscribed") {

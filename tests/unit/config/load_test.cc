@@ -362,10 +362,10 @@ TEST_CASE("a refused value causes no contradiction on top", "[config][load]") {
 
 TEST_CASE("a key given twice is told and the rest still checked", "[config][load]") {
     CHECK(problems_of("[limits]\nlinks = 5\n  links = 6\nmembers = 1\n") ==
-          "hearsay.toml:3:3: limits.links: given twice in this file; each key once\n"
+          "hearsay.toml:3:3: limits.links: given twice in this file\n"
           "hearsay.toml:4:11: limits.members: 1 is out of range; 16 to 65536\n");
     CHECK(problems_of("[api]\nclients = 5\nclients = [5,\n6]\n") ==
-          "hearsay.toml:3:1: api.clients: given twice in this file; each key once\n");
+          "hearsay.toml:3:1: api.clients: given twice in this file\n");
 }
 
 TEST_CASE("what is not TOML is told with its place", "[config][load]") {

@@ -119,7 +119,8 @@ TEST_CASE("a bad range is told with its place, its reason and what would do", "[
 TEST_CASE("ranges do not overlap", "[config][range]") {
     CHECK(problem_of(R"(["10.1.2.0/24", "10.1.3.0/24"])").empty());
     CHECK(problem_of(R"(["10.1.0.0/16", "10.1.3.0/24"])") ==
-          "hearsay.toml:2:24: discovery.scan: \"10.1.3.0/24\" overlaps with \"10.1.0.0/16\"; each "
+          "hearsay.toml:2:24: discovery.scan: \"10.1.3.0/24\" overlaps with \"10.1.0.0/16\"; list "
+          "each "
           "address once\n");
     CHECK_FALSE(problem_of(R"(["10.1.2.0/24", "10.1.2.0/24"])").empty());
 }

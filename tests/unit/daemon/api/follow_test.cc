@@ -142,7 +142,7 @@ TEST_CASE("a wrong since is answered with one sentence that says what is right")
         CHECK_THAT(refusal(R"("since":")" + id + "\""), Catch::Contains("UID/INDEX"));
     CHECK_THAT(refusal(R"("since":-1.5)"), Catch::Contains("negative"));
     CHECK_THAT(refusal(R"("since":true)"), Catch::Contains("wrong type"));
-    CHECK_THAT(refusal(R"("since":1e12)"), Catch::Contains("bounds"));
+    CHECK_THAT(refusal(R"("since":1e12)"), Catch::Contains("out of range"));
 }
 
 TEST_CASE("a connection that listens already cannot begin anew elsewhere, but gets more topics") {

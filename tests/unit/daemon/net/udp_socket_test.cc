@@ -266,7 +266,7 @@ TEST_CASE("a second socket on a port is refused in one sentence", "[host][udp]")
         FAIL("bound twice");
     } catch (const StartupError& error) {
         REQUIRE(error.exit_code() == kExitUnavailable);
-        REQUIRE_THAT(error.what(), Catch::Contains("taken"));
+        REQUIRE_THAT(error.what(), Catch::Contains("in use"));
         REQUIRE_THAT(error.what(), Catch::Contains(std::to_string(a.udp.bound().port)));
     }
 }

@@ -84,7 +84,7 @@ TEST_CASE("a twin is told first, before and after its address is known", "[findi
     facts.duplicate_ago = 95s;
     CHECK(codes(facts) == Codes{"duplicate_identity", "alone"});
     facts.alone_for.reset();
-    CHECK_THAT(sentence(facts), Catch::Contains("not known yet") &&
+    CHECK_THAT(sentence(facts), Catch::Contains("at an unknown address") &&
                                     Catch::Contains("in the last 95s") &&
                                     Catch::Contains("rm /var/lib/hearsay/identity"));
     facts.duplicate_ago = 5155ms;
