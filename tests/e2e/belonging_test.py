@@ -108,8 +108,8 @@ class Recovery(Kept):
         self.assertEqual(len(created.stdout.split()), 1)
         line = created.stderr.split()[-1]
         b = self.let_in("beta", a.call("network.invite")["token"], a)
-        eventually(lambda: "no recovery line" in b.command("status").stdout, "status to say so")
-        self.assertNotIn("recovery", a.command("check").stdout)
+        eventually(lambda: "it has no backup" in b.command("status").stdout, "status to say so")
+        self.assertNotIn("no backup", a.command("check").stdout)
         a.stop()
         eventually(lambda: "--recover" in b.command("network", "token", "--new").stderr, "the advice")
 
@@ -118,21 +118,21 @@ class Recovery(Kept):
         recover = ("network", "keeper", "--recover")
         other = self.daemon("other").start()
         self.assertIn("network join", typed(other, line, *recover).stderr)
-        self.assertIn("not the key", typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
+        self.assertIn("not the admin key", typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
         self.assertIn(f"has {len(line)} characters", typed(c, line[:-3], *recover).stderr)
         self.good(typed(c, f"From the safe:\r\n{line[:40].upper()}\r\n {line[40:]}\r\n", *recover))
         eventually(lambda: host_at(c, "alpha").get("by") == "keeper", "gamma to get the list")
         self.good(c.command("network", "ban", "alpha"))
         self.let_in("delta", c.call("network.invite")["token"], b)
         self.assertEqual(host_at(b, "alpha")["standing"], "out")
-        self.assertNotIn("recovery", c.command("status").stdout)
+        self.assertNotIn("no backup", c.command("status").stdout)
 
     def test_status_is_content_once_the_key_was_exported(self):
         a, = self.network_of("alpha")
-        eventually(lambda: "no recovery line" in a.command("status").stdout, "status to say so")
+        eventually(lambda: "it has no backup" in a.command("status").stdout, "status to say so")
         self.good(a.command("network", "keeper", "export"))
         a.stop()
-        self.assertNotIn("recovery", a.start().command("status").stdout)
+        self.assertNotIn("no backup", a.start().command("status").stdout)
 
 
 class Secret(Kept):
@@ -189,7 +189,7 @@ class Secret(Kept):
         token = self.good(a.command("network", "rotate", "promote")).stdout
         refused = a.command("network", "rotate", "finish")
         self.assertEqual((refused.returncode, secrets_of(a)), (1, token))
-        self.assertIn("cut off beta", refused.stderr)
+        self.assertIn("lock out beta", refused.stderr)
         b.call("network.join", token=token)
         self.assertNotIn("beta", self.good(a.command("network", "rotate", "finish")).stderr)
 
