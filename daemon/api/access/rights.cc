@@ -216,8 +216,10 @@ bool LocalRights::is_service(const Peer& peer, std::string_view topic) const {
 std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight right,
                                                     std::string_view pattern) const {
     std::vector<std::string> hidden;
+    // A service account is denied most patterns, whatever the table says.
     for (const Topic& table : topics_)
-        if (globs_overlap(pattern, table.match) && denial(peer, right, table.match))
+        if (globs_overlap(pattern, table.match) &&
+            denial(peer, right, table.match).value_or(kByService) != kByService)
             hidden.push_back(table.match);
     return hidden;
 }
