@@ -8,7 +8,7 @@
 namespace hearsay::config {
 
 // Who belongs to a network and who may say what, as a TOML file that a person reviews:
-// docs/ACCESS-CONTROL.md, "Recover from a stolen keeper key".
+// docs/ACCESS-CONTROL.md, "Recover from a stolen admin key".
 struct NetworkPlan {
     struct Host {
         std::string key;

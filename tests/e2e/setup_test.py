@@ -133,7 +133,8 @@ class Setup(Case):
             start(beta, name)  # with systemd, setup does this
             if name == "handlers":
                 beta.changes(GRANTS)  # for other senders
-            eventually(lambda words=words: re.search("not in `from`|no files from", alpha.run(words).stderr), "a refusal")
+            eventually(lambda words=words: re.search("not in `from`|no files from", alpha.run(words).stderr),
+                       "a refusal")
             self.assertEqual(suggestion(words), line)
             typed = subprocess.run(["sh", "-c", f'"$0" {line}', HEARSAY], env=beta.environment, capture_output=True,
                                    text=True, timeout=PATIENCE, check=False)

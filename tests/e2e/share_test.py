@@ -96,7 +96,8 @@ class Share(SharingCase):
         image = self.original("lab.img", noise(MIB))
         done = alpha.run("share", image)
         self.assertEqual((done.returncode, done.stdout), (1, "lab.img 1.0MiB: 1 host has it, 4 cannot\n"))
-        for words in ("off: takes no files: hearsay-files is not running", "shy, strict: takes no files from alpha", "files.room"):
+        for words in ("off: takes no files: hearsay-files is not running", "shy, strict: takes no files from alpha",
+                      "files.room"):
             self.assertIn(words, done.stderr)
         self.assert_refused(off.run("share", image), "enable --now hearsay-files", code=3)
         self.assert_refused(tight.run("share", image), "raise files.room")

@@ -101,7 +101,8 @@ class Mistakes(Case):
         self.assertIn("Only alpha has the admin key, and it has no backup. On alpha, run:", healthy)
         self.assertNotIn("too short", healthy)
         a.call("network.leave")
-        self.assertRegex(a.command("status").stdout, r"refused since the daemon started:\n +1  datagrams that are too short")
+        self.assertRegex(a.command("status").stdout,
+                         r"refused since the daemon started:\n +1  datagrams that are too short")
 
     def test_two_networks_of_one_name_are_shown_with_different_ids(self):
         first, second, other = (self.daemon(name).start() for name in ("alpha", "beta", "gamma"))
