@@ -1,5 +1,4 @@
 // Queue groups, as this host knows them.
-#include <algorithm>
 #include <cstdio>
 
 #include "api/groups.h"
@@ -44,16 +43,6 @@ void list_groups(const Globals& globals, bool is_json) {
         std::fputs(table.text(globals.paint).c_str(), stdout);
 }
 
-void leave_group(const Globals& globals, const std::string& name) {
-    Visit visit(globals);
-    const std::vector<api::Group> groups = visit.ask<api::Groups>().groups;
-    visit.ask("group.leave", {{"group", name}});
-    const auto group = std::ranges::find(groups, name, &api::Group::name);
-    if (group != groups.end() && group->hosts.size() <= 1 && group->waiting.value_or(0) > 0)
-        advise("No other host is in this group. Jobs that were waiting and will not be done: " +
-               std::to_string(*group->waiting) + "\n");
-}
-
 }  // namespace
 
 void add_groups(CLI::App& app, Globals& globals) {
@@ -66,7 +55,10 @@ void add_groups(CLI::App& app, Globals& globals) {
         ->type_name("NAME")
         ->excludes("--json");
     on_run(verb, options, [&globals](const GroupsOptions& chosen) {
-        chosen.leave ? leave_group(globals, *chosen.leave) : list_groups(globals, chosen.is_json);
+        if (chosen.leave)
+            Visit(globals).ask("group.leave", {{"group", *chosen.leave}});
+        else
+            list_groups(globals, chosen.is_json);
     });
 }
 

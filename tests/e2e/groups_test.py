@@ -191,8 +191,11 @@ class OneHost(Groups):
 
     def test_a_backlog_that_nobody_takes_or_that_is_gone_blocks_no_other_job(self):
         self.worker(self.a, topics=["idle/*"]).leave()
+        first = self.worker(self.a, confirms=0, timeout=0.2 * SLACK)
+        publish(self.a, [-1])
+        eventually(lambda: first.held and listed(self.a)["waiting"] == 1, "a job to time out")
+        first.confirms = float("inf")
         publish(self.a, range(101_000), topic="idle/a", lifetime=3600)
-        first = self.worker(self.a)
         publish(self.a, range(3))
         self.assert_done_once([first], range(3))
         self.await_count(self.a, "confirmed", 3)
@@ -208,9 +211,10 @@ class OneHost(Groups):
         for count in range(1, 25):
             small.call("publish", bytes(1 << 20), topic="jobs/a")
             self.await_count(small, "waiting", count)
-        worker = self.worker(small)
+        worker = self.worker(small, limit=1)
         eventually(lambda: len(worker.done) + sum(gap["messages"] for gap in worker.events) == 24, "a gap")
         self.assertEqual({(gap["event"], gap["reason"]) for gap in worker.events}, {("gap", "dropped")})
+        self.assertLess(len(worker.events), 4)
 
     def test_jobs_wait_for_a_worker_and_are_reported_when_they_expire(self):
         self.worker(self.a).leave()
@@ -421,6 +425,20 @@ class SeveralHosts(Groups):
             b.call("group.leave", group="workers")
         eventually(lambda: len(listed(a)["hosts"]) == 1, "beta to have left")
         self.assertFalse([job for worker in workers for job in worker.done if job.head["repeat"]])
+
+    def test_the_last_host_warns_when_it_leaves_and_repeats_nothing_when_it_returns(self):
+        a, b = self.network_of("alpha", "beta")
+        first = self.worker(a)
+        self.worker(b).leave()
+        eventually(lambda: len(listed(a)["hosts"]) == 2, "beta to be in the group")
+        b.stop()
+        publish(a, range(10))
+        self.assert_done_once([first], range(10))
+        first.leave()
+        publish(a, range(10, 13))
+        self.await_count(a, "waiting", 3)
+        self.assertIn("3 jobs may never be done", a.command("groups", "--leave", "workers").stderr)
+        self.assert_done_once([first, self.worker(a)], range(13))
 
     def test_the_jobs_of_a_host_that_has_gone_are_reported_and_keep_their_attempts(self):
         a, b = self.network_of("alpha", "beta")

@@ -133,6 +133,20 @@ class OneReply(Case):
                 second.call("reply", b"7", question=question["question"])
                 self.assertEqual(self.outcome(asker, reply), ("ok", host.name, b"7"))
 
+    def test_retry_reaches_a_responder_that_holds_an_equal_request(self):
+        a, = self.network_of("a")
+        askers, responders = [self.connection(a) for _ in range(2)], [self.responder(a, a) for _ in range(2)]
+        replies = [asker.call("ask", b"A-17", topic="price", one=True, retry=True) for asker in askers]
+        ending, staying = responders
+        self.taker([ending])
+        questions = [self.taker([staying])[1]]
+        ending.close()
+        questions.append(self.taker([staying])[1])
+        for question in questions:
+            staying.call("reply", b"7", question=question["question"])
+        for asker, reply in zip(askers, replies):
+            self.assertEqual(self.outcome(asker, reply), ("ok", "a", b"7"))
+
     def test_retry_never_gives_a_lone_responder_a_second_copy(self):
         a, b = self.network_of("a", "b")
         asker, lone = self.connection(a), self.responder(b, a)

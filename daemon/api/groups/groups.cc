@@ -13,6 +13,10 @@ constexpr Duration kJobTimeMax = std::chrono::milliseconds(gossip::KeptMessage::
 
 ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
+std::string count_of_jobs(std::uint64_t count) {
+    return std::to_string(count) + (count == 1 ? " job" : " jobs");
+}
+
 ApiError no_role_for(const std::string& group) {
     return {"no_role",
             "an ACL restricts " + group_key(group) +
@@ -71,6 +75,7 @@ std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
         began.ms -=
             std::min(began.ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
     LocalGroup& group = groups_.try_emplace(name, node_, name, began, left_, now()).first->second;
+    group.reader().note_catching_up(others_known_at_ + kCatchUpTime, now());
     group.add_patterns(*request.topics, now());
     group.follow(rosters, others_known_at_, now());
     are_rosters_stale_ = true;
@@ -139,13 +144,21 @@ void QueueGroups::leave_group(const ApiRequest& request, Output& client) {
         return client.reply_error(
             request,
             {"group_in_use", "the group " + name + " has workers on this host; stop them first"});
-    found->second.leave(now());
+    std::string warning;
+    if (const std::uint64_t count = found->second.count_jobs_of_its_own(); count > 0)
+        warning =
+            "group " + name + ": " + count_of_jobs(count) +
+            " may never be done: the group has no other host, or they were addressed to this one";
+    if (!warning.empty() && warn) warn(warning);
+    found->second.leave(false, now());
     erase(name);
-    awaiting_disk_.add([id = request.id, send = client.defer()](const std::string& problem) {
-        std::string line;
-        problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
-        send(line);
-    });
+    awaiting_disk_.add(
+        [id = request.id, send = client.defer(), warning](const std::string& problem) {
+            std::string line;
+            problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
+            if (problem.empty() && !warning.empty()) add_warning(line, warning);
+            send(line);
+        });
 }
 
 void QueueGroups::erase(const std::string& name) {
@@ -353,7 +366,8 @@ void QueueGroups::serve() {
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
     for (auto& [name, group] : groups_) {
         tell_gap(name, group, {});
-        if (now().monotonic < others_known_at_ + kCatchUpTime) group.reader().note_catching_up();
+        if (const Instant until = others_known_at_ + kCatchUpTime; now().monotonic < until)
+            group.reader().note_catching_up(until, now());
         const JobReader::Gap gap = group.serve(may_read(), now());
         if (gap.reason == gossip::ReplayGap::dropped && warn)
             warn("group " + name +
@@ -374,7 +388,7 @@ std::optional<Instant> QueueGroups::next_deadline() const {
 
 void QueueGroups::leave() {
     has_left_ = is_changed_ = true;
-    for (auto& [name, group] : groups_) group.leave(now());
+    for (auto& [name, group] : groups_) group.leave(true, now());
 }
 
 // A gap waits for the next worker if there is none.
@@ -400,12 +414,10 @@ void QueueGroups::report_losses(const std::string& name, LocalGroup& group) {
     report(name, "job_expired", std::exchange(jobs.expired, {}));
     const auto tell = [&](std::uint64_t count, gossip::ReplayGap reason, const char* what) {
         if (count == 0) return;
-        if (warn)
-            warn("group " + name + ": " + std::to_string(count) +
-                 (count == 1 ? " job " : " jobs ") + what);
+        if (warn) warn("group " + name + ": " + count_of_jobs(count) + " " + what);
         tell_gap(name, group, {reason, count});
     };
-    tell(std::exchange(jobs.dropped, 0), gossip::ReplayGap::dropped,
+    tell(group.take_dropped(now().monotonic), gossip::ReplayGap::dropped,
          "did not fit into this host's memory, and can only be done elsewhere; see limits.store");
     tell(std::exchange(jobs.forgotten, 0), gossip::ReplayGap::restarted,
          "expired while this daemon was stopped, and may not have been done");

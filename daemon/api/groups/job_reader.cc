@@ -14,6 +14,8 @@ constexpr Duration kWholeStore = std::chrono::milliseconds(gossip::KeptMessage::
 constexpr std::uint64_t kJobLifetimeMsMin = 1000;
 // A queue with so many jobs needs no more from the second reader: twice the largest `limit`.
 constexpr std::size_t kAheadMax = 16'384;
+// It starts before the queue is empty, because jobs that its workers have let time out stay in it.
+constexpr std::size_t kAheadMin = kAheadMax / 2;
 // The second reader leaves so much of the table to jobs that other hosts tell of.
 constexpr std::size_t kAheadReadableMax = JobTable::kReadableMax * 3 / 2;
 
@@ -39,11 +41,17 @@ void JobReader::rewind(WallTime began, Now now) {
         std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : place_.number);
     began_ = began;
     const bool is_older = began < node_.status().started_wall;
-    if (is_older) note_catching_up();
+    if (is_older) note_catching_up(now.monotonic, now);
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     place_ = node_.begin_replay({std::nullopt, is_older ? kWholeStore : age, false});
     place_.gap = gossip::ReplayGap::none;
     ahead_for_.clear();
+}
+
+void JobReader::note_catching_up(Instant until, Now now) {
+    gossip::ReplayStart start;
+    if (until < now.monotonic) start.since = now.monotonic - until;
+    caught_up_from_ = node_.begin_replay(start).number;
 }
 
 bool JobReader::has_more_ahead() const {
@@ -51,7 +59,7 @@ bool JobReader::has_more_ahead() const {
     return std::ranges::any_of(jobs_.queues(), [&](const auto& entry) {
         const auto& [key, queue] = entry;
         return ahead_for_.contains(key) ? queue.ready.size() < kAheadMax && node_.has_more(ahead_)
-                                        : queue.ready.empty();
+                                        : queue.ready.size() < kAheadMin;
     });
 }
 
@@ -62,7 +70,7 @@ void JobReader::choose_queues_ahead() {
         return queue == jobs_.queues().end() || queue->second.ready.size() >= kAheadMax;
     });
     for (const auto& [key, queue] : jobs_.queues())
-        if (queue.ready.empty() && ahead_for_.insert(key).second) ahead_ = place_;
+        if (queue.ready.size() < kAheadMin && ahead_for_.insert(key).second) ahead_ = place_;
 }
 
 JobReader::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {

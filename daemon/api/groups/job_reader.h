@@ -20,8 +20,8 @@ public:
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(WallTime began, Now now);
-    // What has arrived so far may be old, since this host has just started or found its network.
-    void note_catching_up() { caught_up_from_ = node_.begin_replay({}).number; }
+    // What arrives until then may be old, since this host has just started or found its network.
+    void note_catching_up(Instant until, Now now);
     bool has_more() const { return is_full() ? has_more_ahead() : has_unread(); }
     bool has_unread() const { return node_.has_more(place_); }
     // Reads on, as far as one turn may take. Returns what was missing on the way.
@@ -47,7 +47,7 @@ private:
     JobTable& jobs_;
     gossip::ReplayPlace place_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
-    // that have run empty. The first reads the same messages later, and reports the gaps.
+    // that are running empty. The first reads the same messages later, and reports the gaps.
     gossip::ReplayPlace ahead_;
     std::set<std::string> ahead_for_;
     std::uint64_t gaps_from_ = 0;  // gaps before this place are not news

@@ -113,7 +113,7 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
 
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
-    for (const auto& due : {group_.next_deadline(), announce_at_, active_at_})
+    for (const auto& due : {group_.next_deadline(), announce_at_, active_at_, tell_dropped_at_})
         if (due && !has_left_) next = next ? std::min(*next, *due) : *due;
     return next;
 }
@@ -129,14 +129,30 @@ bool LocalGroup::send(const std::vector<crypto::NodeId>& to, ByteView update) {
         for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
             letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
         std::ranges::sort(letter.more_hosts);
-    } else if (node_.snapshot().links.empty()) {
+    } else if (is_stopping_ && node_.snapshot().links.empty()) {
         return true;  // there is nobody to keep it
     }
     gossip::PublishTicket ticket = 0;
     return !node_.publish(group_key(name_), update, options, ticket);
 }
 
-void LocalGroup::leave(Now now) {
+std::uint64_t LocalGroup::take_dropped(Instant now) {
+    if (group_.jobs().dropped == 0) return 0;
+    tell_dropped_at_ = tell_dropped_at_.value_or(now + kDropPause);
+    if (now < *tell_dropped_at_ && !has_left_) return 0;
+    tell_dropped_at_.reset();
+    return std::exchange(group_.jobs().dropped, 0);
+}
+
+std::uint64_t LocalGroup::count_jobs_of_its_own() const {
+    const bool is_alone = group_.view().members().size() <= 1;
+    return static_cast<std::uint64_t>(std::ranges::count_if(
+        group_.jobs().open(),
+        [&](const auto& entry) { return is_alone || entry.second.message.is_addressed; }));
+}
+
+void LocalGroup::leave(bool is_stopping, Now now) {
+    is_stopping_ = is_stopping;
     if (!std::exchange(has_left_, true)) group_.leave(now);
 }
 

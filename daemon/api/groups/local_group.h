@@ -21,6 +21,7 @@ public:
     // Other hosts take only 50 values a second of one host.
     static constexpr Duration kAnnouncePause = std::chrono::milliseconds(100);
     static constexpr Duration kAnnounceAgainAfter = std::chrono::seconds(1);
+    static constexpr Duration kDropPause = std::chrono::milliseconds(500);
     // An update that is lost for longer is replaced by a snapshot.
     static constexpr Duration kUpdateLifetime = std::chrono::seconds(10);
     // So long the value of a host outlasts it, and so long do the jobs live that are not durable.
@@ -43,7 +44,12 @@ public:
     // Returns what was missing from the store. `may_read`: it may look for new jobs.
     JobReader::Gap serve(bool may_read, Now now);
     std::optional<Instant> next_deadline() const;
-    void leave(Now now);
+    // `is_stopping`: the daemon ends. Otherwise it may join again, and read its own farewell.
+    void leave(bool is_stopping, Now now);
+    // Open jobs that no other host of the group could do.
+    std::uint64_t count_jobs_of_its_own() const;
+    // The jobs whose messages have left the store, once they have been collected for kDropPause.
+    std::uint64_t take_dropped(Instant now);
 
     void save(ByteWriter& writer) const;
     bool restore(ByteReader& reader, Now now);
@@ -81,7 +87,9 @@ private:
     std::optional<Instant> announce_at_;
     std::optional<Instant> listed_since_;  // its own value stands
     std::optional<Instant> active_at_;     // until it takes part
+    std::optional<Instant> tell_dropped_at_;
     bool is_active_ = false;
+    bool is_stopping_ = false;
     bool has_left_ = false;
     bool has_unread_ = false;
 };

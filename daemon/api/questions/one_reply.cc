@@ -70,8 +70,9 @@ void OneReplyQuestions::try_next(const Open& question) {
     }
     ++turn_;
     const MeantHost& host = least_loaded(found.hosts, request.topic);
+    const bool is_open_there = std::ranges::count(question->open, host.id, &Attempt::host) > 0;
     const auto refusal =
-        request.send(host, question->until - now, question->tried.hosts.contains(host.id),
+        request.send(host, question->until - now, is_open_there,
                      [this, weak = std::weak_ptr(question), host](const gossip::MessageId& id) {
                          if (const Open open = weak.lock()) handle_sent(open, host, id);
                      });
@@ -127,6 +128,8 @@ bool OneReplyQuestions::is_final(const Open& question, const MeantHost& host,
     if (has_answered) unanswered_.note_answer(host.id, topic);
     if (status == "silent") unanswered_.add(host.id, topic, now_().monotonic);
     if (!has_answered) question->tried.exhausted.insert(host.id);
+    // A program that has ended may have been replaced.
+    if (has_answered && is_lost) question->tried.exhausted.erase(host.id);
     if (!is_unstarted && !(is_lost && question->request.may_retry)) {
         end(question);
         return true;
