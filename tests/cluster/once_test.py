@@ -81,7 +81,8 @@ class Once(Served):
         until(lambda: not is_running(pid), "the command has ended with it")
         a.host.ask(op="network.leave")
         for words, code, said in ((["job", "--", "/no/such"], 127, "cannot run /no/such"), (["job"], 2, "COMMAND"),
-                                  (["/bin/echo", "--", "x"], 2, "is not a valid name"), (["job", "--", "true"], 1, "network")):
+                                  (["/bin/echo", "--", "x"], 2, "is not a valid name"),
+                                  (["job", "--", "true"], 1, "network")):
             done = a.host.command("once", *words)
             self.assertEqual(done.returncode, code, done.stderr)
             self.assertIn(said, done.stderr)

@@ -104,7 +104,8 @@ class Asking(Verbs):
         alpha, _ = self.network_of("alpha", "beta")
         result = alpha.command("ask", "load")
         self.assertEqual(result.returncode, 1)
-        self.assertIn("nobody answers load; to start a responder, run on any host: hearsay answer load --exec", result.stderr)
+        self.assertIn("nobody answers load; to start a responder, run on any host: hearsay answer load --exec",
+                      result.stderr)
 
     def test_only_some_are_meant(self):
         alpha, beta, gamma = self.network_of("alpha", "beta", "gamma")

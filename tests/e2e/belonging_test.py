@@ -118,7 +118,8 @@ class Recovery(Kept):
         recover = ("network", "keeper", "--recover")
         other = self.daemon("other").start()
         self.assertIn("network join", typed(other, line, *recover).stderr)
-        self.assertIn("not the admin key", typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
+        self.assertIn("not the admin key",
+                      typed(c, other.call("network.create", name="x")["recovery"], *recover).stderr)
         self.assertIn(f"has {len(line)} characters", typed(c, line[:-3], *recover).stderr)
         self.good(typed(c, f"From the safe:\r\n{line[:40].upper()}\r\n {line[40:]}\r\n", *recover))
         eventually(lambda: host_at(c, "alpha").get("by") == "keeper", "gamma to get the list")

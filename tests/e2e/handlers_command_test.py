@@ -101,7 +101,8 @@ class Commands(HandlersCase):
 
     def test_a_script_that_cannot_start_is_explained_before_and_when_it_fails(self):
         flaws = {b"#!/bin/sh\r\ntrue\r\n": "Windows line ends", b"true\n": "as #!/bin/sh",
-                 b"\xef\xbb\xbf#!/bin/sh\n": "byte order mark", b"#!/no/python -u\n": "/no/python, which does not exist"}
+                 b"\xef\xbb\xbf#!/bin/sh\n": "byte order mark",
+                 b"#!/no/python -u\n": "/no/python, which does not exist"}
         for number, (text, told) in enumerate(flaws.items()):
             self.handlers.write(str(number), "")
             script = self.a.folder / f"{number}.sh"

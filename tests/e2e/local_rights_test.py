@@ -173,7 +173,8 @@ class Rights(Case):
         alpha, web = self.network_of("alpha", "web1")
         web.stop()
         order = alpha.call("publish", b"{}\nid\0", topic="hearsay/run", to=["web1"], lifetime=86400)["message"]
-        self.assertRegex(alpha.command("network", "role", "ops", "alpha").stderr, f"queued command for web1.*withdraw {order}")
+        self.assertRegex(alpha.command("network", "role", "ops", "alpha").stderr,
+                         f"queued command for web1.*withdraw {order}")
 
 
 def run_with_accounts():

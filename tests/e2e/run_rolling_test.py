@@ -27,7 +27,8 @@ class Rolling(Reboots, RunCase):
                          (1, {"web1": "failed", "web2": "failed", "web3": "skipped"}))
         for words, told in ((["--at-once", "0"], "1 to 100000"), (["--at-once", "101%"], "percentage"),
                             (["--at-once", ""], "is empty"), (["--pause", "1s"], "--at-once"),
-                            (["--wait-timeout", "1s"], "needs --wait-reboot"), (["--wait-healthy", "a b"], "not a name"),
+                            (["--wait-timeout", "1s"], "needs --wait-reboot"),
+                            (["--wait-healthy", "a b"], "not a name"),
                             (["--list"], "excludes")):
             done = self.on_web(*words, "--", "true")
             self.assertEqual(done.returncode, 2, words)
