@@ -62,6 +62,7 @@ AuditEntry AuditEntry::of(const ApiRequest& request) {
     add("step", request.step);
     add("member", request.member);
     add("name", request.name);
+    add("group", request.group);
     add("topic", request.topic);
     add("topics", request.topics);
     add("key", request.key);
