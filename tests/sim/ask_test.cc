@@ -92,6 +92,17 @@ TEST_CASE("every host's answer comes within two seconds", "[sim][ask]") {
     }
 }
 
+TEST_CASE("questions in a row and their answers do not wait for a batch", "[sim][ask]") {
+    INFO(replay_hint(base_seed()));
+    Options options = options_of(3);
+    options.config.flood.batch_delay = 100ms;
+    Network network(options);
+    REQUIRE(network.run_until([&] { return network.members_agree(); }, 120s));
+    network.run_for(5s);
+    Asking asking(network);
+    for (int i = 0; i < 5; ++i) CHECK(asking.ask().value() < 50ms);
+}
+
 TEST_CASE("every host's answer comes though every tenth datagram is lost", "[sim][ask]") {
     INFO(replay_hint(base_seed()));
     Network network(options_of(16));

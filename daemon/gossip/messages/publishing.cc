@@ -18,6 +18,13 @@ std::size_t room_for(std::string_view topic) {
     return PublishQueue::kChunksMax * wire::chunk_bytes_max(topic.size(), PublishQueue::kChunksMax);
 }
 
+// Sealed messages and answers can share no batch, so waiting gains them nothing. A lone question
+// could, but its asker usually sends the next one only when it has the answer.
+bool leaves_alone(const Letter& letter, const PublishQueue& queue) {
+    return letter.is_sealed || letter.kind == Letter::Kind::answer ||
+           (letter.kind == Letter::Kind::question && queue.is_empty());
+}
+
 }  // namespace
 
 bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
@@ -334,7 +341,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
         return false;
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
-                options.letter && options.letter->is_sealed, options.headers);
+                options.letter && leaves_alone(*options.letter, queue_), options.headers);
     return true;
 }
 
