@@ -27,7 +27,7 @@ from systems import Hearsay
 
 SCALE = float(os.environ.get("HEARSAY_BENCH_SCALE", "1"))
 NODES = 3
-ROUNDS = 3
+ROUNDS = 6  # each node is the slow one twice
 PAYLOAD = bytes(100)
 WINDOW = 256  # of the publisher: jobs that it sends before it reads their acknowledgements
 PATIENCE = 30  # seconds for one round
@@ -264,8 +264,8 @@ def jobs_per_second(connect_to: Connect, _: int) -> float:
     return count / run_jobs(connect_to, count, 256, [0] * NODES)[0]
 
 
-def time_over_ideal(connect_to: Connect, slow_node: int) -> float:
-    job_seconds = [0.01 if node == slow_node else 0.001 for node in range(NODES)]
+def time_over_ideal(connect_to: Connect, turn: int) -> float:
+    job_seconds = [0.01 if node == turn % NODES else 0.001 for node in range(NODES)]
     took, ideal = run_jobs(connect_to, int(12_000 * SCALE), 64, job_seconds)
     return took / ideal
 
