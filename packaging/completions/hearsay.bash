@@ -143,7 +143,7 @@ _hearsay()
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
         get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
-        groups) choices="--json" ;;
+        groups) choices="--leave --json" ;;
         kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
         withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;
         unset) choices="--json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;

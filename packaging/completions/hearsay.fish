@@ -155,6 +155,7 @@ complete -c hearsay -n '__hearsay_verb_is share' -l force -d 'Write the same con
 complete -c hearsay -n '__hearsay_verb_is share' -l in-place -d 'Update file by file, so that mounts follow'
 complete -c hearsay -n '__hearsay_verb_is share' -l no-wait -d 'End when it is on its way'
 complete -c hearsay -n '__hearsay_verb_is files' -l remove -x -d 'Delete it here'
+complete -c hearsay -n '__hearsay_verb_is groups' -l leave -x -d 'Take this host out of a group'
 complete -c hearsay -n '__hearsay_verb_is files' -l everywhere -d 'Remove it on all hosts'
 complete -c hearsay -n '__hearsay_verb_is ask' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is ask' -l one -d 'One responder of many'
