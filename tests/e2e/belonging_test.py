@@ -166,7 +166,8 @@ class Secret(Kept):
             self.assertEqual(secrets_of(b), first.stdout)  # the same offer
             c.start()
             new, said = second.communicate()
-        self.assertEqual((second.returncode, secrets_of(c)), (0, new), said)
+        self.assertEqual(second.returncode, 0, said)
+        eventually(lambda: secrets_of(c) == new, "gamma to have written the new secret alone")
         c.stop()
         forced = json.loads(self.good(a.command("network", "rotate", "--wait", "1s", "--force", "--json")).stdout)
         self.assertEqual([host["name"] for host in forced["lacking"]], ["gamma"])
