@@ -17,6 +17,11 @@ bool Mixing::is_on(Instant now) {
     if (now - looked_at_ >= kLookPause) {
         looked_at_ = now;
         has_older_ = has_older_member();
+        has_leaf_ = std::ranges::any_of(membership_.all(), [](const auto& entry) {
+            const Member& member = entry.second;
+            return member.spoken != nullptr && !member.is_gone() &&
+                   member.has_flag(wire::kFlagLeaf);
+        });
     }
     return !has_older_ && now - membership_.own().started() >= kSettleTime;
 }

@@ -31,6 +31,9 @@ public:
     static constexpr Duration kLookPause = std::chrono::milliseconds(100);
     // Then a leaf gets what it does not want for a round trip, and tells its pattern again.
     static constexpr Duration kPatternLifetime = std::chrono::minutes(10);
+    // Fewer batches than this are cheap to sign apart, which is worth more where there are leaves:
+    // an alarm must not bring the logs beside it over a slow link even once.
+    static constexpr std::size_t kBesideLeavesMin = 8;
     static constexpr std::size_t kPatternsMax = 1024;
     static constexpr std::size_t kMatchedMax = 4096;
     static constexpr std::uint8_t kHopsMax = 16;
@@ -49,6 +52,10 @@ public:
           keeping_(keeping) {}
 
     bool is_on(Instant now);
+    // Whether so many waiting batches are worth mixing, as of the last is_on().
+    bool is_worthwhile(std::size_t batches) const {
+        return !has_leaf_ || batches >= kBesideLeavesMin;
+    }
     // Drafts of the same group, lifetime and letter may be mixed. nullopt: this one stays alone.
     std::optional<std::uint64_t> group_of(const Draft& draft);
     void note_mixed(const Draft& draft);
@@ -79,6 +86,7 @@ private:
     const Membership& membership_;
     Keeping& keeping_;
     bool has_older_ = false;
+    bool has_leaf_ = false;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
     std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic

@@ -395,8 +395,10 @@ std::optional<Draft> PublishGate::take_unless_held(Instant now) {
 std::optional<Draft> PublishGate::take_in_turn(Instant now) {
     if (std::exchange(is_turn_of_copy_, false))
         if (auto copy = mixing_.take_copy(now)) return copy;
+    const std::size_t waiting = queue_.batch_count();
     const auto group_of = [&](const Draft& draft) -> std::optional<std::uint64_t> {
-        const auto group = mixing_.is_on(now) ? mixing_.group_of(draft) : std::nullopt;
+        if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
+        const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
         return *group << 1 | (busy_.is_busy(draft.topic) ? 1 : 0);
     };

@@ -159,6 +159,7 @@ public:
     // The next batch is one message of more than kChunksMax chunks.
     bool is_next_large() const { return !waiting_.empty() && waiting_.front().is_large; }
     std::size_t size() const { return message_count_; }
+    std::size_t batch_count() const { return waiting_.size(); }
 
 private:
     struct Waiting {
