@@ -100,7 +100,7 @@ class Mistakes(Case):
         healthy = a.command("status").stdout
         self.assertIn("Only alpha has the admin key, and it has no backup. On alpha, run:", healthy)
         self.assertNotIn("too short", healthy)
-        a.call("network.leave")
+        a.call("health.report", name="files", key="1", failed=True, problems=["no_room: full"])
         self.assertRegex(a.command("status").stdout,
                          r"refused since the daemon started:\n +1  datagrams that are too short")
 

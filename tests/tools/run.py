@@ -21,7 +21,7 @@ from sanitizer_reports import UNKNOWN_TEST, SanitizerReports
 
 SKIPPED = 77
 CORES = len(os.sched_getaffinity(0))
-SIDE_BY_SIDE = min(4 * CORES, 12)  # such a test uses about a sixth of a core
+SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
 SLACK = 5  # times as long as alone may anything take beside others
 PROGRAMS, TESTS = "build programs", "build tests"
 USUAL_SECONDS = pathlib.Path(__file__).with_name("seconds.json")

@@ -47,8 +47,10 @@ TEST_CASE("slow bystanders give a publisher its rate back", "[sim][slow_links][a
                  Row{12, 3, {2 * kMbit}, 400'000}, Row{4, 1, {20 * kMbit}, 4'000'000});
     CAPTURE(nodes, slow, rate);
     Scenario run(with_bystanders(nodes, slow, link));
-    run.workload.start(bulk_at(rate, 15s));
-    run.network.run_for(15s);
+    // Slow hosts are found one after the other: three take 9 to 24 s (docs/PERFORMANCE.md).
+    const Duration recovery = slow == 1 ? 15s : 25s;
+    run.workload.start(bulk_at(rate, recovery));
+    run.network.run_for(recovery);
     CHECK(leaf_count(run.network) == slow);
     const std::size_t logs = run.workload.start(bulk_at(rate, load_time(5)));
     const std::size_t alarms = run.workload.start(alarms_for(load_time(5)));
