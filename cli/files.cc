@@ -250,7 +250,7 @@ std::string local_minute(const Json& time) {
 }
 
 std::string how_far(const Json& file) {
-    const std::string state = file.at("state");
+    std::string state = file.at("state");
     if (state == "refused") return "not taken";
     if (state == "waiting" || state == "changed") return state;
     if (state == "whole") return file.value("held", false) ? "held for others" : state;
@@ -272,7 +272,7 @@ void list_files(Visit& visit, const Globals& globals, bool is_json) {
                    how_far(file) + (file.value("sealed", false) ? " (sealed)" : ""),
                    local_minute(file.at("until"))},
                   problem.empty() ? Color::none : Color::red, 3);
-        if (!problem.empty()) problems += name + ": " + problem + "\n";
+        if (!problem.empty()) problems.append(name).append(": " + problem + "\n");
     }
     if (list.contains("problem")) problems += printable(list.value("problem", "")) + "\n";
     if (const int hidden = list.value("hidden", 0); hidden > 0)

@@ -152,13 +152,13 @@ void QueueGroups::leave_group(const ApiRequest& request, Output& client) {
     if (!warning.empty() && warn) warn(warning);
     found->second.leave(false, now());
     erase(name);
-    awaiting_disk_.add(
-        [id = request.id, send = client.defer(), warning](const std::string& problem) {
-            std::string line;
-            problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
-            if (problem.empty() && !warning.empty()) add_warning(line, warning);
-            send(line);
-        });
+    const auto send = client.defer();
+    awaiting_disk_.add([id = request.id, send, warning](const std::string& problem) {
+        std::string line;
+        problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
+        if (problem.empty() && !warning.empty()) add_warning(line, warning);
+        send(line);
+    });
 }
 
 void QueueGroups::erase(const std::string& name) {

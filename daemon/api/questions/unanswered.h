@@ -13,6 +13,7 @@ struct ResponderLoad {
     // Unanswered ones of other topics only break ties. That helps where each has its own topic.
     std::size_t other_topics = 0;
 
+    // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
     auto operator<=>(const ResponderLoad&) const = default;
 };
 
