@@ -32,7 +32,12 @@ class Trust(HandlersCase):
         for words in (("create", "mine"), ("role", "ops", "alpha")):
             done = self.as_user("network", *words)
             self.assertEqual(done.returncode, 0, done.stderr)
-        refused = self.as_user("run", "--", "id", "-u")
+
+        def run_if_served():
+            done = self.as_user("run", "--", "id", "-u")
+            return "is not running" not in done.stdout and done
+
+        refused = eventually(run_if_served, "hearsay-handlers to have connected")
         self.assertEqual((refused.returncode, refused.stdout), (1, "does not allow it: alpha\n"))
         return refused
 
