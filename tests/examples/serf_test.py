@@ -88,7 +88,7 @@ class Serf(Typed):
 
     def test_a_handler_for_members_gets_their_lines(self):
         self.type(self.alpha, self.line_of_unit("ExecStart"))
-        eventually(lambda: self.alpha.call("status")["api"]["clients"] > 1, "it to listen")
+        eventually(lambda: self.alpha.call("status")["api"]["subscribers"], "its subscription")
         self.beta.call("tags.set", tags=["role=web", "zone=b"])
         eventually(lambda: "member-update : beta\t127.0.0.1\tweb\trole=web,zone=b\n"
                    in self.said(self.alpha), "the update")
