@@ -274,10 +274,33 @@ def check_manual():
                 yield f"packaging/man/{page.name}: the heading goes on below its line: {heading}"
 
 
+def check_options():
+    """Every option that the command defines is in one of its man pages."""
+    manuals = "".join(read(f"packaging/man/{name}.1") for name in ("hearsay", "hearsay-once", "hearsay-hold"))
+    known = set(re.findall(r"--[a-z][a-z-]*", manuals.replace("\\-", "-")))
+    for path, text in sources().items():
+        if path.parts[0] == "cli":
+            for option in re.findall(r'add_(?:option|flag)\w*(?:<[^(]*>)?\(\s*"(--[a-z-]+)', text):
+                if option not in known:
+                    yield f"packaging/man/hearsay.1 lacks the option {option} of {path}"
+
+
+def check_quotes():
+    """Readers search the troubleshooting page for what a program has printed. In its quotations, "..." and
+    words in capitals stand for the parts that vary."""
+    foreign = {"Temporary failure in name resolution"}  # glibc's
+    code = "".join(text for path, text in sources().items() if path.suffix in {".h", ".cc"} and path.parts[0] != "tests")
+    joined = re.sub(r'"\s+"', "", re.sub(r"^ *//.*", "", code, flags=re.M))
+    for quote in re.findall(r'"([^"\n]+)"', CODE.sub("", without_dumps(read("docs/TROUBLESHOOTING.md")))):
+        parts = re.split(r"\.\.\.|\b[A-Z]{4,}\b", quote)
+        if quote not in foreign and not all(part.strip(" :") in joined for part in parts):
+            yield f'docs/TROUBLESHOOTING.md: no program prints "{quote}"'
+
+
 def main():
     checks = [check_counters, check_keys, check_links, check_paths, check_comments,
               check_names, check_rooms, check_verbs, check_chores, check_manual,
-              check_index, check_page_names, check_decisions, check_man_references]
+              check_index, check_page_names, check_decisions, check_man_references, check_options, check_quotes]
     errors = [error for check in checks for error in check()]
     print("\n".join(errors) or f"{len(documents())} documents say what is so")
     return bool(errors)
