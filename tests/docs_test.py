@@ -289,7 +289,8 @@ def check_quotes():
     """Readers search the troubleshooting page for what a program has printed. In its quotations, "..." and
     words in capitals stand for the parts that vary."""
     foreign = {"Temporary failure in name resolution"}  # glibc's
-    code = "".join(text for path, text in sources().items() if path.suffix in {".h", ".cc"} and path.parts[0] != "tests")
+    code = "".join(text for path, text in sources().items()
+                   if path.suffix in {".h", ".cc"} and path.parts[0] != "tests")
     joined = re.sub(r'"\s+"', "", re.sub(r"^ *//.*", "", code, flags=re.M))
     for quote in re.findall(r'"([^"\n]+)"', CODE.sub("", without_dumps(read("docs/TROUBLESHOOTING.md")))):
         parts = re.split(r"\.\.\.|\b[A-Z]{4,}\b", quote)
