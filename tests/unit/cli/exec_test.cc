@@ -104,7 +104,9 @@ TEST_CASE("a command that takes too long is ended with what it has started") {
     CHECK(pool.failed() == 1);
 }
 
-TEST_CASE("a command that is to end may finish its work first, and so may what it has started") {
+// qemu-user refuses PR_SET_CHILD_SUBREAPER, without which nobody can wait for an orphan.
+TEST_CASE("a command that is to end may finish its work first, and so may what it has started",
+          "[native]") {
     Folder folder;
     const std::string worker =
         R"(sh -c 'trap "sleep 0.2; echo done >>$0/end; exit" TERM; echo >>$0/up;)"
