@@ -124,8 +124,7 @@ class Lab:
         """A wire from `device` in the namespace to `bridge`, whose end there is called `port`."""
         run("ip", "link", "add", "name", device, "netns", namespace, "type", "veth",
             "peer", "name", port, "netns", self.switch)
-        run("ip", "-n", self.switch, "link", "set", port, "master", bridge)
-        run("ip", "-n", self.switch, "link", "set", port, "up")
+        run("ip", "-n", self.switch, "link", "set", port, "master", bridge, "up")
         run("ip", "-n", namespace, "addr", "add", address, "dev", device)
         run("ip", "-n", namespace, "link", "set", device, "up")
 

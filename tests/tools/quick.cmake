@@ -49,3 +49,8 @@ target_compile_definitions(hearsay_wire PRIVATE _GLIBCXX_ASSERTIONS)
 target_compile_definitions(hearsay_codec PRIVATE _GLIBCXX_ASSERTIONS)
 list(APPEND BY_THEMSELVES hearsay_gossip sim_world)  # the core is not to see files and streams
 hearsay_quicken("${PROJECT_SOURCE_DIR}")
+
+add_library(optimised_strings OBJECT "${CMAKE_CURRENT_LIST_DIR}/optimised_strings.cc")
+target_compile_options(optimised_strings PRIVATE -O2)
+target_sources(hearsay_options INTERFACE
+  $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:$<TARGET_OBJECTS:optimised_strings>>)

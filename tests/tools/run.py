@@ -5,6 +5,7 @@ First the programs are built. Then the tests of real daemons, which mostly wait,
 they leave of the processors compiles and runs the others.
 """
 import argparse
+import compileall
 import contextlib
 import dataclasses
 import difflib
@@ -24,6 +25,7 @@ CORES = len(os.sched_getaffinity(0))
 SIDE_BY_SIDE = min(3 * CORES, 12)  # such a test uses about a sixth of a core
 SLACK = 5  # times as long as alone may anything take beside others
 PROGRAMS, TESTS = "build programs", "build tests"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 USUAL_SECONDS = pathlib.Path(__file__).with_name("seconds.json")
 
 
@@ -90,6 +92,12 @@ def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
             if name.strip("[=]") in names:
                 programs.update(re.findall(rf'"{re.escape(str(build))}/([^"]+)"', command))
     return sorted(programs)
+
+
+def compile_shared_modules() -> None:
+    """Tests write no bytecode, so each of some 300 starts of Python would compile these again."""
+    for folder in ("tests/support", "client/python"):
+        compileall.compile_dir(ROOT / folder, quiet=2)
 
 
 def count_in(output: str, pattern: str) -> int:
@@ -308,6 +316,7 @@ def main() -> int:
         return 0
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
+    compile_shared_modules()
     builds_all = options.long and not options.words
     note = "" if options.words or options.long else left_out(known)
     return 0 if Run(options.build.resolve(), tests, options.long, options.again, builds_all).run(note) else 1
