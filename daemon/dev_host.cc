@@ -1,6 +1,7 @@
 #include "daemon/dev_host.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -66,8 +67,11 @@ os::FileDescriptor lock_dev_folder(const std::string& folder) {
 void stop_when_stdin_ends() {
     std::array<char, 256> ignored{};
     for (;;) {
+        // The parent may have made it non-blocking, and that flag is shared with the parent.
+        pollfd input{STDIN_FILENO, POLLIN, 0};
+        poll(&input, 1, -1);
         const ssize_t got = ::read(STDIN_FILENO, ignored.data(), ignored.size());
-        if (got == 0 || (got < 0 && errno != EINTR)) break;
+        if (got == 0 || (got < 0 && errno != EINTR && errno != EAGAIN)) break;
     }
     kill(getpid(), SIGTERM);
 }

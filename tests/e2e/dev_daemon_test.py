@@ -53,7 +53,10 @@ class Dev(Case):
         self.assertEqual([networks[0] == each for each in networks], [True, True, False])
 
     def test_it_can_end_with_its_input(self):
-        process, _ = self.start("--watch-stdin")
+        process, path = self.start("--watch-stdin", preexec_fn=lambda: os.set_blocking(0, False))
+        with self.assertRaises(subprocess.TimeoutExpired):  # an input that is only empty has not ended
+            process.wait(0.5)
+        call(path, "ping")
         process.stdin.close()
         self.assertEqual(process.wait(PATIENCE), 0)
         self.assertEqual(os.listdir(self.folder), [])
