@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include "addons/files/desk.h"
+#include "addons/files/transfer/detached.h"
 #include "addons/files/transfer/door.h"
 #include "api/names.h"
 #include "config/text/endpoint.h"
@@ -139,9 +140,9 @@ Store::Terms Service::terms() const {
 // What may take minutes.
 void Service::start_chores() try {
     if (is_free(emptying_) && store_.work_folder().is_emptying_due())
-        emptying_ = std::async(std::launch::async, [this] { store_.work_folder().empty_trash(); });
+        emptying_ = run_detached([this] { store_.work_folder().empty_trash(); });
     if (is_free(inspecting_) && store_.inspector().is_due())
-        inspecting_ = std::async(std::launch::async, [this] {
+        inspecting_ = run_detached([this] {
             store_.inspector().inspect(Inspector::Depth::thorough);
             daemon_.interrupt();  // a sender may be waiting for the verdict
         });

@@ -53,7 +53,6 @@ public:
     bool read(Piece piece, Bytes& into);
     // The same if it is not what it was.
     bool check(Piece piece);
-    void mark_damaged() { is_damaged_ = true; }
     bool is_damaged() const { return is_damaged_; }
     // Unverified, for a newer version; offsets as in Shape. False is no sign of damage.
     bool peek(Section section, std::uint64_t offset, MutableBytes into);

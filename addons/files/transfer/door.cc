@@ -7,6 +7,7 @@
 #include <map>
 #include <thread>
 
+#include "addons/files/transfer/detached.h"
 #include "os/service_log.h"
 
 namespace hearsay::files {
@@ -27,16 +28,6 @@ std::string origin_of(const FileDescriptor& guest, const sockaddr* from, socklen
     return address;
 }
 
-// The thread is detached. One of std::async would be joined only when the next connection comes,
-// and keep its stack until then.
-std::future<void> serve_in_thread(const std::function<void(FileDescriptor)>& serve,
-                                  FileDescriptor guest) {
-    std::packaged_task<void(FileDescriptor)> task(serve);
-    std::future<void> ended = task.get_future();
-    std::thread(std::move(task), std::move(guest)).detach();
-    return ended;
-}
-
 [[noreturn]] void keep_door(const FileDescriptor& door, int flags, DoorLimits limits,
                             const std::function<void(FileDescriptor)>& serve) {
     std::multimap<std::string, std::future<void>> guests;  // by address
@@ -55,7 +46,7 @@ std::future<void> serve_in_thread(const std::function<void(FileDescriptor)>& ser
             if (!guest.is_open()) fail("cannot accept a connection", error);
             const std::string address = origin_of(guest, from, size);
             if (guests.size() < limits.in_all && guests.count(address) < limits.of_one_address)
-                guests.emplace(address, serve_in_thread(serve, std::move(guest)));
+                guests.emplace(address, run_detached(serve, std::move(guest)));
             else
                 os::log_new_warning(complaint, "too many connections at once: closing new ones");
         } catch (const std::exception& why) {

@@ -2,7 +2,13 @@
 
 #include <random>
 
+#include "addons/files/transfer/detached.h"
+
 namespace hearsay::files {
+
+Fetch::~Fetch() {
+    if (looking_.valid()) looking_.wait();  // its thread uses scout_
+}
 
 void Fetch::run() {
     while (!pieces_.is_whole()) {
@@ -177,14 +183,13 @@ void Fetch::look_around() {
     look_after_ = std::min<Clock::duration>(2 * look_after_, kLookAfterMax);
     const auto limit = static_cast<double>(cable_.in.rate());
     const bool may_be_faster = limit == 0 || rate_ * kPieceSize * kClearlyFaster < limit;
-    looking_ = std::async(
-        std::launch::async,
-        [this, next, may_be_faster, far = static_cast<Piece>(std::min(ahead, end_ - 1.0)),
-         feeder = source_->stream.peer(), is_shared = source_->is_shared] {
-            auto found = is_shared ? scout_.find_other_end(feeder, next) : std::nullopt;
-            if (!found && may_be_faster) found = scout_.find_ahead(feeder, far);
-            return found;
-        });
+    looking_ = run_detached([this, next, may_be_faster,
+                             far = static_cast<Piece>(std::min(ahead, end_ - 1.0)),
+                             feeder = source_->stream.peer(), is_shared = source_->is_shared] {
+        auto found = is_shared ? scout_.find_other_end(feeder, next) : std::nullopt;
+        if (!found && may_be_faster) found = scout_.find_ahead(feeder, far);
+        return found;
+    });
 }
 
 void Fetch::try_out(Source other) {

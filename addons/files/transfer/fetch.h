@@ -25,6 +25,9 @@ public:
     Fetch(Cable& cable, Pieces& pieces, const std::string& publisher,
           const std::optional<Audience>& audience = std::nullopt)
         : cable_(cable), pieces_(pieces), scout_(cable, pieces.shape().root, publisher, audience) {}
+    ~Fetch();
+    Fetch(const Fetch&) = delete;
+    Fetch& operator=(const Fetch&) = delete;
 
     // Until all are safely on the disk; else it throws.
     void run();

@@ -1,9 +1,11 @@
 // A failed call is reported with its own cause, and only a fault of the disk counts as damage.
 #include <fcntl.h>
+#include <pthread.h>
 
 #include <future>
 
 #include "addons/files/local/original.h"
+#include "addons/files/transfer/detached.h"
 #include "addons/files/transfer/unreachable.h"
 #include "tests/catch.h"
 #include "tests/unit/addons/files/failing_calls.h"
@@ -30,6 +32,23 @@ TEST_CASE("a shortage of descriptors is not damage, and a missing file is") {
     REQUIRE(unlink((pieces->top() + "/a/b").c_str()) == 0);
     CHECK_FALSE(pieces->check(last));
     CHECK(pieces->is_damaged());
+}
+
+TEST_CASE("a thread that nobody joins still reports its result or its error") {
+    std::promise<void> started;
+    auto state = run_detached([go = started.get_future()] {
+        go.wait();
+        pthread_attr_t attributes;
+        int found = PTHREAD_CREATE_JOINABLE;
+        if (pthread_getattr_np(pthread_self(), &attributes) != 0) return found;
+        pthread_attr_getdetachstate(&attributes, &found);
+        pthread_attr_destroy(&attributes);
+        return found;
+    });
+    started.set_value();
+    CHECK(state.get() == PTHREAD_CREATE_DETACHED);
+    const auto failed = run_detached([](int error) { fail("no", error); }, EIO).share();
+    CHECK_THROWS_AS(failed.get(), SystemError);
 }
 
 TEST_CASE("an error of syncfs is damage only if it is in one of our files") {
