@@ -6,6 +6,19 @@
 #include "daemon/api/lines/glob.h"
 
 namespace hearsay::host {
+namespace {
+
+// Only some operations are named by a verb.
+std::string refused_action(const ApiRequest& request, ApiRight right) {
+    using enum ApiRight;
+    if (right == publish) return "publish";
+    if (right == answer && request.group) return "join a group";
+    const std::string name(request.op->name);
+    const bool is_verb = right == read || right == answer || right == get || right == set;
+    return is_verb ? name : "perform the operation " + name;
+}
+
+}  // namespace
 
 LocalAccess::LocalAccess(const config::Api& api, uid_t own_user, AccountNames names,
                          AuditTrail audit)
@@ -31,8 +44,7 @@ std::optional<std::string> Caller::refuse(const ApiRequest& request, ApiRight ri
     const auto denial = access_.rights().denial(peer_, right, topic);
     if (!denial) return std::nullopt;
     access_.audit().record_refusal(peer_, AuditEntry::of(request));
-    std::string sentence = "you may not ";
-    sentence.append(right == ApiRight::publish ? "publish" : request.op->name);
+    std::string sentence = "you may not " + refused_action(request, right);
     if (!topic.empty()) sentence.append(" (").append(topic).append(")");
     return sentence.append(": ").append(*denial);
 }

@@ -149,6 +149,9 @@ TEST_CASE("who may not publish is told which key says so, and the payload is ski
     CHECK_THAT(reply["error"]["message"].get<std::string>(),
                Catch::Contains("publishers") && Catch::Contains("root"));
     CHECK(bytes.substr(bytes.find('\n') + 1) == "{\"ok\":true}\n");
+    const Json refusal = f.ask(R"({"op":"subscribe","topics":["j"],"group":"g"})")["error"];
+    CHECK_THAT(refusal["message"].get<std::string>(),
+               Catch::StartsWith("you may not join a group (hearsay/group/g): only root"));
 }
 
 TEST_CASE("a changed list of administrators counts at once") {
@@ -156,6 +159,8 @@ TEST_CASE("a changed list of administrators counts at once") {
     CHECK(f.ask(R"({"op":"connect","address":"h"})")["ok"] == true);
     f.target.configuration.api.administrators = {"bob"};
     CHECK(f.ask(R"({"op":"connect","address":"h"})")["error"]["code"] == "forbidden");
+    CHECK_THAT(f.ask(R"({"op":"network.token"})")["error"]["message"].get<std::string>(),
+               Catch::StartsWith("you may not perform the operation network.token: only root"));
     f.target.configuration.api.administrators = {"ann"};
     CHECK(f.ask(R"({"op":"connect","address":"h:99"})")["ok"] == true);
     CHECK(f.target.calls == std::vector<std::string>{"connect h 4327", "connect h 99"});
