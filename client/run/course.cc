@@ -460,10 +460,13 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
         const std::string question = is_sealed
                                          ? client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms)
                                          : client_.ask(api::kRunTopic, text, ids, timeout_ms);
+        has_asked_ = true;
         for (const std::string& id : ids) hosts_.at(id).question = question;
         note_too_old(ids);
     } catch (const Error& error) {
         if (is_denial(error.name()) || error.name() == "unknown_op") throw;
+        // Later it may be the command itself that moves this host to another network.
+        if (error.name() == "no_network" && !has_asked_ && !only_looks_) throw;
         // One host that was banned or forgotten meanwhile must not cost the question to the others.
         // A sealed order grows with each recipient.
         const bool is_too_large = error.name() == "payload_too_large";

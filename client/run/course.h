@@ -88,6 +88,7 @@ private:
     bool only_looks_ = false;
     bool is_surveying_ = false;  // nobody may start yet
     bool is_stopped_ = false;
+    bool has_asked_ = false;           // the daemon has taken a question
     std::optional<Error> disk_error_;  // is thrown when the run is over
     bool has_records_ = false;
     std::set<std::string> changed_;      // keys

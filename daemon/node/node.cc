@@ -37,8 +37,11 @@ gossip::MemberSnapshot self_snapshot(const config::Config& config,
     self.name = node_name(config);
     self.tags = tags;
     self.software = software_name();
+    self.reads_letters = true;
+    self.keeps_messages = true;
     self.opens_sealed = true;
     self.reads_more_hosts = true;
+    self.reads_headers = true;
     return self;
 }
 

@@ -186,6 +186,17 @@ class Asking(Case):
         self.assertIsNone(beta.next().payload)
 
 
+class WithoutNetwork(Case):
+    def test_the_run_of_a_c_program_is_refused(self):
+        alpha = Library(f"{self.daemon('alpha').start().folder}/api")
+        self.addCleanup(alpha.close)
+        host = (ctypes.c_void_p * 8)()  # room for a hearsay_run_host
+        with self.assertRaisesRegex(AssertionError, "in no network"):
+            alpha.call("run", texts("true"), 1, None, None)
+            for _ in range(3):  # the host may be listed first
+                alpha.call("run_next", host, 20_000)
+
+
 ANSWER, ASKED, QUESTION, VALUE = range(5, 9)
 
 

@@ -91,6 +91,10 @@ class PythonClient(Case):
         with self.assertRaises(hearsay.Refused) as refused:
             client.publish("t", "x")
         self.assertEqual(refused.exception.code, "no_network")
+        with self.assertRaises(hearsay.Refused) as refused:
+            list(hearsay.run(["true"], path=self.path(a)))
+        self.assertEqual(refused.exception.code, "no_network")
+        self.assertEqual([host["too_old"] for host in a.call("select")["hosts"]], [False])
         a.call("network.create", name="office")
         for topic, payload, code in (("", "x", "bad_topic"),
                                      ("t", bytes(1024 * 1024 + 1), "payload_too_large")):

@@ -2094,7 +2094,7 @@ class Run(Iterator[Result]):
         self._hosts = self._promise.hosts
         self._line = _RunLine(self._plan, self._promise, path)
         self._rollout: _Rollout | None = None
-        self._has_begun = self._is_stopped = self._has_moved = False
+        self._has_begun = self._has_asked = self._is_stopped = self._has_moved = False
         self._ended: dict[str, None] = {}  # hosts whose Result has yet to be given, in order
         self._results = self._course()
 
@@ -2229,6 +2229,7 @@ class Run(Iterator[Result]):
         try:
             with contextlib.ExitStack() as stack:
                 asked = [stack.enter_context(each) for each in self._questions([host for host, _ in due.values()])]
+                self._has_asked |= bool(asked)
                 too_old = [label for answers in asked for label in answers.too_old]
                 for one in itertools.chain(*asked):
                     host, step = due.pop(one.host, (None, None))
@@ -2237,6 +2238,9 @@ class Run(Iterator[Result]):
                         yield from self._note_progress()
         except Error as error:  # our daemon may be restarted
             if isinstance(error, Refused) and error.code in (*_DENIALS, "unknown_op", "payload_too_large"):
+                raise
+            # Later it may be the command itself that moves this host to another network.
+            if isinstance(error, Refused) and error.code == "no_network" and self._has_begun and not self._has_asked:
                 raise
         for host, step in due.values():
             if host.step == step == "look" and host.label in too_old:
