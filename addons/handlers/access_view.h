@@ -26,7 +26,6 @@ struct Verdict {
 
     bool is_allowed() const { return kind == Kind::allowed; }
     bool is_denied() const { return kind == Kind::not_selected || kind == Kind::denied; }
-    bool is_unknown() const { return !is_allowed() && !is_denied(); }
 };
 
 struct Choice {

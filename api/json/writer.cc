@@ -75,13 +75,6 @@ std::size_t append_special(std::string& out, std::string_view rest) {
     return std::max<std::size_t>(size, 1);
 }
 
-template <typename Integer>
-void append_integer(std::string& out, Integer number) {
-    std::array<char, 24> digits;
-    const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
-    out.append(digits.data(), end);
-}
-
 void append_padded(std::string& out, unsigned number, unsigned width) {
     std::array<char, 10> digits;
     for (unsigned i = width; i-- > 0; number /= 10)
@@ -120,8 +113,11 @@ std::string json_list_of(const std::vector<std::string>& texts) {
     return list;
 }
 
-void append_number(std::string& out, std::uint64_t number) { append_integer(out, number); }
-void append_number(std::string& out, std::int64_t number) { append_integer(out, number); }
+void append_number(std::string& out, std::uint64_t number) {
+    std::array<char, 24> digits;
+    const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
+    out.append(digits.data(), end);
+}
 
 void append_seconds(std::string& out, Duration duration) {
     const std::int64_t us = duration.count() / 1000;
@@ -204,12 +200,6 @@ JsonWriter& JsonWriter::text(std::string_view value) {
 }
 
 JsonWriter& JsonWriter::number(std::uint64_t value) {
-    before_value();
-    append_number(out_, value);
-    return *this;
-}
-
-JsonWriter& JsonWriter::signed_number(std::int64_t value) {
     before_value();
     append_number(out_, value);
     return *this;

@@ -17,7 +17,6 @@ void append_json_string(std::string& out, std::string_view text);
 std::string json_of(std::string_view text);
 std::string json_list_of(const std::vector<std::string>& texts);
 void append_number(std::string& out, std::uint64_t number);
-void append_number(std::string& out, std::int64_t number);
 // Seconds to the microsecond, without needless zeros: "1.5", "0.0004", "60", "-2".
 void append_seconds(std::string& out, Duration duration);
 // RFC 3339 in quotes, UTC, milliseconds: "2026-01-31T09:15:02.125Z". Years after 9999 are 9999.
@@ -39,7 +38,6 @@ public:
 
     JsonWriter& text(std::string_view value);
     JsonWriter& number(std::uint64_t value);
-    JsonWriter& signed_number(std::int64_t value);
     JsonWriter& flag(bool value) { return raw(value ? "true" : "false"); }
     JsonWriter& null() { return raw("null"); }
     JsonWriter& seconds(Duration value);

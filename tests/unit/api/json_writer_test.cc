@@ -93,7 +93,7 @@ TEST_CASE("the writer puts the commas") {
     JsonWriter json(out);
     json.begin_object().key("a").number(std::uint64_t{1}).key("b").begin_array();
     json.flag(true).null().begin_object().end_object().text("x").end_array();
-    json.key("c").signed_number(-3).key("d").raw("[1,2]").end_object();
+    json.key("c").seconds(std::chrono::seconds(-3)).key("d").raw("[1,2]").end_object();
     CHECK(out == R"({"a":1,"b":[true,null,{},"x"],"c":-3,"d":[1,2]})");
 }
 
