@@ -122,7 +122,7 @@ constexpr Key kKeys[] = {
     {"flood", "topics", Kind::names, {0, kLeafTopicsMax}, kReloadable,
      [](Config& c) -> Field { return &c.flood.topics; },
      "Topics that a leaf receives, as patterns such as \"alarm/*\", of at most 900 bytes "
-     "together. Values, kept messages, hearsay/* and duty/* always arrive."},
+     "together. Values, durable messages, hearsay/* and duty/* always arrive."},
     {"flood", "site_tag", Kind::text, {0, 32}, kFixed,
      [](Config& c) -> Field { return &c.flood.site_tag; },
      "The key in node.tags whose value names the site of a host, such as \"site\". Among hosts "
@@ -185,7 +185,7 @@ constexpr Key kKeys[] = {
      "are not sealed."},
     {"api", "keepers", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.keepers; },
-     "Users or @groups who may see the token, use or export the keeper key, and create, join or "
+     "Users or @groups who may see the token, use or export the admin key, and create, join or "
      "leave a network. Empty: the administrators; if that list is empty too, the publishers "
      "who may also run."},
     {"api", "topic", Kind::topics, {0, 256}, kReloadable,
