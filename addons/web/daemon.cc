@@ -10,7 +10,6 @@
 
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
-#include "api/kept.h"
 #include "api/names.h"
 #include "api/rules.h"
 #include "api/topics.h"
@@ -46,8 +45,8 @@ Problem problem_of(const client::Error& error) {
             return {"hearsayd is not running on this host",
                     {config::hint::start(), config::hint::show_daemon_log()}};
         case HEARSAY_NO_PERMISSION:
-            return {std::string("hearsay-web may not ask hearsayd: its user has to be in the group "
-                                "of the socket. ") +
+            return {std::string("hearsay-web cannot use the socket of hearsayd: add its user to "
+                                "the socket's group. ") +
                         error.what(),
                     {"systemctl cat hearsay-web", "sudo ls -l /run/hearsay"}};
         case HEARSAY_TIMEOUT:
@@ -97,6 +96,21 @@ Json members_of(const std::vector<api::Member>& members, const api::Rules& rules
         const api::ListedHost& host = *found->second;
         if (!host.roles.empty()) row["roles"] = host.roles;
         if (host.standing != api::Standing::in) row["standing"] = name_of(host.standing);
+    }
+    return rows;
+}
+
+// The list of members drops a failed host after a day, and when the daemon restarts. A selection
+// of all hosts has it until somebody forgets or bans it.
+Json offline_of(const api::Selection& all, const std::vector<api::Member>& members) {
+    std::set<std::string_view> listed;
+    for (const api::Member& member : members) listed.insert(member.id);
+    Json rows = Json::array();
+    for (const api::SelectedHost& host : all.hosts) {
+        if (listed.contains(host.id) || host.state == api::MemberState::left) continue;
+        Json tags = Json::object();
+        for (const auto& [key, value] : host.tags) tags[key] = value;
+        rows.push_back({{"id", host.id}, {"label", host.label}, {"tags", std::move(tags)}});
     }
     return rows;
 }
@@ -182,11 +196,6 @@ Json topics_of(client::Client& client) {
     return topics;
 }
 
-Json kept_of(client::Client& client, const api::Status& status) {
-    if (!status.kept || status.kept->messages == 0) return nullptr;
-    return Json::parse(client::ask_for<api::Kept>(client, R"("brief":true)").json);
-}
-
 std::string text_of(const Json& json) {
     return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
@@ -201,10 +210,15 @@ Json Daemon::ask_state() {
     Json unknown = Json::object();
     api::Rules rules;
     platform::NetworkState said;
+    Json offline = Json::array();
     Json groups = Json::array();
     Json runs = {{"count", 0}, {"runs", Json::array()}};
     if (status.network) {
-        ask_part(unknown, "members", [&] { rules = client::ask_for<api::Rules>(client); });
+        ask_part(unknown, "members", [&] {
+            rules = client::ask_for<api::Rules>(client);
+            const auto ask_all = [&] { return client::ask_for<api::Selection>(client); };
+            offline = offline_of(all_hosts_.get(ask_all), known.members);
+        });
         said.take_members(known);
         said.take_rules(rules);
         add_values(client, api::kServiceKeys, "services", unknown, said);
@@ -212,6 +226,12 @@ Json Daemon::ask_state() {
         ask_part(unknown, "groups", [&] { groups = groups_.json(client); });
     }
     ask_part(unknown, "runs", [&] { runs = runs_.json(client); });
+    Json kept;
+    if (status.kept && status.kept->messages > 0) {
+        kept = kept_.json(client);
+        if (kept.at("count") > KeptList::kCheckedMax)
+            unknown["kept"] = "there are too many to check them all; see `hearsay kept`";
+    }
     Json files;
     if (may_have_files(status)) {
         files = files_.json(client);
@@ -231,8 +251,9 @@ Json Daemon::ask_state() {
             {"components", components_of(status)},
             {"findings", findings_of(status.health)},
             {"members", members_of(known.members, rules)},
+            {"offline", std::move(offline)},
             {"topics", topics_of(client)},
-            {"kept", kept_of(client, status)},
+            {"kept", std::move(kept)},
             {"links", links_of(known.members, links_.look())},
             {"unknown", std::move(unknown)}};
 }

@@ -4,8 +4,11 @@
 
 #include "addons/web/files.h"
 #include "addons/web/groups.h"
+#include "addons/web/kept.h"
 #include "addons/web/links.h"
+#include "addons/web/periodic.h"
 #include "addons/web/runs.h"
+#include "api/selection.h"
 
 namespace hearsay::web {
 
@@ -27,7 +30,9 @@ private:
 
     std::string socket_;
     Links links_;
+    Periodic<api::Selection> all_hosts_;
     GroupList groups_;
+    KeptList kept_;
     RunList runs_;
     FileList files_;
 };

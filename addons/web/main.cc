@@ -17,13 +17,13 @@ constexpr std::uint16_t kPort = 4328;
 
 constexpr const char* kUsage =
     "Usage: hearsay-web [--user] [--listen ADDRESS[:PORT]] [--name NAME]... [--socket PATH]\n"
-    "Shows in a browser what hearsayd on this host knows, and gives it to Prometheus.\n"
-    "  --listen ADDRESS[:PORT]  where; 127.0.0.1:4328 unless told otherwise. Whoever can reach it\n"
-    "                           sees all members\n"
-    "  --name NAME              a name by which browsers may call this host, beside its addresses\n"
-    "                           and localhost; may be given several times\n"
-    "  --socket PATH            of hearsayd, or $HEARSAY_SOCKET\n"
-    "  --user                   that of `hearsayd --user`\n"
+    "Serves a read-only web console of the network, and metrics for Prometheus.\n"
+    "  --listen ADDRESS[:PORT]  address to listen on (127.0.0.1:4328); anyone who can reach it\n"
+    "                           sees the console\n"
+    "  --name NAME              a host name that browsers may use, besides addresses and\n"
+    "                           localhost; may be repeated\n"
+    "  --socket PATH            socket of hearsayd (or $HEARSAY_SOCKET)\n"
+    "  --user                   use the socket of `hearsayd --user`\n"
     "  --version, --help\n";
 
 struct Arguments {
@@ -42,7 +42,7 @@ std::string take_address(Arguments& arguments, const std::string& value) {
 
 std::string take_name(Arguments& arguments, const std::string& value) {
     if (!config::parse_host_port(value) || value.find(':') != value.npos)
-        return "\"" + value + "\" is no host name; the port is left out";
+        return "\"" + value + "\" is not a host name; give it without a port";
     arguments.names.push_back(value);
     return "";
 }

@@ -13,11 +13,25 @@ namespace {
 
 // Of each state of a run. 50 runs on 1,000 hosts would be a megabyte in every answer.
 constexpr std::size_t kRunNamesMax = 20;
+constexpr std::uint64_t kRecentSeconds = 3600;  // kRecent in page/listings.js
 
 std::uint64_t seconds_since(const std::string& time) {
     const std::uint64_t now_ms = os::unix_ms();
     const std::uint64_t then_ms = config::parse_timestamp(time).value_or(now_ms);
     return (now_ms - std::min(now_ms, then_ms)) / 1000;
+}
+
+// Only the list of a run's hosts says when it ended, and that takes a request for each run. So
+// those that began over a day ago are passed over, unless they are active or were queued.
+std::vector<api::Run> ask_unsuccessful(client::Client& daemon) {
+    const auto is_bad = [](const auto& entry) { return entry.first != "ok"; };
+    std::vector<api::Run> found;
+    for (const api::Run& run : client::ask_for<api::Runs>(daemon).runs) {
+        const std::uint64_t age = seconds_since(run.until.value_or(run.created));
+        if (std::ranges::any_of(run.states, is_bad) && (run.is_active || age < 24 * kRecentSeconds))
+            found.push_back(run);
+    }
+    return found;
 }
 
 }  // namespace
@@ -30,7 +44,9 @@ RunList::Hosts RunList::hosts_of(client::Client& daemon, const api::Run& run) co
     for (api::Run& one : client::ask_for<api::Runs>(daemon, R"("run":)" + json_of(run.id)).runs) {
         hosts.states = one.states;
         for (const api::RunHost& host : one.hosts.value_or(std::vector<api::RunHost>())) {
-            hosts.changed = std::max(hosts.changed, host.at);
+            // For a host that has let a queued run expire, `at` is when the run was queued.
+            const bool has_expired = host.cause == "expired" && one.until;
+            hosts.changed = std::max(hosts.changed, has_expired ? *one.until : host.at);
             Json& names = hosts.names_by_state[host.state];
             if (names.size() == kRunNamesMax) continue;
             names.push_back({{"label", host.label.empty() ? host.id.substr(0, 8) : host.label},
@@ -41,18 +57,26 @@ RunList::Hosts RunList::hosts_of(client::Client& daemon, const api::Run& run) co
 }
 
 Json RunList::json(client::Client& daemon) {
-    const auto reply = client::ask_for<api::Runs>(daemon, R"("brief":true)");
+    auto reply = client::ask_for<api::Runs>(daemon, R"("brief":true)");
+    const std::size_t newest = reply.runs.size();
+    if (reply.count > newest) {
+        const auto& all = unsuccessful_.get([&] { return ask_unsuccessful(daemon); });
+        reply.runs.insert(reply.runs.end(), all.begin(), all.end());
+    }
     std::map<std::string, Hosts> listed;
     Json runs = Json::array();
     for (const api::Run& run : reply.runs) {
+        if (listed.contains(run.id)) continue;
         const Hosts& hosts = listed[run.id] = hosts_of(daemon, run);
+        const std::uint64_t age = seconds_since(hosts.changed);
+        if (listed.size() > newest && !run.is_active && age >= kRecentSeconds) continue;
         Json states = Json::object();
         for (const auto& [state, count] : hosts.states) states[state] = count;
         runs.push_back({{"id", run.id},
                         {"user", run.user},
                         {"created", run.created},
                         {"active", run.is_active},
-                        {"age", seconds_since(hosts.changed)},
+                        {"age", age},
                         {"states", std::move(states)},
                         {"hosts", hosts.names_by_state}});
     }

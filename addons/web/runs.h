@@ -3,15 +3,18 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
+#include "addons/web/periodic.h"
 #include "api/runs.h"
 #include "client/hearsay.hpp"
 #include "platform/json.h"
 
 namespace hearsay::web {
 
-// The newest runs that this host started, with the names of their hosts. Commands, reasons and
-// output are left out whatever this program's user may read, because the page has no password.
+// The newest runs that this host started, and older ones that have not gone well recently, with the
+// names of their hosts. Commands, reasons and output are left out whatever this program's user may
+// read, because the page has no password.
 class RunList {
 public:
     // Throws client::Error.
@@ -28,6 +31,7 @@ private:
     Hosts hosts_of(client::Client& daemon, const api::Run& run) const;
 
     std::map<std::string, Hosts> known_;  // by run id
+    Periodic<std::vector<api::Run>> unsuccessful_;
 };
 
 }  // namespace hearsay::web

@@ -120,15 +120,16 @@ struct Server::Site {
     std::optional<Answer> refuse(MHD_Connection* connection, std::string_view method) const {
         // HAProxy's `option httpchk /healthz` asks with OPTIONS.
         if (method != "GET" && method != "HEAD" && method != "OPTIONS")
-            return refusal(MHD_HTTP_METHOD_NOT_ALLOWED, "hearsay-web is only read: GET or HEAD");
+            return refusal(MHD_HTTP_METHOD_NOT_ALLOWED,
+                           "hearsay-web is read-only: use GET or HEAD");
         if (has_body(connection))
-            return refusal(MHD_HTTP_CONTENT_TOO_LARGE, "hearsay-web takes no data");
+            return refusal(MHD_HTTP_CONTENT_TOO_LARGE, "hearsay-web accepts no request body");
         // Checks of health speak HTTP/1.0 and name no host; a browser always names one.
         const char* const host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
         if (host != nullptr && !is_known_host(host, names))
             return refusal(MHD_HTTP_FORBIDDEN,
-                           "hearsay-web does not know this name for its host. Use an address, or "
-                           "let it know the name: --name NAME in /etc/default/hearsay-web");
+                           "hearsay-web does not accept this host name. Use an IP address, or "
+                           "allow the name with --name NAME in /etc/default/hearsay-web");
         return std::nullopt;
     }
 
@@ -136,7 +137,7 @@ struct Server::Site {
         const auto json = targets.json(service);
         if (!json)
             return refusal(MHD_HTTP_SERVICE_UNAVAILABLE,
-                           "hearsayd does not answer, or has yet to hear from the other hosts");
+                           "hearsayd does not answer, or has not reached the other hosts yet");
         return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(*json)};
     }
 
@@ -154,7 +155,7 @@ struct Server::Site {
         }
         if (path == "/services") return answer_targets("");
         if (path.starts_with("/services/")) return answer_targets(path.substr(path.rfind('/') + 1));
-        return refusal(MHD_HTTP_NOT_FOUND, "there are /, /services, /metrics and /healthz");
+        return refusal(MHD_HTTP_NOT_FOUND, "not found; try /, /services, /metrics or /healthz");
     }
 
     // A connection that takes the last place ends the one that has been idle longest. Otherwise

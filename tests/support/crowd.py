@@ -104,6 +104,9 @@ class Crowd:
         reply = behind.call(**request)
         if request["op"] == "members":
             reply["members"] = many(reply["members"], self.members)
+        if request["op"] == "select":
+            reply["hosts"] = [{**reply["hosts"][0], **{key: member[key] for key in ("id", "label", "name", "state")}}
+                              for member in self.known()]
         yield {**reply, "id": known}, b""
 
     def close(self):

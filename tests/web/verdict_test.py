@@ -9,8 +9,9 @@ import unittest
 
 from support.bad_days import link
 from support.console import VIEWS, Console, open_browser
+from support.crowd import Crowd
 from support.handlers import Handlers
-from support.harness import alive
+from support.harness import alive, key_of
 from support.runs import RunCase
 from support.sharing import MIB, FileHost
 from support.waiting import eventually
@@ -61,6 +62,52 @@ class Verdict(Console, RunCase):
         self.soon(lambda: "messages from alpha" in self.problems(), "the gap")
         self.assertIn(self.verdict(), ("warning", "error"))
 
+    def test_a_dead_host_is_missed_after_a_restart_until_it_is_forgotten(self):
+        a, b, c = self.network_of("alpha", "beta", "gamma")
+        c.stop()
+        eventually(lambda: a.members()["gamma"]["state"] == "left", "gamma to leave")
+        b.stop(signal.SIGKILL)
+        a.stop()
+        a.start()
+        self.assertEqual(set(a.members()), {"alpha"})
+        self.browser.open(self.web(a).url, 390)
+        self.expect("warning", "Offline hosts: beta", "hosts")
+        self.assertEqual(list(self.rows("offline")), ["beta"])
+        self.assertEqual(a.command("forget", "beta").returncode, 0)
+        self.assertEqual(self.web(a).state()["offline"], [])
+
+    def test_trouble_behind_the_newest_fifty_counts(self):
+        a, b = self.network_of("alpha", "beta")
+        b.call("publish", b"", topic="deploy", lifetime=7200)
+        eventually(lambda: a.call("kept")["count"] == 1, "the message")
+        a.call("network.allow", topic="deploy", roles=["ops"])
+        with a.api() as api:
+            for number in range(51):
+                api.call("run.record", run=f"{number + 1:016x}", command=["true"], hosts=[key_of(b)], labels=["beta"],
+                         state="ok" if number else "failed", on=False, wait=False)
+                api.call("publish", b"", topic="news", lifetime=7200, wait=False)
+                time.sleep(0.002)  # both lists are ordered by milliseconds
+        self.assertNotIn("failed", str(a.call("runs", brief=True)))
+        self.assertNotIn("deploy", str(a.call("kept", brief=True)))
+        self.browser.open(self.web(a).url, 390)
+        self.soon(lambda: "failed in the last hour: 00000000 on 1 host" in self.problems(), "the run")
+        self.assertIn("cannot be delivered: deploy", self.problems())
+
+    def test_a_queued_run_fails_when_it_expires(self):
+        class Expired(Crowd):
+            def answer(self, behind, request):
+                for reply, payload in super().answer(behind, request):
+                    for run in reply.get("runs", []):
+                        run["until"], run["created"] = run["created"], "2020-01-01T00:00:00.000Z"
+                        for host in run.get("hosts", []):
+                            host["at"] = run["created"]
+                    yield reply, payload
+        a, = self.network_of("alpha")
+        a.call("run.record", run="1" * 16, command=["true"], hosts=[key_of(a)], state="off", cause="expired", on=False)
+        path = pathlib.Path(self.folder, "expired")
+        self.addCleanup(Expired(a.folder / "api", path, 1).close)
+        self.assertLess(self.web(a, "--socket", str(path)).state()["runs"]["runs"][0]["age"], 3600)
+
     def test_services_and_duties(self):
         a, b = self.network_of("alpha", "beta")
         self.watch(a)
@@ -87,9 +134,9 @@ class Verdict(Console, RunCase):
         self.watch(a)
         handlers = Handlers(a)
         self.addCleanup(handlers.stop)
-        handlers.write_file("broken", "this is not TOML")
+        handlers.write_file("`broken`", "this is not TOML")
         handlers.begin()
-        self.expect("warning", "broken.toml", "overview")
+        self.expect("warning", "`broken`.toml", "overview")
         a.call("health.report", name="files", key="1", failed=True, problems=["no_room: full"])
         self.soon(lambda: self.verdict() == "error" and "hearsay-files" in self.problems(), "the component")
         self.go("files")
@@ -175,9 +222,9 @@ class Verdict(Console, RunCase):
             "well": [member(state="left"), run("later"), run("failed", age=3600), {"kept": {"kept": [kept]}},
                      {"groups": [{**group, "loss_age": 3600}]}, {"groups": [{**group, "waiting": 9, "oldest_age": 5}]},
                      {"files": {"files": [{"state": "coming"}]}}],
-            "unknown": [member(state="unknown"), {"components": [{"state": "unknown"}]},
-                        {"duties": [{"state": "unknown"}]},
-                        *({"unknown": {part: "why"}} for part in ("members", "groups", "runs", "files"))],
+            "unknown": [member(state="unknown"), run("rebooting"), run("checking"),
+                        {"components": [{"state": "unknown"}]}, {"duties": [{"state": "unknown"}]},
+                        *({"unknown": {part: "why"}} for part in ("members", "groups", "kept", "runs", "files"))],
             "warning": [member(state="suspect"), member(auto_leaf=True), member(standing="waiting"),
                         *map(run, ("skipped", "refused", "too_old", "off", "silent", "lost", "a_new_word")),
                         {"groups": [{**group, "waiting": 1, "oldest_age": 61}]}, {"duties": [{"state": "waits"}]},

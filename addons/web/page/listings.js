@@ -7,6 +7,8 @@ import { byName, bytes, count, date, make, plural, someOf, span } from "./format
 const kRecent = 3600;
 /** Seconds after which a backlog is trouble: the default lifetime of a message. */
 const kBacklog = 60;
+/** The daemon counts the messages of so many topics. */
+const kTopicsMax = 256;
 
 /** @type {(code: string) => (finding: Finding) => boolean} */
 const coded = (code) => (finding) => finding.code === code;
@@ -24,8 +26,8 @@ const dateColumn = (name, time) => ({
 const numberColumn = (name, value, text) =>
   ({ name, number: true, value, show: (row) => (value(row) === null ? [] : [text(Number(value(row)))]) });
 
-/** @type {(member: Member) => string[]} */
-const tagsOf = (member) => Object.entries(member.tags).map(([key, value]) => (value === "" ? key : key + "=" + value));
+/** @type {(host: OfflineHost) => string[]} */
+const tagsOf = (host) => Object.entries(host.tags).map(([key, value]) => (value === "" ? key : key + "=" + value));
 
 /** @type {Listing<Member>} */
 const members = {
@@ -55,6 +57,20 @@ const members = {
     numberColumn("Latency", (m) => m.rtt, (rtt) => (rtt * 1000).toFixed(rtt < 0.01 ? 2 : 0) + " ms"),
     numberColumn("State age", (m) => m.age, span),
   ],
+};
+
+/** @type {Listing<OfflineHost>} */
+const offline = {
+  id: "offline", view: "hosts", title: "Offline hosts",
+  rows: (state) => state.offline,
+  key: (host) => host.id,
+  status: ({ label }) => ({ level: "warning", word: "offline", subject: label, problem: "Offline hosts" }),
+  columns: [
+    { name: "Host", value: (h) => h.label },
+    { name: "Tags", value: (h) => tagsOf(h).join(" "), show: (h) => chips(tagsOf(h)) },
+  ],
+  note: (state) => (state.offline.length === 0 ? ""
+    : "Not seen for a day, or since hearsayd started here. `sudo hearsay forget HOST` removes a retired host."),
 };
 
 /** @type {Listing<Component>} */
@@ -92,7 +108,7 @@ const services = {
     numberColumn("Port", (s) => s.port, String),
     dateColumn("Since", (s) => s.since),
   ],
-  empty: () => "No host offers a service. That takes `hearsay-services` and a file in `services.d`.",
+  empty: () => "No host offers a service. To offer one, you need `hearsay-services` and a file in `services.d`.",
 };
 
 /** @type {Listing<State["offers"]["problems"][0]>} */
@@ -172,12 +188,13 @@ const topics = {
     numberColumn("Last", (t) => t.age, (age) => span(age) + " ago"),
   ],
   empty: () => "No messages yet. `hearsay publish TOPIC TEXT` sends one.",
+  note: (state) => (state.topics.length < kTopicsMax ? "" : `Only the ${kTopicsMax} most recent topics are listed.`),
 };
 
 /** @type {Listing<Kept>} */
 const kept = {
   id: "kept", view: "topics", title: "Durable messages",
-  rows: (state) => state.kept?.kept ?? [],
+  rows: (state) => [...state.kept?.older ?? [], ...state.kept?.kept ?? []],
   key: (message) => message.id,
   status({ held_back, too_old, topic: subject }) {
     const problem = "Durable messages that cannot be delivered";
@@ -193,7 +210,7 @@ const kept = {
     dateColumn("Until", (k) => k.until),
   ],
   note: ({ kept: all }) => (all && all.count > all.kept.length
-    ? `The newest ${all.kept.length} of ${all.count}. \`hearsay kept\` lists all.` : ""),
+    ? `The newest ${all.kept.length} of ${all.count}, and older ones with problems. \`hearsay kept\` lists all.` : ""),
 };
 
 /** The states of a host that has not failed so far: docs/REMOTE-EXECUTION.md, "States". */
@@ -212,6 +229,11 @@ const runs = {
     const states = Object.keys(run.states).filter((state) => state !== "ok");
     const bad = states.filter((state) => !kPending.includes(state));
     if (bad.length === 0) {
+      // Its client has gone before the hosts were back. Only `hearsay run --results` finds out more.
+      if (!run.active && states.some((state) => state !== "later") && run.age < kRecent) {
+        return { level: "unknown", word: "unconfirmed", subject: run.id.slice(0, 8),
+          problem: "Runs whose hosts are not known to be back" };
+      }
       if (run.active || states.length > 0) return { level: "plain", word: run.active ? "running" : "pending" };
       return run.states.ok ? { level: "well", word: "ok" } : { level: "plain", word: "no hosts" };
     }
@@ -231,7 +253,8 @@ const runs = {
   ],
   empty: () => "This host has started no runs. `hearsay run -- uptime` starts one.",
   note: ({ runs: all }) => (all.count === 0 ? "" : "`hearsay run --results ID` has all hosts of a run." +
-    (all.count > all.runs.length ? ` These are the newest ${all.runs.length} of ${all.count} runs.` : "")),
+    (all.count > all.runs.length
+      ? ` Showing ${all.runs.length} of ${all.count} runs: the newest, and recent failures.` : "")),
 };
 
 /** @type {(file: SharedFile) => number} */
@@ -267,4 +290,4 @@ const files = {
 };
 
 /** @type {Listing<any>[]} */
-export const kListings = [components, members, services, checkers, duties, groups, topics, kept, runs, files];
+export const kListings = [components, offline, members, services, checkers, duties, groups, topics, kept, runs, files];

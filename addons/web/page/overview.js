@@ -38,13 +38,14 @@ export function showVerdict(problems) {
 
 /** @type {(state: State) => void} */
 function showFigures(state) {
-  const { members, offers: { services }, groups, runs, files, unknown } = state;
+  const { members, offline, offers: { services }, groups, runs, files, unknown } = state;
   /** @type {<Row>(rows: Row[], isGood: (row: Row) => boolean, word: string) => [string, string]} */
   const share = (rows, isGood, word) =>
     (rows.length === 0 ? ["–", "none"] : [String(rows.filter(isGood).length), `of ${rows.length} ${word}`]);
+  const alive = members.filter((member) => member.state === "alive").length;
   const waiting = groups.reduce((sum, group) => sum + (group.waiting ?? NaN), 0);
   const figures = [
-    ["hosts", "", "Hosts", ...share(members, (member) => member.state === "alive", "alive")],
+    ["hosts", "", "Hosts", String(alive), `of ${members.length + offline.length} alive`],
     ["services", "services", "Service instances", ...share(services, (offer) => offer.well, "healthy")],
     ["topics", "groups", "Waiting jobs", ...(groups.length === 0 ? ["–", "no groups"]
       : [Number.isNaN(waiting) ? "?" : count(waiting), "in " + plural(groups.length, "group")])],

@@ -9,6 +9,9 @@ interface Member {
   rtt: number | null; roles?: string[]; standing?: string;
 }
 
+/** A host that has failed, and is no longer among the members. */
+type OfflineHost = Pick<Member, "id" | "label" | "tags">;
+
 interface Component { name: string; state: string; problems: number }
 
 interface Offer { service: string; host: string; label: string; port: number; since: string; well: boolean; why: string }
@@ -42,9 +45,10 @@ interface SharedFile {
 /** While `running` is false, there are only `findings`. */
 interface State {
   running: boolean; version: string; uptime: number; network: { name: string } | null;
-  rates: Record<string, number>; findings: Finding[]; members: Member[]; components: Component[];
+  rates: Record<string, number>; findings: Finding[]; members: Member[]; offline: OfflineHost[];
+  components: Component[];
   offers: { services: Offer[]; problems: { host: string; label: string; text: string }[] };
-  duties: Duty[]; topics: Topic[]; groups: Group[]; kept: { count: number; kept: Kept[] } | null;
+  duties: Duty[]; topics: Topic[]; groups: Group[]; kept: { count: number; kept: Kept[]; older?: Kept[] } | null;
   runs: { count: number; runs: Run[] }; links: [number, number][] | null;
   files: { files: SharedFile[]; sealed: number; used: number; room: number } | null; enable_files: string;
   /** Why a listing could not be read, or not all of it; by its id. */

@@ -7,11 +7,11 @@ import { kLevels } from "./table.js";
 const kSubjectsMax = 5;
 
 /**
- * Notices count too, as in `hearsay check`.
+ * Notices count too, as in `hearsay check`. The text may quote the name of a file or topic, backticks included.
  * @type {(finding: Finding) => Problem}
  */
 export const problemOf = ({ severity, text, commands }) =>
-  ({ level: severity === "error" ? "error" : "warning", text, commands });
+  ({ level: severity === "error" ? "error" : "warning", text, isLiteral: true, commands });
 
 /**
  * The worst first.
