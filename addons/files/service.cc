@@ -253,6 +253,10 @@ Json Service::progress(const Question& question) const {
             for (const char* const key :
                  {"state", "bytes_here", "problem", "found_nothing", "unchanged"})
                 if (shown.contains(key)) answer[key] = shown.at(key);
+            // Who asks about an offer has published it.
+            if ((answer["state"] == "refused" || answer["state"] == "waiting") &&
+                question.asker != view_->own_key() && view_->lacks_grant(question.asker))
+                answer["cause"] = "not_in_senders";
         }
     } catch (const Json::exception&) {
         answer["state"] = "ready";  // it is about no offer

@@ -64,18 +64,27 @@ bool View::has_expired(const Offer& offer) const {
 }
 
 // Not by name: a host calls itself what it likes.
+bool View::is_sender(const std::string& key) const {
+    return std::ranges::any_of(config_.files.senders, [&](const std::string& word) {
+        return network_.selects(config::selectors::kFileSenders, word, network_.facts_of(key));
+    });
+}
+
+bool View::lacks_grant(const std::string& key) const {
+    if (network_.is_outsider(key)) return false;
+    return config_.files.senders.empty() ||
+           (has_compared_ && network_.distrust().empty() && !is_sender(key));
+}
+
 std::string View::refusal(const Offer& offer) const {
     const std::string& key = offer.envelope.publisher;
     if (network_.is_outsider(key)) return "its sender does not belong to the network";
     if (!has_compared_ && !config_.files.senders.empty())
         return "hearsayd has not yet compared roles and bans with another host";
-    for (const std::string& word : config_.files.senders)
-        if (network_.selects(config::selectors::kFileSenders, word, network_.facts_of(key)))
-            return "";
+    if (is_sender(key)) return "";
     const std::string refused = "takes no files from " + offer.envelope.label;
     if (!network_.distrust().empty() && !config_.files.senders.empty())
         return refused + ": " + network_.distrust();
-    // `hearsay share` recognises this refusal by its last words.
     return refused + (is_undecided(offer) ? " while its roles are unknown" : "") +
            ": add its role, or its key \"" + key.substr(0, kShortKeySize) +
            "\", to files.senders in hearsay.toml";

@@ -32,6 +32,8 @@ public:
     bool has_expired(const Offer& offer) const;
     // Why files of its publisher are not taken; empty: they are.
     std::string refusal(const Offer& offer) const;
+    // Whether adding that host to files.senders is all that its offers need.
+    bool lacks_grant(const std::string& key) const;
     // Of one with a refusal: its publisher's roles or standing are not known yet.
     bool is_undecided(const Offer& offer) const;
     const ReaderGroup& readers() const { return readers_; }
@@ -39,6 +41,7 @@ public:
     std::string senders_warning() const;
 
 private:
+    bool is_sender(const std::string& key) const;
     void read_peers(client::Client& daemon);
     void read_clocks(const std::vector<api::Link>& links);
     // By that host's clock if it is a neighbour, else by that of most neighbours.

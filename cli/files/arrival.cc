@@ -165,6 +165,7 @@ void Arrival::note(const hearsay_item& answer) {
     const std::string status = answer.event;
     std::string state = status == "gone" ? "off" : status == "nobody" ? "no_service" : "silent";
     host.problem.clear();
+    host.lacks_grant = false;
     if (status == "ok" && answer.payload_size > 0) {
         try {
             // Json copies itself recursively, so deep nesting would overflow the stack.
@@ -175,6 +176,7 @@ void Arrival::note(const hearsay_item& answer) {
             if (is_sealed_ && !said.value("sealed", false)) state = "too_old";
             host.bytes = said.value("bytes_here", std::uint64_t{0});
             host.problem = said.value("problem", "");
+            host.lacks_grant = said.value("cause", "") == "not_in_senders";
             host.found_nothing = said.value("found_nothing", false);
             host.is_unchanged = state == "whole" && said.value("unchanged", false);
             if (said.contains("version")) versions_.push_back(said.at("version"));
@@ -283,12 +285,10 @@ std::vector<std::string> Arrival::problems() const {
     return lines;
 }
 
-// Hosts report the state "refused" for other reasons too, and no code that tells them apart.
 std::vector<std::string> Arrival::without_grant() const {
     std::vector<std::string> found;
     for (const Host& host : all())
-        if (verdict(host) == Verdict::failed &&
-            (host.state == "no_service" || host.problem.ends_with("files.senders in hearsay.toml")))
+        if (verdict(host) == Verdict::failed && (host.state == "no_service" || host.lacks_grant))
             found.push_back(host.label);
     return found;
 }

@@ -59,6 +59,7 @@ private:
         Clock::time_point since;  // of the state
         bool found_nothing = false;  // to remove; released hosts do not say
         bool is_unchanged = false;   // it had this content; likewise
+        bool lacks_grant = false;    // this host is not among its files.senders; likewise
     };
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);
