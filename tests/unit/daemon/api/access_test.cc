@@ -120,6 +120,14 @@ TEST_CASE("a pattern is told of each denied table that it overlaps") {
     for (const char* none : {"news/*", "db", "??", "cafés/*"}) CHECK(hidden(none) == 0);
 }
 
+TEST_CASE("the web account is told only of tables that hide something from it") {
+    config::Api api;
+    api.topics = {{"*", {}, {"bob"}}, {"service/vault", {"bob"}, {}}};
+    const LocalRights rights(api, kDaemon, kNames);
+    CHECK(rights.hidden_within({950, 1, {}}, ApiRight::get, "service*") ==
+          std::vector<std::string>{"service/vault"});
+}
+
 TEST_CASE("the system knows root by name") {
     const auto id_of = [](const Account& account) {
         account.wait_until(std::chrono::steady_clock::now() + std::chrono::seconds(30));
