@@ -145,8 +145,8 @@ void rotate_by_hand(const Globals& globals, const RotateOptions& options) {
         options.step == "finish" ? look_before_finish(visit, options) : ListedHosts();
     const Json reply = visit.ask("network.rotate", {{"step", options.step}});
     std::string next =
-        "Only the secret of this token is left, the first one this host had: the new one if it was "
-        "promoted, else the old one. On every other host, with this token: " +
+        "This host now has only the secret in this token: the new one if you promoted it, "
+        "otherwise the old one. On every other host, with this token: " +
         config::hint::sudo() + "hearsay network join\n";
     if (options.step == "add")
         next = "On every other host, with this token: " + config::hint::sudo() +

@@ -23,7 +23,7 @@ void print_field(const char* name, const std::string& value) {
 std::string keeper_words(const api::Status& status) {
     std::string words;
     for (const std::string& name : status.kept_by)
-        words += (words.empty() ? ", admin key on " : " and ") + printable(name);
+        words += (words.empty() ? ", kept by " : " and ") + printable(name);
     return words;
 }
 

@@ -141,7 +141,7 @@ void DaemonWatcher::handle_members(const api::Members& reply) {
     if (!epoch_) {
         epoch_ = self.epoch;
     } else if (epoch_ != self.epoch) {
-        return disconnect({HEARSAY_CLOSED, "this host has joined a network anew"});
+        return disconnect({HEARSAY_CLOSED, "this host has joined a network again"});
     } else if (!had_link && state_.has_link()) {
         disturbed_at_ = now_;
     }

@@ -11,22 +11,22 @@ namespace hearsay::platform {
 std::string missing_text(const hearsay_item& item) {
     const std::string count = std::to_string(item.missed);
     if (item.kind == HEARSAY_LAGGED)
-        return count + " messages are missing here: this reader is too slow";
+        return count + " messages are missing here: this subscriber is too slow";
     const std::string reason = text_at(item.line, "reason");
     if (reason == "unknown_id")
         return "messages may be missing here: hearsayd does not know the message given with "
-               "--since (it was here too long ago, before a restart, or never); all that is still "
-               "there follows";
+               "--since (it is too old, from before a restart, or never arrived); all stored "
+               "messages follow";
     if (reason == "sealed")
-        return "a sealed message is left out here: only root, the user of hearsayd and those whom "
-               "an [[api.topic]] table names in `read` may read it; to allow it, add such a table "
-               "for its topic: man hearsay.toml";
+        return "a sealed message is left out here: only root, the user of hearsayd and the users "
+               "in the `read` list of an [[api.topic]] table may read it; to allow it, add such a "
+               "table for its topic: man hearsay.toml";
     if (reason == "restarted")
         return "messages may be missing here: hearsayd has none from before its last start";
     if (reason == "never_came")
         return "messages may be missing here: " +
                (item.missed == 0 ? "some" : "at least " + count) +
-               " of unknown topic never reached this host";
+               " on unknown topics never reached this host";
     if (item.missed == 0) return "messages may be missing here: hearsayd no longer has them";
     return "up to " + count + " messages are missing here: hearsayd no longer has them";
 }

@@ -115,7 +115,7 @@ Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets
         return list;
     }
     if (!caller.owns_store() && !tickets.redeem(request.value("ticket", ""))) {
-        os::log_info("refused a request from local uid " + std::to_string(caller.user) +
+        os::log_info("refused a request of local uid " + std::to_string(caller.user) +
                      ", who has not shown the right to publish " + api::kOffersTopic);
         throw Trouble(std::string("hearsayd has not confirmed that you may publish ") +
                       api::kOffersTopic + ": try again, or use sudo");

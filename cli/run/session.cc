@@ -18,6 +18,7 @@
 #include "cli/run/tally.h"
 #include "cli/shared/grant_hint.h"
 #include "cli/shared/sending.h"
+#include "config/text/hint.h"
 #include "os/signals.h"
 
 namespace hearsay::client {
@@ -96,8 +97,17 @@ private:
             warn_once("the command gets no input; add --stdin to send it this standard input");
     }
 
+    // The library would wait for this host to answer, as it does when hosts are cut off.
+    void require_network() {
+        if (!visit_.ask("network.show").value("network", Json()).is_null()) return;
+        const std::string command = "`" + config::hint::sudo() + "hearsay network ";
+        throw Stop{kExitRefused, "this host is in no network yet: run " + command +
+                                     "create NAME` or " + command + "join`"};
+    }
+
     void open(Client& client) {
         if (is_new()) {
+            require_network();
             hearsay_run_plan plan = request_.plan;
             plan.on_output = request_.is_live ? LiveOutput::on_output : nullptr;
             plan.context = &live_;

@@ -49,7 +49,7 @@ std::string refusal_words(const std::string& counter) {
         {"refused_kept", "durable messages that were expired, over a limit or badly signed"},
         {"refused_sealed", "sealed messages for this host that could not be decrypted"},
         {"refused_bad_decision", "access changes not signed by the admin key"},
-        {"refused_bad_record", "malformed records"},
+        {"refused_bad_record", "membership records that were invalid, too old or too large"},
         {"refused_stale_record", "outdated records"},
         {"refused_equivocation", "different batches with the same sequence number"},
         {"clock_refused_publish", "messages not published because this host's clock is wrong"}};

@@ -25,6 +25,11 @@ class Run(RunCase):
         self.assertEqual(self.written(), [])
         self.assertEqual(self.a.command("once", "job", "--", "echo", "[a,b]", "--to").stdout, "[a,b] --to\n")
 
+    def test_without_a_network_it_says_so_at_once(self):
+        done = self.daemon("alone").start().command("run", "--", "true")
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn("in no network yet", done.stderr)
+
     def test_equal_outputs_are_grouped_and_all_others_are_named(self):
         *_, dead = self.hosts("web2", "web10", "web3", "web4")
         done = self.on_web("echo", "up")
