@@ -12,6 +12,7 @@
 
 #include "api/kept.h"
 #include "api/runs.h"
+#include "api/status.h"
 #include "base/utf8.h"
 #include "cli/run/input.h"
 #include "cli/run/live_output.h"
@@ -99,7 +100,7 @@ private:
 
     // The library would wait for this host to answer, as it does when hosts are cut off.
     void require_network() {
-        if (!visit_.ask("network.show").value("network", Json()).is_null()) return;
+        if (visit_.ask<api::NetworkState>().network) return;
         const std::string command = "`" + config::hint::sudo() + "hearsay network ";
         throw Stop{kExitRefused, "this host is in no network yet: run " + command +
                                      "create NAME` or " + command + "join`"};
