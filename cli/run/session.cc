@@ -12,12 +12,14 @@
 
 #include "api/kept.h"
 #include "api/runs.h"
+#include "api/status.h"
 #include "base/utf8.h"
 #include "cli/run/input.h"
 #include "cli/run/live_output.h"
 #include "cli/run/tally.h"
 #include "cli/shared/grant_hint.h"
 #include "cli/shared/sending.h"
+#include "config/text/hint.h"
 #include "os/signals.h"
 
 namespace hearsay::client {
@@ -96,8 +98,17 @@ private:
             warn_once("the command gets no input; add --stdin to send it this standard input");
     }
 
+    // The library would wait for this host to answer, as it does when hosts are cut off.
+    void require_network() {
+        if (visit_.ask<api::NetworkState>().network) return;
+        const std::string command = "`" + config::hint::sudo() + "hearsay network ";
+        throw Stop{kExitRefused, "this host is in no network yet: run " + command +
+                                     "create NAME` or " + command + "join`"};
+    }
+
     void open(Client& client) {
         if (is_new()) {
+            require_network();
             hearsay_run_plan plan = request_.plan;
             plan.on_output = request_.is_live ? LiveOutput::on_output : nullptr;
             plan.context = &live_;
