@@ -121,6 +121,8 @@ class Verdict(Console, RunCase):
         offer(here, why="ill")
         self.expect("error", "Service shop fails on 2 of 2 hosts: alpha, beta", "services")
         offer(here)
+        offer(there, why="not checked yet")
+        self.expect("unknown", "Service shop is not checked yet: beta", "services")
         offer(there)
         self.expect("well")
         there.call("set", key="services", value='{"problem":"shop.toml is broken"}', while_connected=True)

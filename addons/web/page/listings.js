@@ -9,6 +9,8 @@ const kRecent = 3600;
 const kBacklog = 60;
 /** The daemon counts the messages of so many topics. */
 const kTopicsMax = 256;
+/** The `why` of a service record until its first check has ended. */
+const kNotChecked = "not checked yet";
 
 /** @type {(code: string) => (finding: Finding) => boolean} */
 const coded = (code) => (finding) => finding.code === code;
@@ -97,8 +99,10 @@ const services = {
   key: (offer) => offer.service + " " + offer.host,
   status({ well, service, label, why }, state) {
     if (well) return { level: "well", word: "healthy" };
+    if (why === kNotChecked)
+      return { level: "unknown", word: "unknown", why, subject: label, problem: `Service ${service} is not checked yet` };
     const all = state.offers.services.filter((offer) => offer.service === service);
-    const failing = all.filter((offer) => !offer.well).length;
+    const failing = all.filter((offer) => !offer.well && offer.why !== kNotChecked).length;
     return { level: failing === all.length ? "error" : "warning", word: "failing", why, subject: label,
       problem: `Service ${service} fails on ${failing} of ${plural(all.length, "host")}` };
   },
