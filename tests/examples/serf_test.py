@@ -57,7 +57,7 @@ class Serf(Typed):
     def as_serf(self):
         if shutil.which("jq") is None:
             self.skipTest("there is no jq")
-        return self.program("as-serf", printed("docs/SERF.md", "Reusing Serf handlers", "sh"))
+        return str(ROOT / "docs/examples/as-serf")
 
     def line_of_unit(self, key):
         unit = printed("docs/SERF.md", "Reusing Serf handlers", "ini")
