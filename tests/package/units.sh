@@ -16,6 +16,7 @@ for program in "${programs[@]}"; do
     [ "$arch" = "$(dpkg --print-architecture)" ] || choice=('~[native]')
     [ "$only $program" != "vectors wire_tests" ] || choice=('[golden],[document]')
     echo "== $program ${choice[*]}"
-    time timeout 1800 "${emulator[@]}" "$objects"/tests/unit/*/"$program" "${choice[@]}" || failed=1
+    time timeout 1800 "${emulator[@]}" "$(find "$objects/tests/unit" -type f -name "$program")" "${choice[@]}" ||
+        failed=1
 done
 exit "$failed"
