@@ -47,6 +47,11 @@ void restore_and_raise(int number) {
     by_default.sa_handler = SIG_DFL;
     sigaction(number, &by_default, &own);
     raise(number);
+    // The signal is blocked during its handler, and takes effect when it is unblocked.
+    sigset_t only{};
+    sigemptyset(&only);
+    sigaddset(&only, number);
+    pthread_sigmask(SIG_UNBLOCK, &only, nullptr);
     sigaction(number, &own, nullptr);
     errno = saved_errno;
 }
@@ -56,7 +61,7 @@ void restore_before(int number) {
     sigaction(number, nullptr, &action);
     if (action.sa_handler != SIG_DFL) return;  // ignored, as under nohup
     action.sa_handler = restore_and_raise;
-    action.sa_flags = SA_NODEFER | SA_RESTART;
+    action.sa_flags = SA_RESTART;
     sigaction(number, &action, nullptr);
 }
 
