@@ -4,6 +4,7 @@ import getpass
 import json
 import os
 import pathlib
+import re
 import pty
 import signal
 import socket
@@ -199,7 +200,10 @@ class Share(SharingCase):
 
     def test_a_closed_connection_leaves_no_thread_behind(self):
         def stacks():  # each has a guard page, also that of a thread that has ended and is not joined
-            return pathlib.Path(f"/proc/{host.service.pid}/maps").read_text().count(" ---p ")
+            maps = pathlib.Path(f"/proc/{host.service.pid}/maps").read_text()
+            # ThreadSanitizer keeps larger inaccessible ranges for threads that are gone.
+            return sum(int(end, 16) - int(start, 16) == os.sysconf("SC_PAGE_SIZE")
+                       for start, end in re.findall(r"^(\w+)-(\w+) ---p ", maps, re.MULTILINE))
 
         (host,) = self.hosts(alpha=None)
         host.start("env", "GLIBC_TUNABLES=glibc.pthread.stack_cache_size=0")

@@ -267,6 +267,8 @@ class PowerCuts(HandlersCase):
             self.service.start()
             self.files.start()
             with self.work(draw):
+                # On a slow machine, a few short rounds would end before the first one.
+                eventually(lambda: self.jobs.withdrawn, "a withdrawal")
                 time.sleep(draw.uniform(0.05, 0.8))
                 if number % 3 != 0:
                     self.disk.fill()
