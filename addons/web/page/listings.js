@@ -100,7 +100,8 @@ const services = {
   status({ well, service, label, why }, state) {
     if (well) return { level: "well", word: "healthy" };
     if (why === kNotChecked)
-      return { level: "unknown", word: "unknown", why, subject: label, problem: `Service ${service} is not checked yet` };
+      return { level: "unknown", word: "unknown", why, subject: label,
+        problem: `Service ${service} is not checked yet` };
     const all = state.offers.services.filter((offer) => offer.service === service);
     const failing = all.filter((offer) => !offer.well && offer.why !== kNotChecked).length;
     return { level: failing === all.length ? "error" : "warning", word: "failing", why, subject: label,
