@@ -21,25 +21,21 @@ std::uint64_t seconds_since(const std::string& time) {
     return (now_ms - std::min(now_ms, then_ms)) / 1000;
 }
 
-// Only the list of a run's hosts says when it ended, and that takes a request for each run. So
-// those that began over a day ago are passed over, unless they are active or were queued.
+// A run of any age may have failed just now, and only the list of its hosts says when.
 std::vector<api::Run> ask_unsuccessful(client::Client& daemon) {
-    const auto is_bad = [](const auto& entry) { return entry.first != "ok"; };
-    std::vector<api::Run> found;
-    for (const api::Run& run : client::ask_for<api::Runs>(daemon).runs) {
-        const std::uint64_t age = seconds_since(run.until.value_or(run.created));
-        if (std::ranges::any_of(run.states, is_bad) && (run.is_active || age < 24 * kRecentSeconds))
-            found.push_back(run);
-    }
-    return found;
+    std::vector<api::Run> runs = client::ask_for<api::Runs>(daemon).runs;
+    std::erase_if(runs, [](const api::Run& run) {
+        return std::ranges::all_of(run.states, [](const auto& each) { return each.first == "ok"; });
+    });
+    return runs;
 }
 
 }  // namespace
 
-RunList::Hosts RunList::hosts_of(client::Client& daemon, const api::Run& run) const {
+RunList::Hosts RunList::take_hosts(client::Client& daemon, const api::Run& run) {
     const auto old = known_.find(run.id);
     if (old != known_.end() && !run.is_active && old->second.states == run.states)
-        return old->second;
+        return std::move(known_.extract(old).mapped());
     Hosts hosts{run.states, Json::object(), run.created};
     for (api::Run& one : client::ask_for<api::Runs>(daemon, R"("run":)" + json_of(run.id)).runs) {
         hosts.states = one.states;
@@ -67,7 +63,7 @@ Json RunList::json(client::Client& daemon) {
     Json runs = Json::array();
     for (const api::Run& run : reply.runs) {
         if (listed.contains(run.id)) continue;
-        const Hosts& hosts = listed[run.id] = hosts_of(daemon, run);
+        const Hosts& hosts = listed[run.id] = take_hosts(daemon, run);
         const std::uint64_t age = seconds_since(hosts.changed);
         if (listed.size() > newest && !run.is_active && age >= kRecentSeconds) continue;
         Json states = Json::object();

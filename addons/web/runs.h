@@ -28,7 +28,8 @@ private:
         std::string changed;
     };
 
-    Hosts hosts_of(client::Client& daemon, const api::Run& run) const;
+    // Moves them out of known_ if they are current.
+    Hosts take_hosts(client::Client& daemon, const api::Run& run);
 
     std::map<std::string, Hosts> known_;  // by run id
     Periodic<std::vector<api::Run>> unsuccessful_;

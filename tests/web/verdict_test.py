@@ -77,6 +77,12 @@ class Verdict(Console, RunCase):
         self.assertEqual(self.web(a).state()["offline"], [])
 
     def test_trouble_behind_the_newest_fifty_counts(self):
+        class LongAgo(Crowd):
+            def answer(self, behind, request):
+                for reply, payload in super().answer(behind, request):
+                    for run in reply.get("runs", []):
+                        run["created"] = "2020-01-01T00:00:00.000Z"
+                    yield reply, payload
         a, b = self.network_of("alpha", "beta")
         b.call("publish", b"", topic="deploy", lifetime=7200)
         eventually(lambda: a.call("kept")["count"] == 1, "the message")
@@ -92,6 +98,11 @@ class Verdict(Console, RunCase):
         self.browser.open(self.web(a).url, 390)
         self.soon(lambda: "failed in the last hour: 00000000 on 1 host" in self.problems(), "the run")
         self.assertIn("cannot be delivered: deploy", self.problems())
+        path = pathlib.Path(self.folder, "long-ago")
+        self.addCleanup(LongAgo(a.folder / "api", path, 1).close)
+        site = self.web(a, "--socket", str(path))
+        for _ in range(2):  # the second answer comes from the cache
+            self.assertEqual(site.state()["runs"]["runs"][-1]["hosts"], {"failed": [{"label": "beta", "exit": None}]})
 
     def test_a_queued_run_fails_when_it_expires(self):
         class Expired(Crowd):
