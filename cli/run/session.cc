@@ -98,7 +98,7 @@ private:
             warn_once("the command gets no input; add --stdin to send it this standard input");
     }
 
-    // The library would wait for this host to answer, as it does when hosts are cut off.
+    // The library refuses only after it has selected hosts, which would be listed as silent.
     void require_network() {
         if (visit_.ask<api::NetworkState>().network) return;
         const std::string command = "`" + config::hint::sudo() + "hearsay network ";

@@ -74,7 +74,6 @@ public:
     // The next to leave, never `keep`; nullptr when there is no other.
     StoredBatch* next_out(const StoredBatch& keep) const;
 
-    std::size_t publishers() const { return shares_.size(); }
     // The bytes of all; aborts when a list or the order contradicts itself.
     std::uint64_t check_invariants() const;
 

@@ -180,14 +180,6 @@ void StreamWindow::settle(const wire::NumberRange& range) {
     settle(range.last);
 }
 
-std::uint64_t StreamWindow::settle_to(std::uint64_t seq) {
-    const std::uint64_t in_holes = holes_.remove({0, seq});
-    if (seq <= floor_) return in_holes;
-    const std::uint64_t missed = in_holes + raise_floor(seq);
-    absorb();
-    return missed;
-}
-
 std::optional<wire::NumberRange> StreamWindow::next_missing(std::uint64_t after) const {
     const auto hole = after < floor_ ? holes_.first_present({after + 1, floor_}) : std::nullopt;
     return hole ? hole : next_run(after, false);
@@ -239,14 +231,11 @@ std::uint64_t StreamWindow::take_bits_through(std::uint64_t seq) {
     return taken;
 }
 
-// Precondition: seq > floor_. Returns how many up to `seq` were missing.
-std::uint64_t StreamWindow::raise_floor(std::uint64_t seq) {
-    const std::uint64_t taken = take_bits_through(seq);
-    const std::uint64_t missed = seq - floor_ - taken;
-    settled_above_ -= taken;
+// Precondition: seq > floor_.
+void StreamWindow::raise_floor(std::uint64_t seq) {
+    settled_above_ -= take_bits_through(seq);
     floor_ = seq;
     top_ = std::max(top_, seq);
-    return missed;
 }
 
 // Precondition: seq > floor_. What is missing up to it becomes holes.

@@ -45,9 +45,6 @@ public:
     bool settle(std::uint64_t seq);
     // Each number of it, as when a saved window is loaded.
     void settle(const wire::NumberRange& range);
-    // Everything up to `seq`; returns how many of them were not settled. given_up() does not
-    // count these: the caller knows why.
-    std::uint64_t settle_to(std::uint64_t seq);
 
     std::uint64_t floor() const { return floor_; }
     std::uint64_t top() const { return top_; }  // highest settled; 0 when none
@@ -85,7 +82,7 @@ private:
     std::uint64_t ring_end() const;
     Piece piece_after(std::uint64_t after, std::uint64_t last) const;
     std::uint64_t take_bits_through(std::uint64_t seq);
-    std::uint64_t raise_floor(std::uint64_t seq);
+    void raise_floor(std::uint64_t seq);
     void slide_to(std::uint64_t seq);
     void absorb();
     void cover(std::uint64_t seq);

@@ -108,7 +108,7 @@ TEST_CASE("a jump to the last number neither overflows nor fills memory", "[stre
 
 TEST_CASE("a stream can end at the last number", "[stream]") {
     StreamWindow window(64);
-    CHECK(window.settle_to(kLast - 3) == kLast - 3);
+    window.settle({1, kLast - 3});
     CHECK(window.settle(kLast));
     CHECK(window.settle(kLast - 2));
     CHECK(missing_in(window) == std::vector<NumberRange>{{kLast - 1, kLast - 1}});
@@ -116,7 +116,6 @@ TEST_CASE("a stream can end at the last number", "[stream]") {
     CHECK(window.floor() == kLast);
     CHECK(window.is_settled(kLast));
     CHECK_FALSE(window.settle(kLast));
-    CHECK(window.settle_to(kLast) == 0);
     CHECK_FALSE(window.next_missing(0));
     window.check_invariants();
 }
@@ -131,16 +130,17 @@ TEST_CASE("repeated far jumps count without overflow", "[stream]") {
     window.check_invariants();
 }
 
-TEST_CASE("raising the floor says how many were missing", "[stream]") {
+TEST_CASE("a range from the first number raises the floor and gives nothing up", "[stream]") {
     StreamWindow window;
     window.settle(2);
     window.settle(3);
     window.settle(6);
     window.settle(8);
-    CHECK(window.settle_to(5) == 3);
+    window.settle({1, 5});
     CHECK(window.floor() == 6);
-    CHECK(window.settle_to(4) == 0);
-    CHECK(window.settle_to(100) == 93);
+    window.settle({1, 4});
+    CHECK(window.floor() == 6);
+    window.settle({1, 100});
     CHECK(window.floor() == 100);
     CHECK(window.top() == 100);
     CHECK(window.given_up() == 0);
@@ -149,10 +149,10 @@ TEST_CASE("raising the floor says how many were missing", "[stream]") {
 
 TEST_CASE("a saved window is restored from its floor and runs", "[stream]") {
     StreamWindow saved;
-    saved.settle_to(1'000);
+    saved.settle({1, 1'000});
     for (std::uint64_t seq = 1'002; seq < 9'000; seq += 1 + seq % 7) saved.settle(seq);
     StreamWindow restored;
-    restored.settle_to(saved.floor());
+    restored.settle({1, saved.floor()});
     for (const NumberRange& range : saved.settled_ranges(100'000)) restored.settle(range);
     CHECK(restored.floor() == saved.floor());
     CHECK(restored.top() == saved.top());
@@ -237,14 +237,16 @@ void drive_beside_twin(std::uint64_t width, std::uint64_t start, std::uint64_t s
     std::mt19937_64 random(seed);
     StreamWindow window(width);
     SlowWindow twin{.width = width};
-    REQUIRE(window.settle_to(start) == twin.raise(start));
+    window.settle({1, start});
+    twin.raise(start);
     for (int step = 0; step < 1'500; ++step) {
         const std::uint64_t reach = random() % 16 == 0 ? 2 * width + 2 : width / 4 + 3;
         const std::uint64_t ahead = random() % reach;
         const std::uint64_t seq = ahead > kLast - twin.floor ? kLast : twin.floor + ahead;
         switch (random() % 8) {
             case 0:
-                REQUIRE(window.settle_to(seq - seq % 2) == twin.raise(seq - seq % 2));
+                window.settle({1, seq - seq % 2});
+                twin.raise(seq - seq % 2);
                 break;
             default:
                 REQUIRE(window.settle(seq) == twin.settle(seq));
