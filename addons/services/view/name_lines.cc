@@ -39,7 +39,7 @@ void NameLines::restore(const std::string& lines) {
 }
 
 std::string NameLines::update(const NetworkState& picture, Moment now) {
-    const std::int64_t own_epoch = picture.host(picture.self()).epoch;
+    const std::uint64_t own_epoch = picture.host(picture.self()).epoch;
     auto before = std::exchange(entries_, {});
     std::set<std::string> healthy;
     std::map<Instance, Span> patience;

@@ -28,7 +28,7 @@ private:
     using Instance = std::pair<std::string, std::string>;  // service, short key of the host
     struct Entry {
         std::string lines;
-        std::int64_t own_epoch = 0;  // of this host's daemon, when it was last healthy
+        std::uint64_t own_epoch = 0;  // of this host's daemon, when it was last healthy
         std::optional<Moment> unknown_since = std::nullopt;
     };
 

@@ -10,7 +10,6 @@
 #include "tests/catch.h"
 
 using namespace hearsay;
-using namespace hearsay::host;
 using namespace std::chrono_literals;
 using config::LogLevel;
 
