@@ -238,7 +238,7 @@ std::string answer_query(std::string_view message, Transport transport,
                                      ? UINT16_MAX
                                      : std::clamp(query.udp_size(), kPlainSizeMax, kEdnsSizeMax));
     // Copied here, because the enumeration of ldns cannot hold all 16 opcodes.
-    if (!wire.empty()) wire[2] = static_cast<char>(wire[2] | (message[2] & LDNS_OPCODE_MASK));
+    if (!wire.empty()) wire[2] = static_cast<char>(wire[2] | (message[2] & int{LDNS_OPCODE_MASK}));
     return wire;
 }
 
