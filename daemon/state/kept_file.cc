@@ -129,7 +129,9 @@ KeptFile::Found KeptFile::read() {
         Bytes record = read_at(fd.get(), at + kRecordHeadSize, size);
         at += kRecordHeadSize + size;
         const crypto::Hash sum = crypto::blake2b({record});
-        if (!std::ranges::equal(reader.rest(), sum.view().first(kRecordSumSize))) {
+        // The sum does not cover the size. One that reaches past the end still reads the record.
+        if (record.size() != size ||
+            !std::ranges::equal(reader.rest(), sum.view().first(kRecordSumSize))) {
             is_damaged_ = true;
             continue;
         }
