@@ -27,8 +27,8 @@ constexpr const char* kReaderName = "handlers";
 constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
 constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
 constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
-// The daemon does not say when all that is old has been sent. It has when it is quiet; a busy topic
-// never is for long, so after kMissedPatience an empty connection is enough.
+// A daemon before 0.3.0 does not say when all that is old has been sent. It has when it is quiet; a
+// busy topic never is for long, so after kMissedPatience an empty connection is enough.
 constexpr int kQuietMs = 50;
 constexpr auto kMissedPatience = 1s;
 // Under a flood it is never empty. Far more than the queues of all handlers hold.
@@ -66,6 +66,10 @@ client::Client subscribe_since(const std::string& socket, const std::vector<std:
                        {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
         if (Clock::now() < deadline) return past;
     }
+}
+
+bool is_replaying(client::Client& past) {
+    return json_member(past.request(R"({"op":"ping"})"), "replaying") == "true";
 }
 
 }  // namespace
@@ -211,10 +215,12 @@ void Service::read_past(client::Client& past,
             break;
         }
         auto item = past.next(is_patient ? kQuietMs : 0);
-        if (!item) {
-            past.version();  // quiet, and not just short of a processor
-            item = past.next(0);
+        // The reply also shows that the daemon is quiet, and not just short of a processor.
+        while (!item && is_replaying(past)) {
+            runner_.advance(false);
+            item = past.next(kQuietMs);
         }
+        if (!item) item = past.next(0);
         if (!item) break;
         if (item->kind == HEARSAY_MESSAGE) take(*item);
         // That the daemon was started after the file was written is no news.

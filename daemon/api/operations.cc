@@ -55,6 +55,14 @@ void confirm(Conversation& from, const ApiRequest& request) {
                                      : from.follower().confirm(request);
 }
 
+void ping(Conversation& from, const ApiRequest& request) {
+    std::string line;
+    ApiReply reply(line, request.id, true);
+    if (from.follower().is_replaying()) reply.json().key("replaying").flag(true);
+    reply.end();
+    from.output().reply(line);
+}
+
 void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
 void answer_questions(Conversation& from, const ApiRequest& request) {
@@ -117,7 +125,7 @@ ApiOperations api_operations() {
         {"run.record", inspect, {"run"}, record_run},
         {"runs", inspect, {}, list_runs},
 
-        {"ping", inspect, {}, answer_ping},
+        {"ping", inspect, {}, ping},
         {"version", inspect, {}, answer_version},
         {"status", inspect, {}, answer_status},
         {"members", inspect, {}, answer_members},

@@ -1,4 +1,6 @@
 """Files of handlers that are written, spoilt, mended and removed while messages come."""
+import signal
+import time
 import unittest
 
 from support.handlers import HandlersCase
@@ -126,6 +128,33 @@ class Edits(HandlersCase):
         eventually(lambda: "a loop" in hosts[0].command("handlers", "--file", f"{hosts[0].folder}/run/status").stderr,
                    "`hearsay handlers` to name it")
         self.assertLess(min(len(service.lines()) for service in services), 100)
+
+
+class AfterRestart(HandlersCase):
+    """A daemon that has just started replays nothing until its neighbours have brought back what it had."""
+
+    def catch_up(self, **options):
+        alpha, beta = self.network_of("alpha", "beta")
+        handlers = self.handlers_at(beta)
+        handlers.write("job", "cat >> $OUT")
+        alpha.call("publish", b"refetched after the restart", topic="other")
+        eventually(lambda: beta.call("status")["counters"]["messages_delivered"] >= 1, "the first message")
+        for number in "123":
+            alpha.call("publish", f"{number}\n".encode(), topic="t", **options)
+        eventually(lambda: beta.call("status")["counters"]["messages_delivered"] >= 4, "all messages")
+        beta.stop()
+        alpha.process.send_signal(signal.SIGSTOP)
+        beta.start()
+        handlers.start()
+        time.sleep(1.5)  # longer than the service listens to a quiet daemon
+        alpha.process.send_signal(signal.SIGCONT)
+        eventually(lambda: sorted(handlers.lines()) == list("123"), "the three runs")
+
+    def test_a_new_file_gets_the_messages_that_came_before(self):
+        self.catch_up()
+
+    def test_a_new_file_gets_the_durable_messages_that_came_before(self):
+        self.catch_up(lifetime=86400)
 
 
 if __name__ == "__main__":

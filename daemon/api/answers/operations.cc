@@ -59,8 +59,6 @@ void change_tags(const ApiCall& to, Tags tags, Tags persistent) {
 
 }  // namespace
 
-void answer_ping(const ApiCall& to) { append_ok(to.out, to.request.id); }
-
 void answer_members(const ApiCall& to) { to.send(members_of(to.context.target.snapshot())); }
 
 void answer_links(const ApiCall& to) { to.send(links_of(to.context.target.snapshot())); }

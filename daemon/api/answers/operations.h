@@ -62,7 +62,6 @@ struct ApiCall {
 };
 
 // The operations that need nothing of the connection.
-void answer_ping(const ApiCall& to);
 void answer_members(const ApiCall& to);
 void answer_links(const ApiCall& to);
 void answer_config(const ApiCall& to);

@@ -36,6 +36,7 @@ std::optional<ApiError> Follower::begin(const ApiRequest& request) {
     if (!problem.message.empty()) return problem;
     is_unsaved_ = named_ != nullptr && named_->is_new();
     place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
+    replay_end_ = feed_.node().begin_replay({std::nullopt, std::nullopt, request.ordered});
     feed_.add_follower();
     return std::nullopt;
 }
@@ -139,6 +140,10 @@ bool Follower::has_room_to_follow() const {
         named_ == nullptr || (!is_unsaved_ && !is_named_over_ && !named_->is_full());
     return may_send && !output_.backlog().is_lagging() &&
            output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
+}
+
+bool Follower::is_replaying() const {
+    return place_ && place_->log == replay_end_.log && place_->number < replay_end_.number;
 }
 
 bool Follower::can_follow() const {

@@ -28,6 +28,9 @@ public:
     bool is_on() const { return place_.has_value(); }
     void confirm(const ApiRequest& request);
 
+    // Whether some of what was delivered before begin() has yet to be sent. Silence does not tell:
+    // after a restart a reader waits for batches that the neighbours are bringing back.
+    bool is_replaying() const;
     // Whether there is more to read and room for it.
     bool can_follow() const;
     // Reads on, as far as there is room and one turn may take.
@@ -46,6 +49,7 @@ private:
     Output& output_;
     const TopicPatterns& topics_;
     std::optional<gossip::ReplayPlace> place_;
+    gossip::ReplayPlace replay_end_;
     NamedReader* named_ = nullptr;  // of one that reads under a name
     std::uint64_t missed_ = 0;
     bool is_unsaved_ = false;
