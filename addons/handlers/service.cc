@@ -216,15 +216,14 @@ void Service::read_past(client::Client& past,
         }
         auto item = past.next(is_patient ? kQuietMs : 0);
         // The reply also shows that the daemon is quiet, and not just short of a processor.
-        while (!item && is_replaying(past)) {
-            runner_.advance(false);
-            item = past.next(kQuietMs);
-        }
+        while (!item && is_replaying(past)) item = past.next(kQuietMs);
         if (!item) item = past.next(0);
         if (!item) break;
         if (item->kind == HEARSAY_MESSAGE) take(*item);
-        // That the daemon was started after the file was written is no news.
-        if (item->kind == HEARSAY_GAP && json_member(item->line, "reason") != R"("restarted")")
+        // That the daemon was started after the file was written is no news, unless it has counted
+        // messages that no neighbour has brought back.
+        if (item->kind == HEARSAY_GAP &&
+            (item->missed > 0 || json_member(item->line, "reason") != R"("restarted")"))
             os::log_warning(platform::missing_text(*item));
     }
 }

@@ -133,7 +133,8 @@ class Edits(HandlersCase):
 class AfterRestart(HandlersCase):
     """A daemon that has just started replays nothing until its neighbours have brought back what it had."""
 
-    def catch_up(self, **options):
+    def start_without_neighbour(self, **options):
+        """Three messages have come for a new file, and the host that still has them is paused."""
         alpha, beta = self.network_of("alpha", "beta")
         handlers = self.handlers_at(beta)
         handlers.write("job", "cat >> $OUT")
@@ -145,7 +146,10 @@ class AfterRestart(HandlersCase):
         beta.stop()
         alpha.process.send_signal(signal.SIGSTOP)
         beta.start()
-        handlers.start()
+        return alpha, handlers.start()
+
+    def catch_up(self, **options):
+        alpha, handlers = self.start_without_neighbour(**options)
         time.sleep(1.5)  # longer than the service listens to a quiet daemon
         alpha.process.send_signal(signal.SIGCONT)
         eventually(lambda: sorted(handlers.lines()) == list("123"), "the three runs")
@@ -155,6 +159,10 @@ class AfterRestart(HandlersCase):
 
     def test_a_new_file_gets_the_durable_messages_that_came_before(self):
         self.catch_up(lifetime=86400)
+
+    def test_the_log_says_so_if_no_neighbour_brings_them_in_time(self):
+        _, handlers = self.start_without_neighbour()
+        eventually(lambda: "messages may be missing" in handlers.log, "the warning")
 
 
 if __name__ == "__main__":
