@@ -412,6 +412,38 @@ class SeveralHosts(Groups):
         self.restart(c)
         self.assert_done_once([first, second, self.worker(c)], range(30))
 
+    def test_a_restarted_host_whose_neighbour_is_late_repeats_no_job_of_a_host_that_has_left(self):
+        a, b, c = self.network_of("alpha", "beta", "gamma")
+        first = self.worker(c)
+        publish(a, range(3))
+        self.assert_done_once([first], range(3))
+        first.leave()
+        c.stop()
+        eventually(lambda: "gamma" not in alive(b), "gamma to be missed")
+        a.process.send_signal(signal.SIGSTOP)
+        self.restart(b)
+        second = self.worker(b, since=60)
+        time.sleep(3.3)  # the group waits 3 s for a link, a reader of the store 5 s
+        a.process.send_signal(signal.SIGCONT)
+        publish(a, [3])
+        self.assert_done_once([first, second], range(4))
+
+    def test_a_job_that_a_restarted_host_has_not_read_when_it_stops_again_is_a_gap(self):
+        a, b = self.network_of("alpha", "beta")
+        self.worker(b).leave()
+        with b.api() as reader:
+            reader.call("subscribe", topics=["other"])
+            publish(a, [0], topic="other")
+            reader.next_event("message")
+        b.stop()
+        a.stop()
+        b.start()
+        publish(b, [1])  # behind the message that nobody brings back
+        self.restart(b)
+        worker = self.worker(b)
+        eventually(lambda: worker.done or {"gap", "job_expired"} & {one.get("event") for one in worker.events},
+                   "the job to be done or reported")
+
     def test_a_host_leaves_a_group_and_joins_it_again(self):
         a, b = self.network_of("alpha", "beta")
         workers = [self.worker(a)]

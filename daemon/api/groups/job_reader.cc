@@ -24,6 +24,10 @@ bool is_job(const std::vector<std::string>& patterns, std::string_view topic) {
            std::ranges::any_of(patterns, [&](const auto& one) { return glob_matches(one, topic); });
 }
 
+bool is_before(const gossip::ReplayPlace& place, const gossip::ReplayPlace& end) {
+    return place.log == end.log && place.number < end.number;
+}
+
 template <typename Matches>
 gossip::ReplayFilter filter_by_topic(const Matches& matches) {
     return [&matches](const gossip::ReplayBatch& batch) {
@@ -52,6 +56,10 @@ void JobReader::note_catching_up(Instant until, Now now) {
     gossip::ReplayStart start;
     if (until < now.monotonic) start.since = now.monotonic - until;
     caught_up_from_ = node_.begin_replay(start).number;
+}
+
+bool JobReader::has_unread() const {
+    return node_.has_more(place_) || is_before(place_, node_.begin_replay({}));
 }
 
 bool JobReader::has_more_ahead() const {
@@ -126,17 +134,21 @@ std::size_t JobReader::add_jobs(std::span<const gossip::Delivery> messages,
     return messages.size();
 }
 
-void JobReader::read_broadcasts(std::string_view topic,
-                                const std::function<void(ByteView)>& take) const {
+void JobReader::begin_broadcasts() {
+    broadcasts_ = node_.begin_replay({std::nullopt, kWholeStore, false});
+    broadcasts_end_ = node_.begin_replay({});
+}
+
+void JobReader::read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take) {
     const auto matches = [&](std::string_view one) { return one == topic; };
-    const gossip::ReplayFilter wants = filter_by_topic(matches);
-    gossip::ReplayPlace place = node_.begin_replay({std::nullopt, kWholeStore, false});
-    while (node_.has_more(place)) {
+    while (is_before(broadcasts_, broadcasts_end_) && node_.has_more(broadcasts_)) {
         std::size_t looks = kReadPerTurn;
-        for (const gossip::Delivery& one : node_.replay(place, wants, looks).messages) {
+        const auto messages = node_.replay(broadcasts_, filter_by_topic(matches), looks).messages;
+        if (!is_before(broadcasts_, broadcasts_end_)) break;
+        for (const gossip::Delivery& one : messages) {
             if (one.topic == topic && (one.letter == nullptr || one.letter->to.empty()))
                 take(one.payload);
-            place.index = one.id.index + 1;
+            broadcasts_.index = one.id.index + 1;
         }
     }
 }

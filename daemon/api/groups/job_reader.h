@@ -22,12 +22,16 @@ public:
     void rewind(WallTime began, Now now);
     // What arrives until then may be old, since this host has just started or found its network.
     void note_catching_up(Instant until, Now now);
-    bool has_more() const { return is_full() ? has_more_ahead() : has_unread(); }
-    bool has_unread() const { return node_.has_more(place_); }
+    bool has_more() const { return is_full() ? has_more_ahead() : node_.has_more(place_); }
+    // True also while it waits for batches that the neighbours bring back after a restart.
+    bool has_unread() const;
     // Reads on, as far as one turn may take. Returns what was missing on the way.
     Gap read(const std::vector<std::string>& patterns, Now now);
-    // Hands over every stored message on this topic that was published for all hosts.
-    void read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take) const;
+    // From now on read_broadcasts() covers all that has been delivered so far.
+    void begin_broadcasts();
+    // Hands over the messages on this topic that were published for all hosts, each once. After a
+    // restart that takes several calls, as they come back from the neighbours.
+    void read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take);
 
     // Null: the message has left the store. The result is valid until the next call.
     const gossip::Delivery* find(const Job& job);
@@ -50,6 +54,8 @@ private:
     // that are running empty. The first reads the same messages later, and reports the gaps.
     gossip::ReplayPlace ahead_;
     std::set<std::string> ahead_for_;
+    gossip::ReplayPlace broadcasts_;
+    gossip::ReplayPlace broadcasts_end_;
     std::uint64_t gaps_from_ = 0;  // gaps before this place are not news
     WallTime began_;
     std::uint64_t caught_up_from_ = 0;  // before this place, the time of arrival means nothing

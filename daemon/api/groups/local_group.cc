@@ -95,13 +95,16 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
 // ---- one turn -----------------------------------------------------------------------------------
 
 JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
-    if (active_at_ && *active_at_ <= now.monotonic && !has_left_) {
+    const bool activates = active_at_ && *active_at_ <= now.monotonic && !has_left_;
+    if (activates) {
         active_at_.reset();
         is_active_ = true;
-        reader_.read_broadcasts(group_key(name_),
-                                [&](ByteView update) { group_.handle_update(update, now); });
-        group_.set_members(self_, members_, now);
+        reader_.begin_broadcasts();
     }
+    // Before the jobs, since a farewell says which of them are done.
+    reader_.read_broadcasts(group_key(name_),
+                            [&](ByteView update) { group_.handle_update(update, now); });
+    if (activates) group_.set_members(self_, members_, now);
     const JobReader::Gap gap = may_read ? reader_.read(tracked_, now) : JobReader::Gap{};
     has_unread_ = reader_.has_unread();
     if (has_left_) return gap;
