@@ -48,6 +48,6 @@ install_on kernel EINVAL
 # shellcheck disable=SC2016
 expect "one line where the kernel has none" kernel \
     'sudo hearsay status 2>said; [ $(wc -l <said) = 1 ] && grep "does not support its sandbox" said'
-on kernel 'sed "s/.*To do without: //" said | sh' || true
+on kernel 'sed "s/.*To turn the sandbox off: //" said | sh' || true
 expect "typed, that line lets it run" kernel 'sudo hearsay network create office'
 ! grep -q '^FAILED *sandbox:' "$RESULTS"
