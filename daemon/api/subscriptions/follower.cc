@@ -35,8 +35,8 @@ std::optional<ApiError> Follower::begin(const ApiRequest& request) {
                                        problem);
     if (!problem.message.empty()) return problem;
     is_unsaved_ = named_ != nullptr && named_->is_new();
-    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
     replay_end_ = feed_.node().begin_replay({std::nullopt, std::nullopt, request.ordered});
+    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
     feed_.add_follower();
     return std::nullopt;
 }
