@@ -72,6 +72,10 @@ bool is_replaying(client::Client& past) {
     return json_member(past.request(R"({"op":"ping"})"), "replaying") == "true";
 }
 
+bool is_restart(const hearsay_item& item) {
+    return item.kind == HEARSAY_GAP && json_member(item.line, "reason") == R"("restarted")";
+}
+
 }  // namespace
 
 Service::Service(const Places& places, platform::HealthReport& health)
@@ -187,7 +191,11 @@ void Service::catch_up() {
 
 void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
     client::Client past = subscribe_since(places_.socket, topics, since_ms);
-    read_past(past, [&](const hearsay_item& item) { runner_.take(item, since_ms); });
+    read_past(past, [&](const hearsay_item& item) {
+        if (item.kind == HEARSAY_MESSAGE) runner_.take(item, since_ms);
+        // A restart is no news, unless messages were counted that no neighbour has brought back.
+        if (is_restart(item) && item.missed > 0) os::log_warning(platform::missing_text(item));
+    });
     runner_.end_missed(since_ms);
 }
 
@@ -199,7 +207,7 @@ void Service::read_queued_orders() {
     past.connect(places_.socket);
     past.subscribe({api::kRunTopic}, {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), 0});
     read_past(past, [&](const hearsay_item& item) {
-        if (Event(item).is_kept()) runner_.take_queued_order(item);
+        if (item.kind == HEARSAY_MESSAGE && Event(item).is_kept()) runner_.take_queued_order(item);
     });
 }
 
@@ -219,11 +227,8 @@ void Service::read_past(client::Client& past,
         while (!item && is_replaying(past)) item = past.next(kQuietMs);
         if (!item) item = past.next(0);
         if (!item) break;
-        if (item->kind == HEARSAY_MESSAGE) take(*item);
-        // That the daemon was started after the file was written is no news, unless it has counted
-        // messages that no neighbour has brought back.
-        if (item->kind == HEARSAY_GAP &&
-            (item->missed > 0 || json_member(item->line, "reason") != R"("restarted")"))
+        take(*item);
+        if (item->kind == HEARSAY_GAP && !is_restart(*item))
             os::log_warning(platform::missing_text(*item));
     }
 }
