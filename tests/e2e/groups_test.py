@@ -413,9 +413,15 @@ class SeveralHosts(Groups):
         self.assert_done_once([first, second, self.worker(c)], range(30))
 
     def test_a_restarted_host_whose_neighbour_is_late_repeats_no_job_of_a_host_that_has_left(self):
+        self.restart_with_a_late_neighbour()
+
+    def test_a_restarted_host_whose_neighbour_is_late_repeats_no_durable_job_either(self):
+        self.restart_with_a_late_neighbour(lifetime=DAY)  # on its disk, so back before the news that they are done
+
+    def restart_with_a_late_neighbour(self, **options):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         first = self.worker(c)
-        publish(a, range(3))
+        publish(a, range(3), **options)
         self.assert_done_once([first], range(3))
         first.leave()
         c.stop()
@@ -443,6 +449,19 @@ class SeveralHosts(Groups):
         worker = self.worker(b)
         eventually(lambda: worker.done or {"gap", "job_expired"} & {one.get("event") for one in worker.events},
                    "the job to be done or reported")
+
+    def test_a_host_that_has_read_every_job_has_no_gap_after_two_restarts_without_its_neighbour(self):
+        a, b = self.network_of("alpha", "beta")
+        first = self.worker(b)
+        publish(a, [0])
+        self.assert_done_once([first], [0])
+        first.leave()
+        a.stop()
+        self.restart(b)
+        self.restart(b)
+        second = self.worker(b)
+        second.leave()  # a gap that was saved comes with the first worker
+        self.assertEqual(second.events, [])
 
     def test_a_host_leaves_a_group_and_joins_it_again(self):
         a, b = self.network_of("alpha", "beta")

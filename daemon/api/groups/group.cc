@@ -46,20 +46,21 @@ void Group::handle_update(ByteView bytes, Now now) {
         pending_[update->sender] = {update->serial, std::move(update->claims)};
 }
 
-void Group::serve(Now now) {
+void Group::serve(Now now, bool awaits_farewells) {
     deadline_.reset();
     follow_view(now);
     if (view_.contains(view_.self())) {
         workers_.handle_timeout(view_.other_workers() > 0, now);
         // Until the others have spoken, a job that seems to have expired may have been done.
-        if (view_.is_agreed()) jobs_.handle_timeout(now);
+        const bool is_informed = view_.is_agreed() && !awaits_farewells;
+        if (is_informed) jobs_.handle_timeout(now);
         if (view_.may_grant()) free_orphans(now);
         if (view_.may_grant()) answer_claims(now);
         workers_.hand_out(doubt_until_, now);
-        claim_jobs(now);
+        if (!awaits_farewells) claim_jobs(now);
         tell(now);
         wake_at(workers_.next_deadline(now.monotonic));
-        if (view_.is_agreed()) wake_at(jobs_.next_deadline(now));
+        if (is_informed) wake_at(jobs_.next_deadline(now));
     }
     wake_at(view_.next_deadline());
 }

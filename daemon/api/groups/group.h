@@ -43,8 +43,9 @@ public:
     void set_members(MemberId self, const std::vector<GroupMember>& members, Now now);
     void handle_update(ByteView bytes, Now now);
     void note_loss(const crypto::NodeId& host) { view_.note_loss(&host); }
-    // Acts on all that has happened since the last call, and on the time.
-    void serve(Now now);
+    // Acts on all that has happened since the last call, and on the time. `awaits_farewells`: some
+    // may yet come that say a job is done, so this host neither takes one nor reports it expired.
+    void serve(Now now, bool awaits_farewells = false);
     // As of the last serve().
     std::optional<Instant> next_deadline() const { return deadline_; }
     // This host leaves or stops: all jobs go back, and the others are told. serve() must not

@@ -343,9 +343,10 @@ bool QueueGroups::has_work() const {
                                [](const auto& entry) {
                                    return !entry.second.had_room && entry.second.has_room();
                                }) ||
-           (may_read() && std::ranges::any_of(groups_, [](const auto& entry) {
-                return entry.second.reader().has_more();
-            }));
+           std::ranges::any_of(groups_, [may_read = may_read()](const auto& entry) {
+               const JobReader& reader = entry.second.reader();
+               return reader.has_more_broadcasts() || (may_read && reader.has_more());
+           });
 }
 
 void QueueGroups::follow_rosters() {

@@ -59,7 +59,9 @@ void JobReader::note_catching_up(Instant until, Now now) {
 }
 
 bool JobReader::has_unread() const {
-    return node_.has_more(place_) || is_before(place_, node_.begin_replay({}));
+    const gossip::ReplayPlace first_new{.log = place_.log,
+                                        .number = std::max(place_.number, gaps_from_)};
+    return node_.has_more(place_) || is_before(first_new, node_.begin_replay({}));
 }
 
 bool JobReader::has_more_ahead() const {
@@ -139,12 +141,14 @@ void JobReader::begin_broadcasts() {
     broadcasts_end_ = node_.begin_replay({});
 }
 
+bool JobReader::awaits_broadcasts() const { return is_before(broadcasts_, broadcasts_end_); }
+
 void JobReader::read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take) {
     const auto matches = [&](std::string_view one) { return one == topic; };
-    while (is_before(broadcasts_, broadcasts_end_) && node_.has_more(broadcasts_)) {
+    while (has_more_broadcasts()) {
         std::size_t looks = kReadPerTurn;
         const auto messages = node_.replay(broadcasts_, filter_by_topic(matches), looks).messages;
-        if (!is_before(broadcasts_, broadcasts_end_)) break;
+        if (!awaits_broadcasts()) break;
         for (const gossip::Delivery& one : messages) {
             if (one.topic == topic && (one.letter == nullptr || one.letter->to.empty()))
                 take(one.payload);

@@ -32,6 +32,8 @@ public:
     // Hands over the messages on this topic that were published for all hosts, each once. After a
     // restart that takes several calls, as they come back from the neighbours.
     void read_broadcasts(std::string_view topic, const std::function<void(ByteView)>& take);
+    bool awaits_broadcasts() const;
+    bool has_more_broadcasts() const { return awaits_broadcasts() && node_.has_more(broadcasts_); }
 
     // Null: the message has left the store. The result is valid until the next call.
     const gossip::Delivery* find(const Job& job);

@@ -110,7 +110,7 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
     if (has_left_) return gap;
     announce(now);
     reader_.forget_found();
-    group_.serve(now);
+    group_.serve(now, reader_.awaits_broadcasts());
     return gap;
 }
 
