@@ -19,7 +19,9 @@ class SlowRanges {
 public:
     bool add(std::uint64_t number) {
         const bool is_new = numbers_.insert(number).second;
-        const bool is_apart = !numbers_.contains(number - 1) && !numbers_.contains(number + 1);
+        // The largest number and 0 are no neighbours.
+        const bool is_apart = (number == 0 || !numbers_.contains(number - 1)) &&
+                              (number == UINT64_MAX || !numbers_.contains(number + 1));
         if (is_new && is_apart && ranges().size() > PacketRanges::kRangesMax)
             for (std::uint64_t at = *numbers_.begin(); numbers_.erase(at) == 1; ++at) continue;
         return is_new && numbers_.contains(number);
