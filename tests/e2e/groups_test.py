@@ -463,6 +463,46 @@ class SeveralHosts(Groups):
         second.leave()  # a gap that was saved comes with the first worker
         self.assertEqual(second.events, [])
 
+    def restart_without_its_neighbour(self):
+        """The store of the host that is returned waits for a message which nobody brings back."""
+        a, b = self.network_of("alpha", "beta")
+        with b.api() as reader:
+            reader.call("subscribe", topics=["other"])
+            publish(a, [0], topic="other")
+            reader.next_event("message")
+        b.stop()
+        a.stop()
+        return b.start()
+
+    def test_a_job_that_a_new_group_has_not_read_when_its_host_stops_again_is_a_gap(self):
+        b = self.restart_without_its_neighbour()
+        publish(b, [1])
+        first = self.worker(b, since=60)
+        first.leave()
+        self.restart(b)
+        second = self.worker(b)
+        eventually(lambda: done_by(first, second) or second.events, "the job to be done or reported")
+
+    def test_jobs_that_come_back_after_the_store_has_stopped_waiting_are_done_unless_they_were(self):
+        a, b, c = self.network_of("alpha", "beta", "gamma")
+        first = self.worker(c)
+        publish(a, range(3), lifetime=DAY)
+        self.assert_done_once([first], range(3))
+        first.leave()
+        c.stop()
+        with b.api() as reader:
+            reader.call("subscribe", topics=["jobs/*"])
+            publish(a, [3], lifetime=600)
+            reader.next_event("message")
+        a.process.send_signal(signal.SIGSTOP)
+        self.restart(b)
+        self.worker(b, since=60).leave()
+        self.await_count(b, "waiting", 3)
+        time.sleep(6)  # a reader of the store waits 5 s
+        a.process.send_signal(signal.SIGCONT)
+        self.await_count(b, "waiting", 1)
+        self.assert_done_once([first, self.worker(b)], range(4))
+
     def test_a_host_leaves_a_group_and_joins_it_again(self):
         a, b = self.network_of("alpha", "beta")
         workers = [self.worker(a)]

@@ -344,8 +344,7 @@ bool QueueGroups::has_work() const {
                                    return !entry.second.had_room && entry.second.has_room();
                                }) ||
            std::ranges::any_of(groups_, [may_read = may_read()](const auto& entry) {
-               const JobReader& reader = entry.second.reader();
-               return reader.has_more_broadcasts() || (may_read && reader.has_more());
+               return entry.second.has_work(may_read);
            });
 }
 

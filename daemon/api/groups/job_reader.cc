@@ -43,6 +43,7 @@ gossip::ReplayFilter filter_by_topic(const Matches& matches) {
 void JobReader::rewind(WallTime began, Now now) {
     gaps_from_ =
         std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : place_.number);
+    read_before_ = 0;
     began_ = began;
     const bool is_older = began < node_.status().started_wall;
     if (is_older) note_catching_up(now.monotonic, now);
@@ -60,7 +61,7 @@ void JobReader::note_catching_up(Instant until, Now now) {
 
 bool JobReader::has_unread() const {
     const gossip::ReplayPlace first_new{.log = place_.log,
-                                        .number = std::max(place_.number, gaps_from_)};
+                                        .number = std::max(place_.number, read_before_)};
     return node_.has_more(place_) || is_before(first_new, node_.begin_replay({}));
 }
 

@@ -25,6 +25,12 @@ public:
     bool has_more() const { return is_full() ? has_more_ahead() : node_.has_more(place_); }
     // True also while it waits for batches that the neighbours bring back after a restart.
     bool has_unread() const;
+    // The saved group says whether it had read what the store has now, until the next rewind().
+    void note_restored() { read_before_ = node_.begin_replay({}).number; }
+    // Whether batches have come back since the last rewind(), to places that it may have passed.
+    bool has_late_batches() const {
+        return node_.begin_replay({}).late_batches > place_.late_batches;
+    }
     // Reads on, as far as one turn may take. Returns what was missing on the way.
     Gap read(const std::vector<std::string>& patterns, Now now);
     // From now on read_broadcasts() covers all that has been delivered so far.
@@ -59,6 +65,7 @@ private:
     gossip::ReplayPlace broadcasts_;
     gossip::ReplayPlace broadcasts_end_;
     std::uint64_t gaps_from_ = 0;  // gaps before this place are not news
+    std::uint64_t read_before_ = 0;  // of the last run of the daemon
     WallTime began_;
     std::uint64_t caught_up_from_ = 0;  // before this place, the time of arrival means nothing
     std::span<const gossip::Delivery> found_;  // the batch that find() has read last

@@ -90,6 +90,7 @@ ReplayPlace Deliveries::begin(const ReplayStart& start, Instant now) const {
     place.number = log.end();
     place.in_order = start.in_order;
     place.began = now;
+    place.late_batches = late_batches_;
     if (start.after) {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
@@ -317,7 +318,10 @@ bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
     arrived_.find_again(awaited->second.arrived, batch);
     ordered_.find_again(awaited->second.ordered, batch);
     awaited_.erase(awaited);
-    if (patient_until_) patient_until_ = now + kPatience;
+    if (patient_until_)
+        patient_until_ = now + kPatience;
+    else
+        ++late_batches_;
     if (awaited_.empty()) patient_until_.reset();
     return true;
 }

@@ -249,6 +249,7 @@ private:
     std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<Instant> patient_until_;
+    std::uint64_t late_batches_ = 0;
 };
 
 }  // namespace hearsay::gossip
