@@ -434,16 +434,20 @@ class SeveralHosts(Groups):
         publish(a, [3])
         self.assert_done_once([first, second], range(4))
 
+    def restart_without(self, daemon, neighbour):
+        """Afterwards the daemon's store waits for a message that nobody brings back."""
+        with daemon.api() as reader:
+            reader.call("subscribe", topics=["other"])
+            publish(neighbour, [0], topic="other")
+            reader.next_event("message")
+        daemon.stop()
+        neighbour.stop()
+        daemon.start()
+
     def test_a_job_that_a_restarted_host_has_not_read_when_it_stops_again_is_a_gap(self):
         a, b = self.network_of("alpha", "beta")
         self.worker(b).leave()
-        with b.api() as reader:
-            reader.call("subscribe", topics=["other"])
-            publish(a, [0], topic="other")
-            reader.next_event("message")
-        b.stop()
-        a.stop()
-        b.start()
+        self.restart_without(b, a)
         publish(b, [1])  # behind the message that nobody brings back
         self.restart(b)
         worker = self.worker(b)
@@ -463,19 +467,9 @@ class SeveralHosts(Groups):
         second.leave()  # a gap that was saved comes with the first worker
         self.assertEqual(second.events, [])
 
-    def restart_without_its_neighbour(self):
-        """The store of the host that is returned waits for a message which nobody brings back."""
-        a, b = self.network_of("alpha", "beta")
-        with b.api() as reader:
-            reader.call("subscribe", topics=["other"])
-            publish(a, [0], topic="other")
-            reader.next_event("message")
-        b.stop()
-        a.stop()
-        return b.start()
-
     def test_a_job_that_a_new_group_has_not_read_when_its_host_stops_again_is_a_gap(self):
-        b = self.restart_without_its_neighbour()
+        a, b = self.network_of("alpha", "beta")
+        self.restart_without(b, a)
         publish(b, [1])
         first = self.worker(b, since=60)
         first.leave()
