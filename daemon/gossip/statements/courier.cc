@@ -10,6 +10,9 @@ namespace {
 constexpr std::size_t kKeptNameSize = 24;
 constexpr std::size_t kKeptOfferSize = kKeptNameSize + 4;
 constexpr std::size_t kKeptWantSize = kKeptNameSize + 8;
+// As a piece's index: the sender no longer holds the statement. Hosts before 0.3.0 ignore it.
+constexpr std::uint8_t kKeptGone = 255;
+static_assert(kKeptGone >= Courier::kPiecesMax);
 static_assert(kKeptNameSize + 1 + Courier::kPieceSize <= wire::kFrameSizeMax);
 static_assert(Courier::kFetchesMax * kKeptWantSize <= wire::kFrameSizeMax);
 static_assert(Courier::kPiecesMax * Courier::kPieceSize >
@@ -73,20 +76,27 @@ void Courier::handle_offers(const Link& from, ByteView bytes,
 void Courier::handle_wants(Link& from, ByteView bytes) {
     if (bytes.size() % kKeptWantSize != 0) return core_.count(Counter::refused_malformed_frames);
     std::size_t sent = 0;
+    const auto send = [&](const KeptName& name, std::uint8_t index, ByteView piece) {
+        if (++sent > kWindow) {
+            core_.count(Counter::refused_want_rate);
+            return false;
+        }
+        Bytes frame;
+        write_kept_name(frame, name).u8(index);
+        ByteWriter(frame).bytes(piece);
+        return from.queue_extra(wire::Extra::kept_piece, std::move(frame));
+    };
     for (ByteReader reader(bytes); !reader.at_end();) {
         const KeptName name = read_kept_name(reader);
         const std::uint64_t pieces = reader.u64();
         const KeptStatement* const statement = shelf_.find(name.place);
-        if (statement == nullptr || statement->name() != name) continue;
-        const ByteView whole = *statement->bytes;
-        for (std::uint8_t i = 0; i < std::min(pieces_in(whole.size()), kPiecesMax); ++i) {
-            if ((pieces >> i & 1) == 0) continue;
-            if (++sent > kWindow) return core_.count(Counter::refused_want_rate);
-            Bytes frame;
-            write_kept_name(frame, name).u8(i);
-            ByteWriter(frame).bytes(piece_at(whole, i));
-            if (!from.queue_extra(wire::Extra::kept_piece, std::move(frame))) return;
+        if (statement == nullptr || statement->name() != name) {
+            if (!send(name, kKeptGone, {})) return;
+            continue;
         }
+        const ByteView whole = *statement->bytes;
+        for (std::uint8_t i = 0; i < std::min(pieces_in(whole.size()), kPiecesMax); ++i)
+            if ((pieces >> i & 1) != 0 && !send(name, i, piece_at(whole, i))) return;
     }
 }
 
@@ -96,11 +106,18 @@ std::optional<Courier::Arrival> Courier::handle_piece(const Link& from, ByteView
     const KeptName name = read_kept_name(reader);
     const std::size_t index = reader.u8();
     const auto source = sources_.find(from.slot());
-    if (!reader.ok() || index >= kPiecesMax || source == sources_.end()) return std::nullopt;
+    if (!reader.ok() || source == sources_.end()) return std::nullopt;
     std::vector<Fetching>& all = source->second.fetching;
     const auto one =
         std::ranges::find_if(all, [&](const Fetching& asked) { return asked.offer.name == name; });
-    if (one == all.end() || (one->missing >> index & 1) == 0) return std::nullopt;
+    if (one == all.end()) return std::nullopt;
+    if (index == kKeptGone) {
+        turn_to_another(one->offer, from.slot(), now);
+        all.erase(one);
+        ask_at_ = now;
+        return std::nullopt;
+    }
+    if (index >= kPiecesMax || (one->missing >> index & 1) == 0) return std::nullopt;
     const MutableBytes piece = piece_at(MutableBytes(one->bytes), index);
     if (piece.size() != reader.rest().size()) return std::nullopt;
     std::ranges::copy(reader.rest(), piece.begin());

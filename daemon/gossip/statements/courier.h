@@ -11,7 +11,8 @@ namespace hearsay::gossip {
 // Brings statements that may be larger than a frame from a neighbour's Shelf: they are offered by
 // name, asked of one who has offered them, and come in pieces. So each crosses one link to a host,
 // however many neighbours have it. The receiver sets the pace and asks again for what stays away;
-// the sender remembers nothing.
+// the sender remembers nothing. It says so if a statement has gone since its offer, or every window
+// of such offers would hold up the later ones for kTriesMax tries.
 //
 // Bounds, for each neighbour: kWaitingMax names and kWindow pieces that are asked for, of at most
 // kFetchesMax statements. What finds no room, or does not come, is found by the next Comparison.

@@ -99,6 +99,38 @@ TEST_CASE("a summary frees room everywhere, and what it stands for never comes b
         CHECK(std::ranges::count(lan.payloads(host), "doomed") == 0);
 }
 
+TEST_CASE("statements that are gone since they were offered delay no new message", "[kept]") {
+    // With the small store the withdrawals below are summarised, with the default one they stay.
+    const std::uint64_t store = GENERATE(std::uint64_t{4} << 20, KeptUse::kBytesMax);
+    const int offered_for_ms = GENERATE(1, 3, 10, 30);
+    const unsigned lost_percent = GENERATE(0U, 10U);
+    CAPTURE(store, offered_for_ms, lost_percent);
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    for (const unsigned number : {1U, 2U})
+        lan.add(number, [&](EngineSetup& setup) { setup.config.limits.store = store; });
+    REQUIRE(lan.run_until([&] { return lan.is_complete(); }));
+    lan.run_for(2 * Kept::kMissedAfter);
+    std::mt19937 random(1);
+    lan.loses = [&](unsigned, unsigned, ByteView) { return random() % 100 < lost_percent; };
+
+    Engine& publisher = lan.engine(1);
+    for (int i = 0; i < 1000; ++i)
+        REQUIRE(publisher.publish("news", bytes_of("brief"), {30 * 24h}, lan.now()));
+    std::vector<crypto::Uid> uids;
+    for (const ListedKept& kept : publisher.kept(lan.now())) uids.push_back(kept.message->uid);
+    lan.run_for(offered_for_ms * 1ms);
+    REQUIRE(standing_payloads(lan, 2).size() < uids.size());
+    for (const crypto::Uid& uid : uids) REQUIRE_FALSE(publisher.withdraw(uid, lan.now()));
+    publish_for_a_month(lan, 1, "fresh");
+
+    const auto has_caught_up = [&] {
+        return std::ranges::count(lan.payloads(2), "fresh") == 1 &&
+               standing_payloads(lan, 2) == std::vector<std::string>{"fresh"};
+    };
+    CHECK(lan.run_until(has_caught_up, lost_percent == 0 ? 1s : 10s));
+}
+
 TEST_CASE("summaries cover exactly the withdrawals that they were made from", "[kept]") {
     const sim::CheapSigner signer(ground::kCryptoSecret, 7);
     std::mt19937 random(1);

@@ -134,7 +134,8 @@ TEST_CASE("offers, wants and pieces in any order and damaged leave no fetch behi
         const auto kind = random() % 3;
         if (kind == 0) writer.u32(Courier::kPieceSize + 10);
         if (kind == 1) writer.u64(random());
-        if (kind == 2) writer.u8(static_cast<std::uint8_t>(random() % 3));
+        // The index 255 says that the statement is gone.
+        if (kind == 2) writer.u8(static_cast<std::uint8_t>(i % 20 == 0 ? 255 : random() % 3));
         if (kind == 2) writer.zeros(random() % 2 == 0 ? Courier::kPieceSize : 10);
         if (i % 50 == 0) frame[random() % frame.size()] = static_cast<std::uint8_t>(random());
         if (i % 7 == 0) frame.resize(random() % 60);
