@@ -112,7 +112,7 @@ class Queue(OrdersCase):
         self.assertEqual((report["size"], report["body"][-6:]), (8893, b"\n2000\n"))
         self.assertLess(len(report["body"]), 300)
 
-    def test_orders_wait_for_a_run_table_that_comes_later(self):
+    def queue_before_the_run_table(self):
         self.hosts()
         beta = self.daemon("beta")
         beta.start().call("network.join", token=self.a.call("network.token")["token"], seeds=[self.a.address()])
@@ -120,8 +120,27 @@ class Queue(OrdersCase):
         self.queue("echo first >> $OUT")
         last = self.queue("echo second >> $OUT")
         eventually(lambda: all(one["waiting_count"] == 0 for one in self.a.call("kept")["kept"]), "beta to have them")
+        return beta, last
+
+    def test_orders_wait_for_a_run_table_that_comes_later(self):
+        beta, last = self.queue_before_the_run_table()
         self.allow(beta)
         self.assertEqual((self.kept_report(last)["status"], self.written()), ("ok", ["first", "second"]))
+
+    def test_messages_that_a_restart_has_lost_before_the_run_table_cause_no_warning(self):
+        beta, last = self.queue_before_the_run_table()
+        with beta.api() as reader:
+            reader.call("subscribe", topics=["other"])
+            self.a.call("publish", b"lost by both restarts", topic="other")
+            reader.next_event("message")
+        beta.stop()
+        self.a.stop()
+        for host in (self.a, beta):
+            host.start()
+        link(beta, self.a)
+        self.allow(beta)
+        self.assertEqual((self.kept_report(last)["status"], self.written()), ("ok", ["first", "second"]))
+        self.assertNotIn("may be missing", self.services["beta"].log)
 
 
 if __name__ == "__main__":
