@@ -136,7 +136,7 @@ TEST_CASE("offers, wants and pieces in any order and damaged leave no fetch behi
         if (kind == 1) writer.u64(random());
         // The index 255 says that the statement is gone.
         if (kind == 2) writer.u8(static_cast<std::uint8_t>(i % 20 == 0 ? 255 : random() % 3));
-        if (kind == 2) writer.zeros(random() % 2 == 0 ? Courier::kPieceSize : 10);
+        if (kind == 2 && i % 20 != 0) writer.zeros(random() % 2 == 0 ? Courier::kPieceSize : 10);
         if (i % 50 == 0) frame[random() % frame.size()] = static_cast<std::uint8_t>(random());
         if (i % 7 == 0) frame.resize(random() % 60);
         if (kind == 0)
@@ -152,6 +152,36 @@ TEST_CASE("offers, wants and pieces in any order and damaged leave no fetch behi
         courier.handle_timeout(*courier.next_deadline());
     CHECK(courier.is_idle());
     CHECK_FALSE(courier.next_deadline());
+}
+
+TEST_CASE("a statement that one neighbour no longer has is asked of the next at once", "[kept]") {
+    ground::Stage stage;
+    const std::array links{&stage.add_link(2), &stage.add_link(3)};
+    const sim::CheapSigner signer(ground::kCryptoSecret, 7);
+    const KeptStatement statement = sample_kept(signer, "v3", ground::after(0s));
+    const Shelf shelf;
+    Courier courier(stage.core, stage.links, shelf);
+    Bytes name;
+    ByteWriter(name).bytes(statement.name().place.view());
+    ByteWriter(name).u64(statement.name().version);
+    Bytes offer = name;
+    ByteWriter(offer).u32(static_cast<std::uint32_t>(statement.bytes->size()));
+    Bytes gone = name;
+    ByteWriter(gone).u8(255);
+    Bytes piece = name;
+    ByteWriter(piece).u8(0);
+    ByteWriter(piece).bytes(*statement.bytes);
+
+    const auto wants_all = [](const KeptName&) { return true; };
+    for (const Link* link : links) courier.handle_offers(*link, offer, wants_all, ground::kStart);
+    courier.handle_timeout(ground::kStart);
+    for (int i = 0; i < 2; ++i)  // extras may arrive twice
+        CHECK_FALSE(courier.handle_piece(*links[0], gone, ground::kStart));
+    courier.handle_timeout(ground::kStart);
+    const auto arrival = courier.handle_piece(*links[1], piece, ground::kStart);
+    REQUIRE(arrival);
+    CHECK(arrival->bytes == *statement.bytes);
+    CHECK(courier.is_idle());
 }
 
 TEST_CASE("no change to a kept statement leaves it what was signed", "[kept]") {
