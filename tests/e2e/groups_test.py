@@ -497,6 +497,21 @@ class SeveralHosts(Groups):
         self.await_count(b, "waiting", 1)
         self.assert_done_once([first, self.worker(b)], range(4))
 
+    def test_a_group_that_is_younger_than_a_waiting_store_repeats_no_job(self):
+        a, b, c = self.network_of("alpha", "beta", "gamma")
+        c.stop()
+        self.restart_without(b, a)
+        c.start().call("connect", address=b.address())
+        eventually(lambda: "gamma" in alive(b) and "beta" in alive(c), "the link")
+        first = self.worker(c)
+        publish(b, range(3), lifetime=600)
+        self.assert_done_once([first], range(3))
+        first.leave()
+        c.stop()
+        second = self.worker(b)
+        publish(b, [3], lifetime=600)
+        self.assert_done_once([first, second], range(4))
+
     def test_a_host_leaves_a_group_and_joins_it_again(self):
         a, b = self.network_of("alpha", "beta")
         workers = [self.worker(a)]

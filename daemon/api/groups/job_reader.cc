@@ -1,6 +1,7 @@
 #include "daemon/api/groups/job_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/names.h"
 
@@ -48,9 +49,21 @@ void JobReader::rewind(WallTime began, Now now) {
     const bool is_older = began < node_.status().started_wall;
     if (is_older) note_catching_up(now.monotonic, now);
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
-    place_ = node_.begin_replay({std::nullopt, is_older ? kWholeStore : age, false});
+    const gossip::ReplayPlace before = std::exchange(
+        place_, node_.begin_replay({std::nullopt, is_older ? kWholeStore : age, false}));
     place_.gap = gossip::ReplayGap::none;
+    // Unread jobs that have expired since the first beginning are still a gap.
+    if (before.log == place_.log) place_.began = before.began;
     ahead_for_.clear();
+}
+
+void JobReader::reread_late_batches(WallTime began, Now now) {
+    if (has_late_batches()) rewind(began, now);
+    if (broadcasts_.log != 0 && has_late_batches(broadcasts_)) begin_broadcasts();
+}
+
+bool JobReader::has_late_batches(const gossip::ReplayPlace& place) const {
+    return node_.begin_replay({}).late_batches > place.late_batches;
 }
 
 void JobReader::note_catching_up(Instant until, Now now) {
@@ -104,11 +117,15 @@ JobReader::Gap JobReader::read(const std::vector<std::string>& patterns, Now now
         const bool is_news = place_.number >= gaps_from_;
         const gossip::ReplayStep step = node_.replay(place_, wants, looks);
         if (place_.log != log) gaps_from_ = 0;  // this host has joined a network
-        if (!is_news) {
-            place_.gap = gossip::ReplayGap::none;
-            place_.missed = 0;
-        } else if (step.gap != gossip::ReplayGap::none) {
-            gap = {step.gap, gap.missed + step.missed};
+        // The place holds a gap back for its next step, but a rewind may come first.
+        const gossip::ReplayGap held_back = std::exchange(place_.gap, gossip::ReplayGap::none);
+        const gossip::ReplayGap reason = step.gap != gossip::ReplayGap::none ? step.gap : held_back;
+        const std::uint64_t missed = step.missed + std::exchange(place_.missed, 0);
+        if (is_news && reason != gossip::ReplayGap::none) gap = {reason, gap.missed + missed};
+        // One step passes all batches that the store has forgotten, also those that are news.
+        if (!is_news && place_.number > gaps_from_) {
+            place_.number = gaps_from_;
+            continue;
         }
         count += add_jobs(step.messages, place_, patterns, {}, now);
     }

@@ -28,9 +28,9 @@ public:
     // The saved group says whether it had read what the store has now, until the next rewind().
     void note_restored() { read_before_ = node_.begin_replay({}).number; }
     // Whether batches have come back since the last rewind(), to places that it may have passed.
-    bool has_late_batches() const {
-        return node_.begin_replay({}).late_batches > place_.late_batches;
-    }
+    bool has_late_batches() const { return has_late_batches(place_); }
+    // Reads jobs and broadcasts again if so. The store then waits for the batches that follow.
+    void reread_late_batches(WallTime began, Now now);
     // Reads on, as far as one turn may take. Returns what was missing on the way.
     Gap read(const std::vector<std::string>& patterns, Now now);
     // From now on read_broadcasts() covers all that has been delivered so far.
@@ -50,6 +50,7 @@ private:
     using Accepts = std::function<bool(const JobMessage&)>;
 
     bool is_full() const { return jobs_.readable_count() >= JobTable::kReadableMax; }
+    bool has_late_batches(const gossip::ReplayPlace& place) const;
     bool has_more_ahead() const;
     void choose_queues_ahead();
     std::size_t add_jobs(std::span<const gossip::Delivery> messages, gossip::ReplayPlace& place,

@@ -94,16 +94,8 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
 
 // ---- one turn -----------------------------------------------------------------------------------
 
-void LocalGroup::reread_late_batches(Now now) {
-    if (!reread_at_ && reader_.has_late_batches()) reread_at_ = now.monotonic + kRereadPause;
-    if (!reread_at_ || now.monotonic < *reread_at_) return;
-    reread_at_.reset();
-    reader_.rewind(began_, now);
-    if (is_active_) reader_.begin_broadcasts();
-}
-
 JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
-    reread_late_batches(now);
+    reader_.reread_late_batches(began_, now);
     const bool activates = active_at_ && *active_at_ <= now.monotonic && !has_left_;
     if (activates) {
         active_at_.reset();
@@ -115,24 +107,22 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
                             [&](ByteView update) { group_.handle_update(update, now); });
     if (activates) group_.set_members(self_, members_, now);
     const JobReader::Gap gap = may_read ? reader_.read(tracked_, now) : JobReader::Gap{};
-    has_unread_ = reader_.has_unread() || reread_at_;
+    has_unread_ = reader_.has_unread();
     if (has_left_) return gap;
     announce(now);
     reader_.forget_found();
-    // No farewell from before the daemon's start can name the jobs of a younger group.
-    group_.serve(now, reader_.awaits_broadcasts() && began_ < node_.status().started_wall);
+    group_.serve(now, reader_.awaits_broadcasts());
     return gap;
 }
 
 bool LocalGroup::has_work(bool may_read) const {
-    return reader_.has_more_broadcasts() || (!reread_at_ && reader_.has_late_batches()) ||
+    return reader_.has_more_broadcasts() || reader_.has_late_batches() ||
            (may_read && reader_.has_more());
 }
 
 std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
-    for (const auto& due :
-         {group_.next_deadline(), announce_at_, active_at_, tell_dropped_at_, reread_at_})
+    for (const auto& due : {group_.next_deadline(), announce_at_, active_at_, tell_dropped_at_})
         if (due && !has_left_) next = next ? std::min(*next, *due) : *due;
     return next;
 }

@@ -22,8 +22,6 @@ public:
     static constexpr Duration kAnnouncePause = std::chrono::milliseconds(100);
     static constexpr Duration kAnnounceAgainAfter = std::chrono::seconds(1);
     static constexpr Duration kDropPause = std::chrono::milliseconds(500);
-    // Batches that come back late are collected for so long, as a farewell follows its jobs.
-    static constexpr Duration kRereadPause = std::chrono::milliseconds(500);
     // An update that is lost for longer is replaced by a snapshot.
     static constexpr Duration kUpdateLifetime = std::chrono::seconds(10);
     // So long the value of a host outlasts it, and so long do the jobs live that are not durable.
@@ -68,7 +66,6 @@ public:
 
 private:
     void track_patterns(Now now);
-    void reread_late_batches(Now now);
     bool send(const std::vector<crypto::NodeId>& to, ByteView update);
 
     NodeCommands& node_;
@@ -92,7 +89,6 @@ private:
     std::optional<Instant> listed_since_;  // its own value stands
     std::optional<Instant> active_at_;     // until it takes part
     std::optional<Instant> tell_dropped_at_;
-    std::optional<Instant> reread_at_;
     bool is_active_ = false;
     bool is_stopping_ = false;
     bool has_left_ = false;

@@ -318,10 +318,8 @@ bool Deliveries::find_again(const StoredBatch& batch, Instant now) {
     arrived_.find_again(awaited->second.arrived, batch);
     ordered_.find_again(awaited->second.ordered, batch);
     awaited_.erase(awaited);
-    if (patient_until_)
-        patient_until_ = now + kPatience;
-    else
-        ++late_batches_;
+    if (!patient_until_) ++late_batches_;
+    patient_until_ = now + kPatience;
     if (awaited_.empty()) patient_until_.reset();
     return true;
 }

@@ -161,7 +161,7 @@ private:
 // After a clean stop the names are restored, and what has not expired is awaited: the neighbours
 // bring it as they bring whatever is missing here. It takes its old places and is handed to no
 // subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
-// none has come; then it is told what is missing.
+// none has come; then it is told what is missing. If one comes later, readers wait again.
 //
 // Kept messages stand among the others for as long as they live, also after a crash.
 class Deliveries {

@@ -39,7 +39,7 @@ struct ReplayPlace {
     ReplayGap gap = ReplayGap::none;  // to be told before the next message
     std::uint64_t missed = 0;         // messages, as far as they could be counted
     Instant kept_from = Instant::min();  // kept messages that were delivered before are passed
-    // When the place was made, so many batches had come back after readers had given up on them.
+    // When the place was made, so often a batch had come back after readers had given up.
     std::uint64_t late_batches = 0;
 };
 

@@ -121,6 +121,33 @@ TEST_CASE("who waits for what no neighbour has is told so in time", "[engine][re
     CHECK(read(lan.engine(2), place) == Texts{"restarted", "c"});
 }
 
+TEST_CASE("once batches come back late, readers wait for the rest again", "[engine][restart]") {
+    Lan lan;
+    REQUIRE(lan.make_complete(2));
+    constexpr std::size_t kCount = 50;
+    for (std::size_t i = 0; i < kCount; ++i) {
+        lan.publish(1, std::string(8000, 'x'), {60s});
+        lan.run_for(20ms);
+    }
+    const MessageId first = lan.put(2).deliveries.at(0).facts.id;
+    const Saved saved = save(lan, 2);
+    lan.remove(2);
+    lan.loses = [](unsigned, unsigned, ByteView) { return true; };
+    start(lan, 2, kEpoch + 1, saved, true);
+    lan.run_for(6s);
+    lan.loses = nullptr;
+    const auto begin = [&] {
+        return lan.engine(2).begin_replay({first, std::nullopt, false}, lan.now());
+    };
+    REQUIRE(lan.run_until([&] { return begin().late_batches > 0; }));
+    ReplayPlace place = begin();
+    std::size_t count = read(lan.engine(2), place).size();
+    lan.run_for(2s);
+    count += read(lan.engine(2), place).size();
+    CHECK(count == kCount - 1);
+    CHECK(begin().late_batches == 1);
+}
+
 TEST_CASE("state older than the last run is noticed, and repeats are marked", "[engine][restart]") {
     const bool has_deliveries = GENERATE(true, false);  // 9dfde4d saves none
     Lan lan;

@@ -1,0 +1,80 @@
+// A queue group's reader on the store of a whole engine.
+#include "daemon/api/groups/job_reader.h"
+
+#include "daemon/gossip/messages/deliveries.h"
+#include "tests/catch.h"
+#include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/gossip/lan.h"
+
+namespace hearsay::gossip {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Reads the store of host 1.
+class NodeOnLan final : public host::FakeTargetBase {
+public:
+    explicit NodeOnLan(ground::Lan& lan) : lan_(lan) {}
+
+    std::optional<Refusal> publish(std::string_view, ByteView, const PublishOptions&,
+                                   PublishTicket&) override {
+        return error;
+    }
+    ReplayPlace begin_replay(const ReplayStart& start) const override {
+        return lan_.engine(1).begin_replay(start, lan_.now());
+    }
+    ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants,
+                      std::size_t& looks) const override {
+        return lan_.engine(1).replay(place, wants, looks);
+    }
+    bool has_more(const ReplayPlace& place) const override {
+        return lan_.engine(1).has_more(place);
+    }
+
+private:
+    ground::Lan& lan_;
+};
+
+TEST_CASE("a rewound job reader reports a gap exactly if unread jobs have left the store",
+          "[groups]") {
+    const std::size_t read_first = GENERATE(0U, 3U);
+    const std::size_t unread = GENERATE(0U, 1U, 3U);
+    // With so many later batches the store no longer knows the names of the lost ones.
+    const std::size_t later = GENERATE(std::size_t{0}, DeliveryLog::kRemembered);
+    const bool is_rewound = GENERATE(false, true);
+    CAPTURE(read_first, unread, later, is_rewound);
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    lan.add(1);
+    NodeOnLan node(lan);
+    host::JobTable jobs;
+    host::JobReader reader(node, jobs);
+    const auto publish = [&](std::size_t count, Duration lifetime) {
+        for (std::size_t i = 0; i < count; ++i) {
+            lan.publish(1, "job", {lifetime});
+            lan.run_for(20ms);  // a batch for each
+        }
+    };
+    const auto reads_a_gap = [&] {
+        bool has_gap = false;
+        while (reader.has_more())
+            has_gap |= reader.read({"news"}, lan.now()).reason != ReplayGap::none;
+        return has_gap;
+    };
+
+    const WallTime began = lan.now().wall;
+    reader.rewind(began, lan.now());
+    publish(read_first, 1s);
+    REQUIRE_FALSE(reads_a_gap());
+    publish(unread, 1s);
+    lan.run_for(10s);
+    publish(later, 1h);
+    if (is_rewound) reader.rewind(began, lan.now());
+    CHECK(reads_a_gap() == (unread > 0));
+    CHECK(jobs.open().size() == read_first + later);
+    reader.rewind(began, lan.now());
+    CHECK_FALSE(reads_a_gap());
+}
+
+}  // namespace
+}  // namespace hearsay::gossip
