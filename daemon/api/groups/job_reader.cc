@@ -42,8 +42,9 @@ gossip::ReplayFilter filter_by_topic(const Matches& matches) {
 // What counts is when a message arrived here, which no publisher's clock can falsify. But all that
 // a daemon has arrived after its start, so for an older group the time of publishing has to do.
 void JobReader::rewind(WallTime began, Now now) {
-    gaps_from_ =
-        std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : place_.number);
+    // Batches are read whole, but the place stays on one until the next step.
+    const std::uint64_t unread = place_.number + (place_.index > 0 ? 1 : 0);
+    gaps_from_ = std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : unread);
     read_before_ = 0;
     began_ = began;
     const bool is_older = began < node_.status().started_wall;

@@ -235,8 +235,9 @@ private:
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
     bool wants_kept(const DeliveryLog::Entry& entry, const ReplayFilter& wants) const;
+    // Not if it had already expired when the wait was last renewed.
     bool is_waited_for(const DeliveryLog::Entry& entry) const {
-        return entry.is_awaited && patient_until_;
+        return entry.is_awaited && patient_until_ && entry.deadline > *patient_until_ - kPatience;
     }
 
     std::uint64_t id_;

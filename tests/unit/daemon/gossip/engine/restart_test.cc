@@ -125,8 +125,9 @@ TEST_CASE("once batches come back late, readers wait for the rest again", "[engi
     Lan lan;
     REQUIRE(lan.make_complete(2));
     constexpr std::size_t kCount = 50;
+    const bool has_expired_one = GENERATE(false, true);  // nobody waits for that one
     for (std::size_t i = 0; i < kCount; ++i) {
-        lan.publish(1, std::string(8000, 'x'), {60s});
+        lan.publish(1, std::string(8000, 'x'), {has_expired_one && i == 1 ? 3s : 60s});
         lan.run_for(20ms);
     }
     const MessageId first = lan.put(2).deliveries.at(0).facts.id;
@@ -144,7 +145,7 @@ TEST_CASE("once batches come back late, readers wait for the rest again", "[engi
     std::size_t count = read(lan.engine(2), place).size();
     lan.run_for(2s);
     count += read(lan.engine(2), place).size();
-    CHECK(count == kCount - 1);
+    CHECK(count == kCount - (has_expired_one ? 2 : 1));
     CHECK(begin().late_batches == 1);
 }
 

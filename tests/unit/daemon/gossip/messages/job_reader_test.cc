@@ -76,5 +76,27 @@ TEST_CASE("a rewound job reader reports a gap exactly if unread jobs have left t
     CHECK_FALSE(reads_a_gap());
 }
 
+TEST_CASE("the batch that has filled the table is no gap after a rewind", "[groups]") {
+    ground::Lan lan;
+    lan.checks_invariants = false;
+    lan.add(1);
+    NodeOnLan node(lan);
+    host::JobTable jobs;
+    host::JobReader reader(node, jobs);
+    const WallTime began = lan.now().wall;
+    reader.rewind(began, lan.now());
+    for (std::size_t i = 1; i <= host::JobTable::kReadableMax; ++i) {
+        lan.publish(1, "job", {10s});
+        if (i % 250 == 0) lan.run_for(10ms);
+    }
+    while (reader.has_more()) reader.read({"news"}, lan.now());
+    REQUIRE(jobs.readable_count() == host::JobTable::kReadableMax);
+    reader.rewind(began, lan.now());
+    lan.run_for(30s);
+    jobs.handle_timeout(lan.now());
+    REQUIRE(reader.has_more());
+    while (reader.has_more()) CHECK(reader.read({"news"}, lan.now()).reason == ReplayGap::none);
+}
+
 }  // namespace
 }  // namespace hearsay::gossip
