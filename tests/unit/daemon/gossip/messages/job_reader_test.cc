@@ -35,35 +35,42 @@ private:
     ground::Lan& lan_;
 };
 
-TEST_CASE("a rewound job reader reports a gap exactly if unread jobs have left the store",
-          "[groups]") {
+struct ReadingGroup {
+    ReadingGroup() {
+        lan.checks_invariants = false;
+        lan.add(1);
+        reader.rewind(began, lan.now());
+    }
+    // Reads as far as it can.
+    bool reads_a_gap() {
+        bool has_gap = false;
+        while (reader.has_more())
+            has_gap |= reader.read({"news"}, lan.now()).reason != ReplayGap::none;
+        return has_gap;
+    }
+
+    ground::Lan lan;
+    NodeOnLan node{lan};
+    host::JobTable jobs;
+    host::JobReader reader{node, jobs};
+    const WallTime began = lan.now().wall;
+};
+
+TEST_CASE_METHOD(ReadingGroup,
+                 "a rewound job reader reports a gap exactly if unread jobs have left the store",
+                 "[groups]") {
     const std::size_t read_first = GENERATE(0U, 3U);
     const std::size_t unread = GENERATE(0U, 1U, 3U);
     // With so many later batches the store no longer knows the names of the lost ones.
     const std::size_t later = GENERATE(std::size_t{0}, DeliveryLog::kRemembered);
     const bool is_rewound = GENERATE(false, true);
     CAPTURE(read_first, unread, later, is_rewound);
-    ground::Lan lan;
-    lan.checks_invariants = false;
-    lan.add(1);
-    NodeOnLan node(lan);
-    host::JobTable jobs;
-    host::JobReader reader(node, jobs);
     const auto publish = [&](std::size_t count, Duration lifetime) {
         for (std::size_t i = 0; i < count; ++i) {
             lan.publish(1, "job", {lifetime});
             lan.run_for(20ms);  // a batch for each
         }
     };
-    const auto reads_a_gap = [&] {
-        bool has_gap = false;
-        while (reader.has_more())
-            has_gap |= reader.read({"news"}, lan.now()).reason != ReplayGap::none;
-        return has_gap;
-    };
-
-    const WallTime began = lan.now().wall;
-    reader.rewind(began, lan.now());
     publish(read_first, 1s);
     REQUIRE_FALSE(reads_a_gap());
     publish(unread, 1s);
@@ -76,26 +83,19 @@ TEST_CASE("a rewound job reader reports a gap exactly if unread jobs have left t
     CHECK_FALSE(reads_a_gap());
 }
 
-TEST_CASE("the batch that has filled the table is no gap after a rewind", "[groups]") {
-    ground::Lan lan;
-    lan.checks_invariants = false;
-    lan.add(1);
-    NodeOnLan node(lan);
-    host::JobTable jobs;
-    host::JobReader reader(node, jobs);
-    const WallTime began = lan.now().wall;
-    reader.rewind(began, lan.now());
+TEST_CASE_METHOD(ReadingGroup, "the batch that has filled the table is no gap after a rewind",
+                 "[groups]") {
     for (std::size_t i = 1; i <= host::JobTable::kReadableMax; ++i) {
         lan.publish(1, "job", {10s});
         if (i % 250 == 0) lan.run_for(10ms);
     }
-    while (reader.has_more()) reader.read({"news"}, lan.now());
+    REQUIRE_FALSE(reads_a_gap());
     REQUIRE(jobs.readable_count() == host::JobTable::kReadableMax);
     reader.rewind(began, lan.now());
     lan.run_for(30s);
     jobs.handle_timeout(lan.now());
     REQUIRE(reader.has_more());
-    while (reader.has_more()) CHECK(reader.read({"news"}, lan.now()).reason == ReplayGap::none);
+    CHECK_FALSE(reads_a_gap());
 }
 
 }  // namespace
