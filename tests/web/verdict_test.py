@@ -185,6 +185,16 @@ class Verdict(Console, RunCase):
         self.assertRegex(well, r"\|ok\|2 ok: web1, web2\|")
         self.assertNotIn("private", self.site.get("/state")[1])
 
+    def test_the_newest_run_comes_first_also_within_a_second(self):
+        a, = self.network_of("alpha")
+        runs = [f"{number:016x}" for number in (3, 1, 4, 6, 5, 2)]
+        with a.api() as api:
+            for run in runs:
+                api.call("run.record", run=run, command=["true"], hosts=[key_of(a)], state="ok", on=False, wait=False)
+                time.sleep(0.002)
+        self.watch(a)
+        self.assertEqual(list(self.rows("runs")), runs[::-1])
+
     def test_files_show_names_and_progress_but_not_sealed_ones(self):
         a, b = self.network_of("alpha", "beta")
         here, there = FileHost(a), FileHost(b)

@@ -21,6 +21,8 @@ const chips = (words) => words.map((word) => make("span", { class: "tag" }, word
 /** @type {<Row>(name: string, time: (row: Row) => string | null) => Column<Row>} */
 const dateColumn = (name, time) => ({
   name, value: (row) => date(time(row) ?? ""),
+  // The text has no milliseconds, and repeats an hour in autumn.
+  order: (row) => Date.parse(time(row) ?? "") || null,
   show: (row) => (time(row) ? [make("time", {}, date(time(row) ?? ""))] : []),
 });
 

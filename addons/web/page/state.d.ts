@@ -76,6 +76,8 @@ interface Column<Row> {
   /** Sorts and is searched. It is also shown, unless there is show(). */
   value(row: Row): string | number | null;
   show?(row: Row): (Node | string)[];
+  /** Sorts in place of value(). */
+  order?(row: Row): number | null;
   number?: boolean;
 }
 

@@ -91,8 +91,10 @@ export class Table {
       else head.setAttribute("aria-sort", this.isDescending ? "descending" : "ascending");
     });
     /** @type {(column: Column<Row>, a: Row, b: Row) => number} */
-    const compare = ({ number, value }, a, b) =>
-      (number ? Number(value(a) ?? -1) - Number(value(b) ?? -1) : byName(String(value(a)), String(value(b))));
+    const compare = ({ number, value, order }, a, b) => {
+      const rank = number ? value : order;
+      return rank ? Number(rank(a) ?? -1) - Number(rank(b) ?? -1) : byName(String(value(a)), String(value(b)));
+    };
     this.rows.sort((a, b) =>
       (this.isDescending ? -1 : 1) * compare(this.columns[this.sorted], a, b) || compare(this.columns[0], a, b));
     const before = this.shown;
