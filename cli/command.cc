@@ -310,7 +310,7 @@ bool is_for_monitoring(const CLI::App& app, const std::vector<std::string>& word
 int finish(int exit_code) {
     std::cout.flush();
     if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0 && std::cout) return exit_code;
-    std::fputs("hearsay: cannot write to standard output\n", stderr);
+    tell(kCannotWrite);
     return exit_code == kExitOk ? kExitRefused : exit_code;
 }
 
@@ -370,7 +370,8 @@ int run_command(int count, char** arguments) {
         return mistake(chosen_verb(app), error.what());
     } catch (const Stop& stop) {
         const int exit_code = finish(stop.exit_code);
-        if (!stop.text.empty()) tell(stop.text);
+        const bool is_told = stop.text == kCannotWrite && std::ferror(stdout) != 0;  // by finish()
+        if (!stop.text.empty() && !is_told) tell(stop.text);
         return exit_code;
     } catch (const std::exception& error) {
         tell(error.what());

@@ -134,7 +134,7 @@ void watch_members(const Globals& globals, const std::vector<std::string>& words
     while (true) {
         const MemberList listing = selected_members(visit, words);
         screen.show(members_text(listing, globals.paint) + auto_leaves_text(listing));
-        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
         visit.use([](Client& client) {
             client.next(1000);
             while (client.next(0)) continue;

@@ -111,7 +111,7 @@ std::string duties_text(const Json& reply, const Painter& paint) {
                 screen.show(listing.text(Json::parse(shown), globals.paint));
             std::fflush(stdout);
         }
-        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
         pollfd entries[] = {{lookout.fd(), POLLIN, 0}, output_reader()};
         poll(entries, 2, platform::DaemonWatcher::kTick.count());
         if (has_gone(entries[1])) throw Stop{128 + SIGPIPE, ""};

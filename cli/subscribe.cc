@@ -13,6 +13,7 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "os/process/program.h"
+#include "os/signals.h"
 #include "platform/fields.h"
 #include "platform/missing.h"
 
@@ -144,14 +145,18 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
                             once ? &*once : nullptr);
     std::uint64_t seen = 0;
     std::vector<std::string> printed;  // and not confirmed
-    while (options.count == 0 || seen < options.count) {
+    const auto confirm_printed = [&](Client& client) {
+        if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
+        for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
+    };
+    if (options.follows()) os::defer_termination();
+    while ((options.count == 0 || seen < options.count) && os::deferred_signal() == 0) {
         const auto item = visit.use([&](Client& client) {
             auto ready = printed.size() < kPrintedMax ? client.next(0) : std::nullopt;
             if (ready) return ready;
-            std::fflush(stdout);  // before waiting, not for each line of a burst
-            for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
+            confirm_printed(client);  // before waiting, not for each line of a burst
             if (options.follows()) ready = client.next(0);  // tells the daemon
-            if (ready) return ready;
+            if (ready || os::deferred_signal() != 0) return ready;
             wait_for_daemon(client, wait_ms(end));
             return client.next(0);
         });
@@ -164,11 +169,16 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
         const bool is_message = item->kind == HEARSAY_MESSAGE;
         is_message ? print_message(*item, options, globals.paint)
                    : print_event(*item, options, globals.paint);
-        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
         if (options.follows() && is_message) printed.emplace_back(item->id);
         ++seen;
     }
-    std::fflush(stdout);
+    visit.use(confirm_printed);
+    if (const int signal = os::deferred_signal()) {
+        flush_confirmations(visit.client());
+        os::die_of_signal(signal);
+        throw Stop{os::kExitBySignal + signal, ""};  // as the first process of a container
+    }
     if (options.follows()) visit.use([](Client& client) { client.confirm(); });
     if (seen < options.count) throw too_few(seen, options.count, options.timeout);
 }

@@ -210,7 +210,7 @@ void top(const Globals& globals, const TopOptions& options, QuitKey& quit, std::
                         links_text(now, rates, globals.paint, most) +
                         refusals_text(now, rates, globals.paint, most) +
                         (quit.is_active() && count == 0 ? "\nPress q to quit.\n" : ""));
-        if (std::fflush(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
         before = std::move(now);
     }
 }

@@ -198,7 +198,7 @@ void watch(const Globals& globals, const GetOptions& options,
             const auto change = api::read_leniently<api::Value>(item->line);
             if (shown.note(change)) print(change);
         }
-        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, "cannot write to standard output"};
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
     }
 }
 

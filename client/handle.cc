@@ -20,6 +20,8 @@ namespace {
 
 // Far less than the daemon sends before it waits.
 constexpr std::size_t kFinishedToldAtOnce = 256;
+// Fewer are told after this time. It bounds the work that a crash of the program repeats.
+constexpr auto kFinishedToldAfter = std::chrono::milliseconds(10);
 
 constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
 
@@ -281,7 +283,8 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     if (!finishes_by_hand && item.view.kind == HEARSAY_MESSAGE) following.finish(item.id);
     interrupt.begin(wait_ms < 0);
     const bool is_interrupted = interrupt.is_over();
-    tell_finished(is_interrupted ? 1 : kFinishedToldAtOnce);
+    const bool is_due = following.is_on() && Clock::now() - finished_told_at >= kFinishedToldAfter;
+    tell_finished(is_interrupted || is_due ? 1 : kFinishedToldAtOnce);
     if (is_interrupted) return fail(HEARSAY_TIMEOUT, "the wait was interrupted");
     while (true) {
         if (next_of_batch()) {
@@ -332,6 +335,7 @@ void hearsay_client::tell_finished(std::size_t at_least) {
             hearsay::client::confirm_request(finished->id, finished->is_alone);
         // When this fails the connection has ended, and the daemon sends it again.
         connection.write(request_line(++last_id, request), deadline_in(timeout_ms));
+        finished_told_at = Clock::now();
     }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -70,6 +71,7 @@ struct hearsay_client {
     hearsay::client::Reconnect reconnect;
     hearsay::client::Listening listening;
     hearsay::client::Following following;
+    std::chrono::steady_clock::time_point finished_told_at;
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
     bool is_worker = false;     // of a queue group, also after it has left

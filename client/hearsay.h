@@ -398,7 +398,8 @@ typedef struct hearsay_follow_options {
  * `options` may be NULL. For handles that listen to no topics yet. */
 hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, size_t count,
                             const hearsay_follow_options* options);
-/* This message is finished, in any order; the daemon hears of it with the next hearsay_next().
+/* This message is finished, in any order; the daemon hears of it with the next hearsay_next(), or
+ * in a burst together with those of the next 10 ms.
  * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it.
  * A worker of a group confirms each job by its id, and the daemon has noted it on return. */
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);

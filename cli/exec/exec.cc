@@ -130,6 +130,19 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
                               " came within " + timeout};
 }
 
+void flush_confirmations(Client& client) {
+    constexpr int kFlushMs = 2000;
+    client.set_reconnect(false);
+    client.set_timeout(kFlushMs);
+    try {
+        client.interrupt();
+        client.next(0);    // sends them, and takes no message
+        client.version();  // a daemon that finds the connection closed may not read them
+    } catch (const Error&) {
+        // The messages come again, as after a crash.
+    }
+}
+
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits, bool follows,
                   OnceEvents* once) {
     ExecPool pool(std::move(options));
@@ -137,12 +150,13 @@ void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
     try {
         seen = listen(visit, pool, limits, follows, once);
         if (once != nullptr) once->finish(pool);
+        pool.finish();
     } catch (const Stop& stop) {
         // The daemon has gone: what it has sent is still worked off.
         if (stop.exit_code == kExitNotRunning) pool.finish();
+        if (follows) flush_confirmations(visit.client());
         throw;
     }
-    pool.finish();
     if (follows) visit.use([](Client& client) { client.confirm(); });
     if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
     if (pool.failed() + pool.dropped() > 0)

@@ -100,7 +100,7 @@ void show_jobs(Visit& visit, const ListenLimits& limits,
         }
         show(*item);
         if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
-            throw Stop{kExitRefused, "cannot write to standard output"};
+            throw Stop{kExitRefused, kCannotWrite};
         shown = item->id;
         ++seen;
     }

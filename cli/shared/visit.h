@@ -15,6 +15,7 @@ inline constexpr int kExitUsage = 2;
 inline constexpr int kExitNotRunning = 3;
 // How the sentence begins when the socket is not for this user.
 inline constexpr const char* kNoPermission = "you may not use ";
+inline constexpr const char* kCannotWrite = "cannot write to standard output";
 
 // Ends the command with a code and a sentence on standard error. Caught in main() only.
 struct Stop {

@@ -25,7 +25,7 @@ void wait_for_daemon(Client& client, int wait_ms) {
     poll(entries, 2, platform::bounded_wait(client, wait_ms));
     if (!has_gone(entries[1])) return;
     raise(SIGPIPE);
-    throw Stop{kExitRefused, "cannot write to standard output"};  // whoever started us ignores it
+    throw Stop{kExitRefused, kCannotWrite};  // whoever started us ignores it
 }
 
 void keep_showing(const std::function<void()>& show, bool reconnects, QuitKey* quit) {

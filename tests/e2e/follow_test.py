@@ -15,7 +15,7 @@ from support.api import Refused
 from support.harness import Case
 from support.python_client import hearsay
 from support.restarts import RESTARTS, Publisher
-from support.waiting import SLACK, eventually
+from support.waiting import eventually
 
 
 class Follower:
@@ -39,7 +39,25 @@ class Follower:
         return [int(line) for line in self.path.read_text().splitlines()]
 
 
-class Follow(Case):
+def heed_signals():
+    """A test that runs in the background or under nohup has inherited that these are ignored."""
+    for number in (signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, signal.SIG_DFL)
+
+
+class ReaderCase(Case):
+    def backlog(self, count, line="{}"):
+        """A daemon at which so many messages, published at once, wait for the reader `jobs`."""
+        a = self.daemon("alpha").start()
+        a.call("network.create", name="office")
+        with a.api() as api:
+            api.call("subscribe", topics=["t"], name="jobs")
+        lines = "".join(line.format(number) + "\n" for number in range(count))
+        subprocess.run(a.command_line("publish", "t", "--lines"), input=lines, text=True, check=True)
+        return a, lines
+
+
+class Follow(ReaderCase):
     def follow_over(self, number, *words, restarts_reader=False):
         a, b, _ = self.network_of("alpha", "beta", "gamma")
         follower = Follower(b, *words).start()
@@ -52,13 +70,17 @@ class Follow(Case):
             eventually(lambda least=before + 100: len(follower.shown()) > least, "messages")
             if restarts_reader and turn % 2 == 0:
                 follower.stop()
-            b.stop(number)
             if restarts_reader and turn % 2 == 1:
+                # It confirms what it has printed before it prints more, but not to a daemon that has gone.
+                confirmed = len(follower.shown())
+                eventually(lambda least=confirmed: len(follower.shown()) > least, "another message")
+                b.stop(number)
                 follower.stop()
+                unconfirmed.update(follower.shown()[confirmed:])
+            else:
+                b.stop(number)
             b.start()
             if restarts_reader:
-                if SLACK > 1:  # on a busy machine the stop may come between printing and confirming
-                    unconfirmed.update(follower.shown()[-20:])
                 follower.start()
         publisher.stop()
         count = publisher.count
@@ -76,6 +98,56 @@ class Follow(Case):
     def test_one_that_is_restarted_itself_goes_on_under_its_name(self):
         self.assertEqual(
             self.follow_over(signal.SIGTERM, "--follow=jobs", restarts_reader=True), [])
+
+    def test_a_signal_in_a_backlog_neither_repeats_nor_cuts_a_line(self):
+        a, lines = self.backlog(20_000, "message {}")
+        shown = b""
+        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+            with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,
+                                  stdout=subprocess.PIPE, pipesize=4096, preexec_fn=heed_signals) as reader:
+                shown += reader.stdout.read(1)
+                reader.send_signal(number)
+                shown += reader.stdout.read()
+            self.assertEqual(reader.returncode, -number)
+        rest = a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", str(20_000 - shown.count(b"\n")))
+        self.assertTrue(shown.decode() + rest.stdout == lines, f"{shown[-30:]}, then {rest.stdout[:30]!r}")
+
+    def test_a_signal_ends_a_reader_whose_output_is_not_read(self):
+        a, lines = self.backlog(3, "{}" + "x" * 50_000)
+        with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,
+                              stdout=subprocess.PIPE, pipesize=4096) as reader:
+            self.addCleanup(reader.kill)
+            reader.stdout.read(1)
+            reader.terminate()
+            eventually(lambda: reader.poll() == -signal.SIGTERM, "its end")
+        self.assertTrue(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "3").stdout == lines)
+
+    def test_what_a_full_disk_has_refused_comes_again(self):
+        a, lines = self.backlog(3)
+        words = ["subscribe", "t", "--lines", "--follow=jobs"]
+        for limit in (["--count", "3"], ["--timeout", "1s"]):
+            with open("/dev/full", "wb") as full:
+                outcome = subprocess.run(a.command_line(*words, *limit), stdout=full, stderr=subprocess.PIPE, text=True)
+            self.assertEqual((outcome.returncode, outcome.stderr), (1, "hearsay: cannot write to standard output\n"))
+        self.assertEqual(a.command(*words, "--count", "3", "--timeout", "10s").stdout, lines)
+
+    def test_finished_commands_of_a_backlog_do_not_run_again(self):
+        a, _ = self.backlog(40)
+        ran = a.folder / "ran"
+        script = a.folder / "job"
+        script.write_text(f"#!/bin/sh\nread -r text\necho $text >> {ran}\n[ $text = $1 ] && sleep 5\nsleep $2\n")
+        script.chmod(0o755)
+        expected = []
+        # After SIGKILL only what the reader has told on the way counts, and it tells of quick commands in bulk.
+        for first, last, seconds, number in ((0, 10, 0, signal.SIGTERM), (10, 20, 0.05, signal.SIGKILL)):
+            words = ["subscribe", "t", "--follow=jobs", "--exec", f"{script} {last} {seconds}", "--exec-jobs", "1"]
+            with subprocess.Popen(a.command_line(*words), stdout=subprocess.DEVNULL) as reader:
+                self.addCleanup(reader.kill)
+                eventually(lambda n=last: ran.exists() and ran.read_text().endswith(f"\n{n}\n"), f"command {last}")
+                reader.send_signal(number)
+            expected += map(str, range(first, last + 1))
+            self.assertEqual(ran.read_text().split(), expected)
+        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "20\n")
 
     def test_what_a_command_has_not_finished_runs_again_when_the_reader_was_killed(self):
         a = self.daemon("alpha").start()
@@ -110,7 +182,7 @@ class Follow(Case):
         self.assertEqual(outcome.returncode, 2)
 
 
-class FollowInPython(Case):
+class FollowInPython(ReaderCase):
     def test_over_restarts_and_crashes_each_comes_once(self):
         a, b, _ = self.network_of("alpha", "beta", "gamma")
         got = []
@@ -128,6 +200,16 @@ class FollowInPython(Case):
         messages.close()
         reading.join()
         self.assertEqual(sorted(got), list(range(publisher.count)))
+
+    def test_a_slow_program_that_crashes_in_a_backlog_repeats_only_the_last(self):
+        a, _ = self.backlog(40)
+        with self.assertRaises(ZeroDivisionError), hearsay.follow("t", name="jobs", path=f"{a.folder}/api") as messages:
+            for message in messages:
+                time.sleep(0.05)
+                if message.text() == "10":
+                    a.call("version")  # the daemon has read what was sent before
+                    raise ZeroDivisionError
+        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "10\n")
 
     def test_what_was_not_finished_comes_again_under_the_name(self):
         a = self.daemon("alpha").start()

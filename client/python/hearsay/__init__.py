@@ -89,6 +89,7 @@ _PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messag
 _LIFETIME_MAX = 3600.0    # seconds; no message lives longer
 _UNFINISHED_MAX = 8192    # messages; the daemon sends so many and waits
 _FINISHED_AT_ONCE = 256   # messages; far fewer
+_FINISHED_AFTER = 0.01    # seconds, then fewer are told: it bounds the work that a crash repeats
 _CONFIRMS_MAX = 768       # without an answer; the daemon hurries from 512 on, and reads none beyond 1,024
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
 _KEEP_OWN = 60            # of a subscription that nobody can come back to
@@ -590,6 +591,7 @@ class _Followed:
         self._untold = 0  # how many of those are finished, at most
         self._asked: dict[str, tuple[dict[str, Any], list[str]]] = {}  # under way, by their ids
         self._requests = 0
+        self._asked_at = 0.0
         self._in_hand: dict[Any, list[str]] = {}  # of each thread or task
         self._last_task: Any = None  # that has asked, until it has ended
         self._handed_on: list[str] = []  # by tasks that have returned
@@ -646,9 +648,13 @@ class _Followed:
                 messages.pop()
 
     def take_finished(self, at_least: int, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
-        """Requests that confirm them, when there are so many."""
+        """Requests that confirm them, when there are so many, or some time after the last."""
+        now = time.monotonic()
+        if now - self._asked_at >= _FINISHED_AFTER:
+            at_least = 1
         if self._untold < at_least or len(self._asked) >= under_way_max:
             return []
+        self._asked_at = now
         in_row = list(itertools.takewhile(self._is_finished, self._received))
         requests = [self._request_for(in_row)] if in_row else []
         rest: collections.deque[str] = collections.deque()
