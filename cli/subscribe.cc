@@ -1,4 +1,7 @@
+#include <stdio_ext.h>
+
 #include <algorithm>
+#include <climits>
 #include <cstdio>
 #include <optional>
 
@@ -24,6 +27,10 @@ using Clock = std::chrono::steady_clock;
 
 // Then they are confirmed: an eighth of what the daemon sends unconfirmed, so that it never waits.
 constexpr std::size_t kPrintedMax = 1024;
+// Bytes. With one more line they fit a write that a pipe takes whole or not at all, so a durable
+// subscriber that is ended while the pipe is full has cut no line.
+constexpr std::size_t kUnwrittenMax = PIPE_BUF / 2;
+constexpr int kFlushMs = 2000;  // less than os::defer_termination() allows
 
 struct SubscribeOptions {
     std::vector<std::string> topics;
@@ -38,6 +45,7 @@ struct SubscribeOptions {
     std::string follow;  // "true" without a name, as CLI11 gives it
 
     bool follows() const { return !follow.empty(); }
+    bool is_durable() const { return follows() && follow != "true"; }
     std::optional<std::string> exec;
     std::size_t exec_jobs = 4;
     std::string exec_timeout = "30s";
@@ -125,6 +133,59 @@ Milliseconds confirm_timeout(const SubscribeOptions& options) {
 }
 
 // Prints what comes until there was enough or the time is over.
+void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimits& limits,
+                const Painter& paint) {
+    std::uint64_t seen = 0;
+    std::vector<std::string> printed;  // and not confirmed
+    const auto confirm_printed = [&](Client& client) {
+        if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
+        for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
+    };
+    const auto has_room = [&] {
+        return printed.size() < kPrintedMax &&
+               (!options.is_durable() || __fpending(stdout) < kUnwrittenMax);
+    };
+    if (options.is_durable()) os::defer_termination();
+    while ((options.count == 0 || seen < options.count) && os::deferred_signal() == 0) {
+        const auto item = visit.use([&](Client& client) {
+            auto ready = has_room() ? client.next(0) : std::nullopt;
+            if (ready) return ready;
+            confirm_printed(client);  // before waiting, not for each line of a burst
+            if (options.follows()) ready = client.next(0);  // tells the daemon
+            if (ready || os::deferred_signal() != 0) return ready;
+            wait_for_daemon(client, wait_ms(limits.end));
+            return client.next(0);
+        });
+        if (!item && limits.end && Clock::now() >= *limits.end) break;
+        if (!item) continue;
+        if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
+            options.is_json ? print_missing_json(*item) : platform::print_missing(*item);
+            continue;
+        }
+        const bool is_message = item->kind == HEARSAY_MESSAGE;
+        is_message ? print_message(*item, options, paint) : print_event(*item, options, paint);
+        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
+        if (options.follows() && is_message) printed.emplace_back(item->id);
+        ++seen;
+    }
+    visit.use(confirm_printed);
+    if (const int signal = os::deferred_signal()) throw Stop{os::kExitBySignal + signal, ""};
+    if (options.follows()) visit.use([](Client& client) { client.confirm(); });
+    if (seen < options.count) throw too_few(seen, options.count, options.timeout);
+}
+
+// For a durable subscriber that ends early. If the daemon does not answer, the last messages come
+// again, as after a crash.
+void flush_confirmations(Client& client) {
+    client.set_reconnect(false);
+    client.set_timeout(kFlushMs);
+    try {
+        send_confirmations(client);
+        client.version();  // a daemon that finds the connection closed may not read them
+    } catch (const Error&) {
+    }
+}
+
 void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
     std::optional<Clock::time_point> end;
     if (!options.timeout.empty())
@@ -140,47 +201,18 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
     if (!options.once.empty())
         once.emplace(globals.socket, options.once == "true" ? "" : options.once,
                      exec_options(options).words);
-    if (options.exec)
-        return run_for_each(visit, exec_options(options), limits, options.follows(),
-                            once ? &*once : nullptr);
-    std::uint64_t seen = 0;
-    std::vector<std::string> printed;  // and not confirmed
-    const auto confirm_printed = [&](Client& client) {
-        if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
-        for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
-    };
-    if (options.follows()) os::defer_termination();
-    while ((options.count == 0 || seen < options.count) && os::deferred_signal() == 0) {
-        const auto item = visit.use([&](Client& client) {
-            auto ready = printed.size() < kPrintedMax ? client.next(0) : std::nullopt;
-            if (ready) return ready;
-            confirm_printed(client);  // before waiting, not for each line of a burst
-            if (options.follows()) ready = client.next(0);  // tells the daemon
-            if (ready || os::deferred_signal() != 0) return ready;
-            wait_for_daemon(client, wait_ms(end));
-            return client.next(0);
-        });
-        if (!item && end && Clock::now() >= *end) break;
-        if (!item) continue;
-        if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
-            options.is_json ? print_missing_json(*item) : platform::print_missing(*item);
-            continue;
-        }
-        const bool is_message = item->kind == HEARSAY_MESSAGE;
-        is_message ? print_message(*item, options, globals.paint)
-                   : print_event(*item, options, globals.paint);
-        if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
-        if (options.follows() && is_message) printed.emplace_back(item->id);
-        ++seen;
+    try {
+        if (options.exec)
+            run_for_each(visit, exec_options(options), limits, options.follows(),
+                         once ? &*once : nullptr);
+        else
+            print_each(visit, options, limits, globals.paint);
+    } catch (const Stop&) {
+        if (options.is_durable()) flush_confirmations(visit.client());
+        // Also if the output has failed, whose reader has probably got the same signal.
+        if (const int signal = os::deferred_signal()) os::die_of_signal(signal);
+        throw;
     }
-    visit.use(confirm_printed);
-    if (const int signal = os::deferred_signal()) {
-        flush_confirmations(visit.client());
-        os::die_of_signal(signal);
-        throw Stop{os::kExitBySignal + signal, ""};  // as the first process of a container
-    }
-    if (options.follows()) visit.use([](Client& client) { client.confirm(); });
-    if (seen < options.count) throw too_few(seen, options.count, options.timeout);
 }
 
 void add_stream_options(CLI::App& verb, SubscribeOptions& options) {

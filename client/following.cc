@@ -87,6 +87,10 @@ std::optional<Following::Finished> Following::take_finished(std::uint64_t reques
     return Finished{ids.back(), is_alone};
 }
 
+std::optional<std::uint64_t> Following::unanswered() const {
+    return asked_.empty() ? std::nullopt : std::optional(asked_.back().request);
+}
+
 bool Following::note_answer(std::string_view request, bool is_known) {
     const auto found = std::find_if(asked_.begin(), asked_.end(), [&](const Asked& asked) {
         return request == std::to_string(asked.request);

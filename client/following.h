@@ -42,6 +42,8 @@ public:
     };
     // What to confirm, when there is so much. `request` is the id of the request that will do it.
     std::optional<Finished> take_finished(std::uint64_t request, std::size_t at_least);
+    // The id of the newest request that has no answer yet.
+    std::optional<std::uint64_t> unanswered() const;
     // Whether the daemon knew what was confirmed. False: no such request is under way.
     bool note_answer(std::string_view request, bool is_known);
 

@@ -342,10 +342,19 @@ void hearsay_client::tell_finished(std::size_t at_least) {
 hearsay_code hearsay_client::confirm_all() {
     following.finish_all();
     const auto finished = following.take_finished(last_id + 1, 1);
-    if (!finished) return HEARSAY_OK;
+    if (!finished) return await_confirmations();
     const hearsay_code code = ask(hearsay::client::confirm_request(finished->id, false));
     following.note_answer(std::to_string(last_id), code == HEARSAY_OK);
     return code;
+}
+
+hearsay_code hearsay_client::await_confirmations() {
+    const auto request = following.unanswered();
+    if (!request || connection.fd() < 0 || !connection.is_ours()) return HEARSAY_OK;
+    const hearsay_code code = receive_reply(*request, Patience(deadline_in(timeout_ms)));
+    if (code != HEARSAY_OK && code != HEARSAY_REFUSED) return code;
+    note_answer(reply);
+    return code == HEARSAY_REFUSED && error_code == "no_such_message" ? HEARSAY_OK : code;
 }
 
 std::vector<std::string> hearsay_client::drop_messages() {

@@ -167,6 +167,8 @@ private:
 
     // Tells the daemon what is finished, if that is so much, and waits for no answer.
     void tell_finished(std::size_t at_least);
+    // Until the daemon has answered the last that it was told over this connection.
+    hearsay_code await_confirmations();
     // Whether the item is to be given out.
     bool is_news();
     bool next_of_batch();

@@ -21,9 +21,10 @@ bool is_ignored(int number) {
     return current.sa_handler == SIG_IGN;
 }
 
-// Later signals do not shorten the time, because timeout(1) sends two.
+// Later signals do not shorten the time, because timeout(1) sends two. SIGPIPE gives way to
+// another, which has probably ended the other end of the pipe.
 void note_deferred(int number) {
-    if (deferred != 0) return;
+    if (deferred != 0 && deferred != SIGPIPE) return;
     deferred = number;
     signal(SIGALRM, [](int) {
         signal(deferred, SIG_DFL);
@@ -71,7 +72,8 @@ void defer_termination() {
     struct sigaction action {};
     action.sa_handler = note_deferred;
     action.sa_flags = SA_RESTART;
-    for (const int number : {SIGTERM, SIGINT, SIGHUP})
+    sigfillset(&action.sa_mask);
+    for (const int number : {SIGTERM, SIGINT, SIGHUP, SIGPIPE})
         if (!is_ignored(number)) sigaction(number, &action, nullptr);
 }
 

@@ -34,11 +34,11 @@ private:
 // For a program without a poll() loop. The signal interrupts a blocking call.
 void on_signals(std::initializer_list<int> numbers, void (*handler)(int));
 
-// From now on SIGTERM, SIGINT and SIGHUP end a poll(), but not a write, and end this process only
-// three seconds later. It is to finish before that, with die_of_signal(deferred_signal()). A signal
-// that our parent ignores stays ignored.
+// From now on SIGTERM, SIGINT, SIGHUP and SIGPIPE end this process only three seconds later. They
+// interrupt a poll(), but not a write. It is to finish in that time, with
+// die_of_signal(deferred_signal()). A signal that our parent ignores stays ignored.
 void defer_termination();
-// The first of them that has come, or 0.
+// The one that has come, or 0.
 int deferred_signal();
 
 // Ends this process by the signal, without a core file. systemd and other parents tell that from an

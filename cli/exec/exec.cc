@@ -53,8 +53,11 @@ std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, b
             os::Job job = item->kind == HEARSAY_MESSAGE ? platform::job_for_message(*item)
                                                         : job_for_event(*item);
             if (follows)
-                job.on_end = [&client = visit.client(), id = std::string(item->id)](
-                                 const os::JobEnd&) { client.confirm(id); };
+                job.on_end = [&client = visit.client(),
+                              id = std::string(item->id)](const os::JobEnd&) {
+                    client.confirm(id);
+                    send_confirmations(client);
+                };
             if (once == nullptr)
                 pool.add(std::move(job));
             else
@@ -130,17 +133,9 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
                               " came within " + timeout};
 }
 
-void flush_confirmations(Client& client) {
-    constexpr int kFlushMs = 2000;
-    client.set_reconnect(false);
-    client.set_timeout(kFlushMs);
-    try {
-        client.interrupt();
-        client.next(0);    // sends them, and takes no message
-        client.version();  // a daemon that finds the connection closed may not read them
-    } catch (const Error&) {
-        // The messages come again, as after a crash.
-    }
+void send_confirmations(Client& client) {
+    client.interrupt();
+    client.next(0);
 }
 
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits, bool follows,
@@ -150,13 +145,12 @@ void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
     try {
         seen = listen(visit, pool, limits, follows, once);
         if (once != nullptr) once->finish(pool);
-        pool.finish();
     } catch (const Stop& stop) {
         // The daemon has gone: what it has sent is still worked off.
         if (stop.exit_code == kExitNotRunning) pool.finish();
-        if (follows) flush_confirmations(visit.client());
         throw;
     }
+    pool.finish();
     if (follows) visit.use([](Client& client) { client.confirm(); });
     if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
     if (pool.failed() + pool.dropped() > 0)

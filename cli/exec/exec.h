@@ -27,8 +27,8 @@ int earlier(int one_ms, int other_ms);
 void wait_beside(const ExecPool& pool, Client& client, int most_ms, bool reads = true,
                  const OnceEvents* once = nullptr);
 Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout);
-// For a reader that ends early: tells the daemon what is confirmed so far, if it is there.
-void flush_confirmations(Client& client);
+// Sends what a reader has confirmed, without taking a message or waiting for the answer.
+void send_confirmations(Client& client);
 
 // Runs the command for each message or event that comes, see ExecPool; at the end waits for those
 // still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.

@@ -122,6 +122,53 @@ class Follow(ReaderCase):
             eventually(lambda: reader.poll() == -signal.SIGTERM, "its end")
         self.assertTrue(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "3").stdout == lines)
 
+    def test_a_reader_that_ends_at_a_full_pipe_has_cut_no_line(self):
+        a, _ = self.backlog(2000, "message {}")
+        with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,
+                              stdout=subprocess.PIPE, pipesize=4096) as reader:
+            self.addCleanup(reader.kill)
+            shown = b""
+            for _ in range(3):
+                time.sleep(0.2)
+                shown += reader.stdout.read(4096)
+            time.sleep(0.2)
+            reader.terminate()
+            eventually(lambda: reader.poll() == -signal.SIGTERM, "its end")
+            shown += reader.stdout.read()
+        self.assertEqual(shown.decode(), "".join(f"message {n}\n" for n in range(shown.count(b"\n"))))
+
+    def test_it_ends_by_the_signal_that_has_ended_its_consumer_too(self):
+        a, _ = self.backlog(20_000)
+        for ignores_sigpipe in (False, True):  # as Python and systemd leave it
+            with subprocess.Popen(a.command_line("subscribe", "t", "--lines", "--follow=jobs"), bufsize=0,
+                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, pipesize=4096,
+                                  restore_signals=not ignores_sigpipe) as reader:
+                reader.stdout.read(1)
+                time.sleep(0.2)
+                reader.terminate()
+                reader.stdout.close()
+                self.assertEqual((reader.stderr.read(), reader.wait()), (b"", -signal.SIGTERM))
+
+    def test_a_command_is_confirmed_while_the_last_one_still_runs(self):
+        a, _ = self.backlog(2)
+        words = ["subscribe", "t", "--follow=jobs", "--count", "2", "--exec", "sh -c 'read n; sleep $n$n.3; exit 1'"]
+        with subprocess.Popen(a.command_line(*words), stderr=subprocess.PIPE) as reader:
+            reader.stderr.readline()  # that the first has failed
+            a.call("version")  # the daemon has read what was sent before
+            reader.kill()
+        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "1\n")
+
+    def test_it_succeeds_only_once_the_daemon_has_noted_the_last_confirmation(self):
+        a, _ = self.backlog(1)
+        self.addCleanup(a.process.send_signal, signal.SIGCONT)
+        pause = f"sh -c 'kill -STOP {a.process.pid}; echo'"
+        words = ["subscribe", "t", "--follow=jobs", "--count", "1", "--exec", pause]
+        with subprocess.Popen(a.command_line(*words), stdout=subprocess.PIPE) as reader:
+            reader.stdout.readline()
+            self.assertRaises(subprocess.TimeoutExpired, reader.wait, 0.5)
+            a.process.send_signal(signal.SIGCONT)
+        self.assertEqual(reader.returncode, 0)
+
     def test_what_a_full_disk_has_refused_comes_again(self):
         a, lines = self.backlog(3)
         words = ["subscribe", "t", "--lines", "--follow=jobs"]
@@ -135,15 +182,15 @@ class Follow(ReaderCase):
         a, _ = self.backlog(40)
         ran = a.folder / "ran"
         script = a.folder / "job"
-        script.write_text(f"#!/bin/sh\nread -r text\necho $text >> {ran}\n[ $text = $1 ] && sleep 5\nsleep $2\n")
+        script.write_text(f"#!/bin/sh\nread -r text\necho $text >> {ran}\n[ $text != $1 ] || sleep 20\n")
         script.chmod(0o755)
         expected = []
-        # After SIGKILL only what the reader has told on the way counts, and it tells of quick commands in bulk.
-        for first, last, seconds, number in ((0, 10, 0, signal.SIGTERM), (10, 20, 0.05, signal.SIGKILL)):
-            words = ["subscribe", "t", "--follow=jobs", "--exec", f"{script} {last} {seconds}", "--exec-jobs", "1"]
+        for first, last, number in ((0, 10, signal.SIGTERM), (10, 20, signal.SIGKILL)):
+            words = ["subscribe", "t", "--follow=jobs", "--exec", f"{script} {last}", "--exec-jobs", "1"]
             with subprocess.Popen(a.command_line(*words), stdout=subprocess.DEVNULL) as reader:
                 self.addCleanup(reader.kill)
                 eventually(lambda n=last: ran.exists() and ran.read_text().endswith(f"\n{n}\n"), f"command {last}")
+                a.call("version")  # the daemon has read what was sent before
                 reader.send_signal(number)
             expected += map(str, range(first, last + 1))
             self.assertEqual(ran.read_text().split(), expected)
@@ -202,14 +249,14 @@ class FollowInPython(ReaderCase):
         self.assertEqual(sorted(got), list(range(publisher.count)))
 
     def test_a_slow_program_that_crashes_in_a_backlog_repeats_only_the_last(self):
-        a, _ = self.backlog(40)
+        a, _ = self.backlog(3000)
         with self.assertRaises(ZeroDivisionError), hearsay.follow("t", name="jobs", path=f"{a.folder}/api") as messages:
             for message in messages:
-                time.sleep(0.05)
-                if message.text() == "10":
+                time.sleep(0.011)
+                if message.text() == "800":  # more than may be under way
                     a.call("version")  # the daemon has read what was sent before
                     raise ZeroDivisionError
-        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "10\n")
+        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "800\n")
 
     def test_what_was_not_finished_comes_again_under_the_name(self):
         a = self.daemon("alpha").start()

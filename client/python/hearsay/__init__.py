@@ -650,9 +650,9 @@ class _Followed:
     def take_finished(self, at_least: int, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
         """Requests that confirm them, when there are so many, or some time after the last."""
         now = time.monotonic()
-        if now - self._asked_at >= _FINISHED_AFTER:
-            at_least = 1
-        if self._untold < at_least or len(self._asked) >= under_way_max:
+        # Then however many are under way: their answers may only be waiting behind a backlog.
+        is_due = self._untold > 0 and now - self._asked_at >= _FINISHED_AFTER
+        if not is_due and (self._untold < at_least or len(self._asked) >= under_way_max):
             return []
         self._asked_at = now
         in_row = list(itertools.takewhile(self._is_finished, self._received))
