@@ -1,4 +1,4 @@
-# A daemon beside an application: docs/INSTALLATION.md, Containers. Not tested in containers.
+# A daemon beside an application: docs/INSTALLATION.md, Containers.
 services:
   hearsay:
     image: hearsay:latest

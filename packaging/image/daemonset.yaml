@@ -1,4 +1,4 @@
-# One daemon on each node: docs/INSTALLATION.md, Containers. Not tested on a cluster.
+# One daemon on each node: docs/INSTALLATION.md, Containers.
 #
 # A pod uses the daemon of its node with:
 #
