@@ -180,8 +180,11 @@ void flush_confirmations(Client& client) {
     client.set_reconnect(false);
     client.set_timeout(kFlushMs);
     try {
-        send_confirmations(client);
-        client.version();  // a daemon that finds the connection closed may not read them
+        // Twice, because at first the socket may be too full.
+        for (int round = 0; round < 2; ++round) {
+            send_confirmations(client);
+            client.version();  // a daemon that finds the connection closed may not read them
+        }
     } catch (const Error&) {
     }
 }

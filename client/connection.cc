@@ -170,6 +170,11 @@ Failure Connection::wait(short events, const Deadline& deadline, short* ready,
             interrupt == nullptr ? "hearsayd does not answer" : "nothing arrived in time"};
 }
 
+bool Connection::has_room() const {
+    pollfd entry{fd_, POLLOUT, 0};
+    return poll(&entry, 1, 0) == 1 && entry.revents == POLLOUT;
+}
+
 Failure Connection::write(std::string_view bytes, const Deadline& deadline) {
     return write_rest(bytes, deadline);
 }

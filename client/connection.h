@@ -45,6 +45,8 @@ public:
     // child that is left alone with it, as when a program puts itself into the background.
     bool is_ours();
 
+    // Whether the daemon is there and has read enough for a short write not to wait.
+    bool has_room() const;
     // All of it. Reads what comes meanwhile, so that two full pipes cannot wait for each other.
     Failure write(std::string_view bytes, const Deadline& deadline);
     // The same, leaving in `bytes` what is not written: for going on after a timeout.

@@ -69,10 +69,13 @@ void Following::finish_all() {
     for (auto& [id, given] : given_before_) given.is_finished = true;
 }
 
+bool Following::has_finished(std::size_t at_least) const {
+    return finished_ > 0 && (finished_ > finished_in_row_ || finished_ >= at_least);
+}
+
 std::optional<Following::Finished> Following::take_finished(std::uint64_t request,
                                                             std::size_t at_least) {
-    if (finished_ == 0 || (finished_ == finished_in_row_ && finished_ < at_least))
-        return std::nullopt;
+    if (!has_finished(at_least)) return std::nullopt;
     // One that takes long must not hold up what the daemon sends.
     const bool is_alone = finished_in_row_ == 0;
     const std::size_t count = is_alone ? 1 : std::exchange(finished_in_row_, 0);

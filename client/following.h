@@ -40,6 +40,8 @@ public:
         std::string id;
         bool is_alone = false;  // else all before it are finished too
     };
+    // Whether so many are finished in a row, or any out of turn.
+    bool has_finished(std::size_t at_least) const;
     // What to confirm, when there is so much. `request` is the id of the request that will do it.
     std::optional<Finished> take_finished(std::uint64_t request, std::size_t at_least);
     // The id of the newest request that has no answer yet.

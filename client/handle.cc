@@ -330,9 +330,11 @@ hearsay_code hearsay_client::follow(std::string request, bool by_hand) {
 
 void hearsay_client::tell_finished(std::size_t at_least) {
     if (!following.is_on() || connection.fd() < 0 || !connection.is_ours()) return;
-    while (const auto finished = following.take_finished(last_id + 1, at_least)) {
+    // Without room it is told later: the answers to what fills the socket wake this handle.
+    while (following.has_finished(at_least) && connection.has_room()) {
+        const auto finished = following.take_finished(last_id + 1, at_least).value();
         const std::string request =
-            hearsay::client::confirm_request(finished->id, finished->is_alone);
+            hearsay::client::confirm_request(finished.id, finished.is_alone);
         // When this fails the connection has ended, and the daemon sends it again.
         connection.write(request_line(++last_id, request), deadline_in(timeout_ms));
         finished_told_at = Clock::now();

@@ -74,6 +74,7 @@ class Follow(ReaderCase):
                 # It confirms what it has printed before it prints more, but not to a daemon that has gone.
                 confirmed = len(follower.shown())
                 eventually(lambda least=confirmed: len(follower.shown()) > least, "another message")
+                b.call("version")  # the daemon has read what was sent before
                 b.stop(number)
                 follower.stop()
                 unconfirmed.update(follower.shown()[confirmed:])
@@ -169,10 +170,22 @@ class Follow(ReaderCase):
             a.process.send_signal(signal.SIGCONT)
         self.assertEqual(reader.returncode, 0)
 
+    def test_a_daemon_that_hangs_does_not_hold_up_the_commands_of_a_backlog(self):
+        a, _ = self.backlog(400)  # one event, and more confirmations than a socket holds
+        self.addCleanup(a.process.send_signal, signal.SIGCONT)
+        ran = a.folder / "ran"
+        job = f"sh -c 'read n; [ $n != 0 ] || kill -STOP {a.process.pid}; echo $n >> {ran}'"
+        words = ["subscribe", "t", "--follow=jobs", "--count", "400", "--exec", job]
+        reader = subprocess.Popen(a.command_line(*words))
+        self.addCleanup(reader.kill)
+        eventually(lambda: ran.exists() and len(ran.read_text().split()) == 400, "all commands")
+        a.process.send_signal(signal.SIGCONT)
+        self.assertEqual(reader.wait(), 0)
+
     def test_what_a_full_disk_has_refused_comes_again(self):
         a, lines = self.backlog(3)
         words = ["subscribe", "t", "--lines", "--follow=jobs"]
-        for limit in (["--count", "3"], ["--timeout", "1s"]):
+        for limit in (["--count", "3"], ["--timeout", "10s"]):
             with open("/dev/full", "wb") as full:
                 outcome = subprocess.run(a.command_line(*words, *limit), stdout=full, stderr=subprocess.PIPE, text=True)
             self.assertEqual((outcome.returncode, outcome.stderr), (1, "hearsay: cannot write to standard output\n"))
@@ -249,14 +262,24 @@ class FollowInPython(ReaderCase):
         self.assertEqual(sorted(got), list(range(publisher.count)))
 
     def test_a_slow_program_that_crashes_in_a_backlog_repeats_only_the_last(self):
+        """It sends more confirmations than may be under way, and more than a socket holds while the daemon hangs."""
         a, _ = self.backlog(3000)
+        self.addCleanup(a.process.send_signal, signal.SIGCONT)
+        got = []
         with self.assertRaises(ZeroDivisionError), hearsay.follow("t", name="jobs", path=f"{a.folder}/api") as messages:
             for message in messages:
+                got.append(int(message.payload))
                 time.sleep(0.011)
-                if message.text() == "800":  # more than may be under way
+                if len(got) == 1:
+                    a.process.send_signal(signal.SIGSTOP)
+                if len(got) == 300:
+                    a.process.send_signal(signal.SIGCONT)
+                if len(got) >= 1099:
                     a.call("version")  # the daemon has read what was sent before
+                if len(got) == 1100:
                     raise ZeroDivisionError
-        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "800\n")
+        self.assertEqual(got, list(range(1100)))
+        self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "1099\n")
 
     def test_what_was_not_finished_comes_again_under_the_name(self):
         a = self.daemon("alpha").start()

@@ -91,6 +91,7 @@ _UNFINISHED_MAX = 8192    # messages; the daemon sends so many and waits
 _FINISHED_AT_ONCE = 256   # messages; far fewer
 _FINISHED_AFTER = 0.01    # seconds, then fewer are told: it bounds the work that a crash repeats
 _CONFIRMS_MAX = 768       # without an answer; the daemon hurries from 512 on, and reads none beyond 1,024
+_CONFIRMS_WHEN_DUE = 8    # beyond that, each _FINISHED_AFTER: the daemon answers within a second
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
 _KEEP_OWN = 60            # of a subscription that nobody can come back to
 
@@ -647,14 +648,20 @@ class _Followed:
                 self._untold += 1
                 messages.pop()
 
-    def take_finished(self, at_least: int, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
-        """Requests that confirm them, when there are so many, or some time after the last."""
-        now = time.monotonic()
-        # Then however many are under way: their answers may only be waiting behind a backlog.
-        is_due = self._untold > 0 and now - self._asked_at >= _FINISHED_AFTER
-        if not is_due and (self._untold < at_least or len(self._asked) >= under_way_max):
+    def has_finished(self, at_least: int) -> bool:
+        """Whether there are so many to confirm, or any some time after the last."""
+        return self._untold > 0 and (self._is_due() or self._untold >= at_least and len(self._asked) < _CONFIRMS_MAX)
+
+    def _is_due(self) -> bool:
+        return time.monotonic() - self._asked_at >= _FINISHED_AFTER
+
+    def take_finished(self, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
+        """Requests that confirm them."""
+        if self._untold == 0:
             return []
-        self._asked_at = now
+        if self._is_due():  # the answers to those under way may only be waiting behind a backlog
+            under_way_max = max(under_way_max, len(self._asked) + _CONFIRMS_WHEN_DUE)
+        self._asked_at = time.monotonic()
         in_row = list(itertools.takewhile(self._is_finished, self._received))
         requests = [self._request_for(in_row)] if in_row else []
         rest: collections.deque[str] = collections.deque()
@@ -732,7 +739,7 @@ class _Feed(Generic[_Item]):
             self._followed.finish(_who())
             # Those too: the daemon may not read them any more if the subscription ends now.
             earlier = self._followed.under_way()
-            requests = earlier + self._followed.take_finished(1, math.inf)
+            requests = earlier + self._followed.take_finished(math.inf)
         replies = _ask_all(self._path, requests, self._timeout) if requests else {}
         own = [replies[request["id"]] for request in requests[len(earlier):]]
         with self._lock:
@@ -762,11 +769,15 @@ class _Feed(Generic[_Item]):
         self.close()
 
     def _tell_finished(self, at_least: int) -> None:
-        if self._followed is None or self._connection is None or not self._connection.is_ours():
+        connection = self._connection  # another thread may close this subscription meanwhile
+        if self._followed is None or connection is None or not connection.is_ours():
             return
-        if requests := self._followed.take_finished(at_least):
+        # Without room it is told later: the answers to what fills the socket wake this reader.
+        if not self._followed.has_finished(at_least) or not connection.wait(select.POLLOUT, _deadline(0)):
+            return
+        if requests := self._followed.take_finished():
             try:
-                self._connection.send(b"".join(map(_line_of, requests)), 0)
+                connection.send(b"".join(map(_line_of, requests)), 0)
             except NoAnswer:  # half of it is on its way
                 self._connection = None
 
