@@ -5,6 +5,7 @@ HEARSAY_RESTARTS=20 restarts and kills so often (3 by default).
 """
 import asyncio
 import collections
+import random
 import signal
 import subprocess
 import threading
@@ -181,6 +182,28 @@ class Follow(ReaderCase):
         eventually(lambda: ran.exists() and len(ran.read_text().split()) == 400, "all commands")
         a.process.send_signal(signal.SIGCONT)
         self.assertEqual(reader.wait(), 0)
+
+    def test_exactly_the_unconfirmed_come_again_in_whatever_order_the_others_were(self):
+        a, b = self.network_of("alpha", "beta")
+        with b.api() as api:
+            api.call("subscribe", topics=["t"], name="jobs")
+        for batch in range(4):
+            lines = "".join(f"{batch * 30 + n}\n" for n in range(30))
+            subprocess.run(a.command_line("publish", "t", "--lines"), input=lines, text=True, check=True)
+        left, chance = set(range(120)), random.Random(1)
+        for stop in (None, signal.SIGTERM, signal.SIGKILL, None, signal.SIGKILL, None):
+            eventually(lambda: b.call("status")["api"]["subscribers"] == 0, "the name to be free")
+            with b.api() as api:
+                api.call("subscribe", topics=["t"], name="jobs")
+                ids = {int(data): head["id"] for head, data in (api.next_event("message") for _ in left)}
+                self.assertEqual(set(ids), left)
+                for number in chance.sample(sorted(left), min(len(left), 23)):
+                    b.call("confirm", name="jobs", message=ids[number], alone=True)
+                    left.remove(number)
+            if stop:
+                b.stop(stop)
+                b.start()
+        self.assertEqual(b.command("subscribe", "t", "--lines", "--follow=jobs", "--timeout", "1s").stdout, "")
 
     def test_what_a_full_disk_has_refused_comes_again(self):
         a, lines = self.backlog(3)

@@ -158,6 +158,9 @@ void Follower::follow() {
         return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
                output_.caller().may(ApiRight::read, topic);
     };
+    const auto is_finished = [this](const gossip::Delivery& delivery) {
+        return named_ != nullptr && named_->has_finished(delivery);
+    };
     const auto wants = [&](const gossip::ReplayBatch& batch) {
         const bool is_topic_wanted = batch.topics.empty()
                                          ? reads(batch.header.topic)
@@ -171,16 +174,15 @@ void Follower::follow() {
             continue;
         }
         if (step.messages.empty()) return;
-        // A mixed batch may have other topics too.
+        // The last message to send ends the batch. A mixed one may have other topics too.
         auto messages = step.messages;
-        while (!messages.empty() && !reads(messages.back().topic))
+        while (!messages.empty() && (!reads(messages.back().topic) || is_finished(messages.back())))
             messages = messages.first(messages.size() - 1);
         bool is_read = false;
         for (const gossip::Delivery& delivery : messages) {
             if (delivery.changes_topic || &delivery == &messages.front())
                 is_read = reads(delivery.topic);
-            if (is_read && (named_ == nullptr || !named_->has_finished(delivery)) &&
-                feed_.admits(delivery, output_)) {
+            if (is_read && !is_finished(delivery) && feed_.admits(delivery, output_)) {
                 if (named_ != nullptr) {
                     place_->index = delivery.id.index;
                     named_->note_sent(delivery, *place_, &delivery == &messages.back());

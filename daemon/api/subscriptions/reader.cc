@@ -9,6 +9,14 @@ namespace {
 // Clocks differ by minutes at most, or what their hosts say is not accepted.
 constexpr std::uint64_t kExpiredMs = 600'000;
 
+// The finished messages of a batch that has more are stored as a stream of their indexes.
+// No host has this key, so older releases read the file as before.
+NamedReader::StreamName stream_within(const crypto::Uid& batch) {
+    NamedReader::StreamName name;
+    std::ranges::copy(batch.view(), name.publisher.bytes.begin());
+    return name;
+}
+
 }  // namespace
 
 void NumberRanges::add(Range range) {
@@ -90,6 +98,9 @@ bool NamedReader::wants(const gossip::ReplayBatch& batch, bool is_topic_wanted) 
 bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
     if (delivery.kept_number == 0 && delivery.may_repeat && delivery.created < saved_.began)
         return true;
+    const auto within = saved_.streams.find(stream_within(delivery.id.uid));
+    if (within != saved_.streams.end() && within->second.finished.contains(delivery.id.index))
+        return true;
     return saved_.begun && delivery.id.uid == saved_.begun->uid &&
            delivery.id.index <= saved_.begun->index;
 }
@@ -140,10 +151,11 @@ void NamedReader::take_out(std::deque<Sent>::iterator taken) {
     const bool has_earlier = next != sent_.begin() && std::prev(next)->number == sent.number;
     const bool has_later = next != sent_.end() && next->number == sent.number;
     if (!has_earlier && !has_later && sent.is_batch_sent) {
+        saved_.streams.erase(stream_within(sent.id.uid));
         finish(sent.stream, sent.seq, sent.ends_ms);
         if (saved_.begun && saved_.begun->uid == sent.id.uid) saved_.begun.reset();
-    } else if (!has_earlier) {
-        saved_.begun = sent.id;
+    } else {
+        finish(stream_within(sent.id.uid), sent.id.index, sent.ends_ms);
     }
 }
 

@@ -45,7 +45,7 @@ public:
     // Sent and not confirmed: then it is sent no more. The bytes may be exceeded by one message.
     static constexpr std::size_t kUnconfirmedMax = 8192;
     static constexpr std::size_t kUnconfirmedBytesMax = std::size_t{16} << 20;
-    // Publishers' runs of which something is finished; the one that expires first leaves.
+    // Publishers' runs and batches that are partly finished; the one that expires first leaves.
     static constexpr std::size_t kStreamsMax = 1024;
     // Of all streams together: 1 MiB on disk, an hour of 15 isolated batches a second. Beyond it
     // the largest stream forgets what expires first, which may come again after a crash.
@@ -68,8 +68,9 @@ public:
         WallTime used;    // when somebody last read here
         Duration keep{};  // for so long after that
         bool in_order = false;
-        std::optional<gossip::MessageId> last;   // finished, with all that stood before it
-        std::optional<gossip::MessageId> begun;  // the last finished of a batch that has more
+        std::optional<gossip::MessageId> last;  // finished, with all that stood before it
+        // The last finished of a batch that has more. Only releases before 0.3.0 set it.
+        std::optional<gossip::MessageId> begun;
         std::map<StreamName, Stream> streams;
     };
 
@@ -88,7 +89,7 @@ public:
     bool has_finished(const gossip::Delivery& delivery) const;
     void note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
                    bool is_end_of_batch);
-    // The rest of that mixed batch has other topics, so nothing of it can be missed.
+    // The rest of that batch is finished or has other topics, so nothing of it can be missed.
     void skip_rest_of(const crypto::Uid& batch) {
         if (newest_sent_.uid == batch) newest_sent_.index = UINT32_MAX;
     }
