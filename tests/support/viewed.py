@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 from support.harness import Case
@@ -18,9 +19,11 @@ class Web:
 
     def __init__(self, socket, log, *options, listen="127.0.0.1:0", user=None):
         self.log = pathlib.Path(log)
+        # The build directory may be closed to others.
+        program = HEARSAY_WEB if user is None else shutil.copy(HEARSAY_WEB, self.log.parent)
         with self.log.open("w") as out:
             self.process = subprocess.Popen(
-                [HEARSAY_WEB, "--socket", str(socket), "--listen", listen, *options],
+                [program, "--socket", str(socket), "--listen", listen, *options],
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out, user=user)
         eventually(lambda: "http://" in self.log.read_text() or self.process.poll() is not None,
                    "hearsay-web to listen")
