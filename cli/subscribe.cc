@@ -15,6 +15,7 @@
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
+#include "client/handle.h"
 #include "os/process/program.h"
 #include "os/signals.h"
 #include "platform/fields.h"
@@ -179,12 +180,12 @@ void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimit
 void flush_confirmations(Client& client) {
     client.set_reconnect(false);
     client.set_timeout(kFlushMs);
+    const auto end = Clock::now() + Milliseconds(kFlushMs);
     try {
-        // Twice, because at first the socket may be too full.
-        for (int round = 0; round < 2; ++round) {
-            send_confirmations(client);
+        do {
+            send_confirmations(client);  // as many as the socket has room for
             client.version();  // a daemon that finds the connection closed may not read them
-        }
+        } while (client.get()->following.has_finished(1) && Clock::now() < end);
     } catch (const Error&) {
     }
 }

@@ -171,17 +171,22 @@ class Follow(ReaderCase):
             a.process.send_signal(signal.SIGCONT)
         self.assertEqual(reader.returncode, 0)
 
-    def test_a_daemon_that_hangs_does_not_hold_up_the_commands_of_a_backlog(self):
+    def test_commands_go_on_while_the_daemon_hangs_and_are_confirmed_afterwards(self):
         a, _ = self.backlog(400)  # one event, and more confirmations than a socket holds
         self.addCleanup(a.process.send_signal, signal.SIGCONT)
         ran = a.folder / "ran"
-        job = f"sh -c 'read n; [ $n != 0 ] || kill -STOP {a.process.pid}; echo $n >> {ran}'"
-        words = ["subscribe", "t", "--follow=jobs", "--count", "400", "--exec", job]
+        # The first stays unfinished, so each of the others takes a request of its own.
+        job = f"sh -c 'read n; [ $n != 0 ] || {{ kill -STOP {a.process.pid}; exec sleep 200; }}; echo $n >> {ran}'"
+        words = ["subscribe", "t", "--follow=jobs", "--exec", job, "--exec-jobs", "2", "--exec-timeout", "200s"]
         reader = subprocess.Popen(a.command_line(*words))
-        self.addCleanup(reader.kill)
-        eventually(lambda: ran.exists() and len(ran.read_text().split()) == 400, "all commands")
+        self.addCleanup(reader.terminate)
+        eventually(lambda: ran.exists() and len(ran.read_text().split()) == 399, "all other commands")
+        reader.terminate()
         a.process.send_signal(signal.SIGCONT)
-        self.assertEqual(reader.wait(), 0)
+        reader.wait()
+        a.call("publish", b"end", topic="t")
+        again = a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "2").stdout
+        self.assertIn(again, ("0\nend\n", "0\n399\n"))  # the last may have been stopped behind its echo
 
     def test_exactly_the_unconfirmed_come_again_in_whatever_order_the_others_were(self):
         a, b = self.network_of("alpha", "beta")
@@ -203,7 +208,8 @@ class Follow(ReaderCase):
             if stop:
                 b.stop(stop)
                 b.start()
-        self.assertEqual(b.command("subscribe", "t", "--lines", "--follow=jobs", "--timeout", "1s").stdout, "")
+        a.call("publish", b"end", topic="t")
+        self.assertEqual(b.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "end\n")
 
     def test_what_a_full_disk_has_refused_comes_again(self):
         a, lines = self.backlog(3)
