@@ -9,8 +9,8 @@ namespace {
 // Clocks differ by minutes at most, or what their hosts say is not accepted.
 constexpr std::uint64_t kExpiredMs = 600'000;
 
-// The finished messages of a batch that has more are stored as a stream of their indexes.
-// No host has this key, so older releases read the file as before.
+// The finished messages of a batch that has more are stored as a stream of their indexes, with
+// epoch 0. No host has this key, so older releases ignore it and go by `begun`.
 NamedReader::StreamName stream_within(const crypto::Uid& batch) {
     NamedReader::StreamName name;
     std::ranges::copy(batch.view(), name.publisher.bytes.begin());
@@ -155,6 +155,7 @@ void NamedReader::take_out(std::deque<Sent>::iterator taken) {
         finish(sent.stream, sent.seq, sent.ends_ms);
         if (saved_.begun && saved_.begun->uid == sent.id.uid) saved_.begun.reset();
     } else {
+        if (!has_earlier) saved_.begun = sent.id;
         finish(stream_within(sent.id.uid), sent.id.index, sent.ends_ms);
     }
 }
@@ -165,9 +166,10 @@ void NamedReader::finish(const StreamName& name, std::uint64_t seq, std::uint64_
     stream.ends_ms = std::max(stream.ends_ms, ends_ms);
     if (++finished_count_ % kTrimInterval == 0) trim_ranges();
     if (saved_.streams.size() <= kStreamsMax) return;
-    saved_.streams.erase(std::min_element(
-        saved_.streams.begin(), saved_.streams.end(),
-        [](const auto& a, const auto& b) { return a.second.ends_ms < b.second.ends_ms; }));
+    // A batch leaves before a publisher's run, which can stand for any number of messages.
+    saved_.streams.erase(std::ranges::min_element(saved_.streams, {}, [](const auto& entry) {
+        return std::pair(entry.first.epoch != 0, entry.second.ends_ms);
+    }));
 }
 
 void NamedReader::trim_ranges() {

@@ -68,9 +68,8 @@ public:
         WallTime used;    // when somebody last read here
         Duration keep{};  // for so long after that
         bool in_order = false;
-        std::optional<gossip::MessageId> last;  // finished, with all that stood before it
-        // The last finished of a batch that has more. Only releases before 0.3.0 set it.
-        std::optional<gossip::MessageId> begun;
+        std::optional<gossip::MessageId> last;   // finished, with all that stood before it
+        std::optional<gossip::MessageId> begun;  // the last finished of a batch that has more
         std::map<StreamName, Stream> streams;
     };
 

@@ -1,6 +1,7 @@
 // Readers with a name: what they confirmed comes no more, whatever happens to the daemon.
 #include "daemon/api/subscriptions/readers.h"
 
+#include <cstring>
 #include <set>
 
 #include "tests/catch.h"
@@ -235,6 +236,20 @@ TEST_CASE("a leaf's sparse numbers come once across a crash, and lower ones stil
     CHECK_FALSE(is_sent(after, 5));
     for (std::uint64_t seq = 10; seq <= 80'000; seq += 5)
         REQUIRE(is_sent(after, seq) == (seq % 10 != 0));
+}
+
+TEST_CASE("partly finished batches displace no publisher's numbers") {
+    NamedReader reader;
+    REQUIRE(is_sent(reader, 1, 1000));
+    gossip::Delivery message = delivery("t", "x");
+    message.lifetime_ms = 60'000;
+    for (std::size_t i = 0; i <= NamedReader::kStreamsMax; ++i) {
+        std::memcpy(message.id.uid.bytes.data(), &i, sizeof i);
+        reader.note_sent(message, {}, false);
+        REQUIRE(reader.confirm(message.id, true));
+    }
+    CHECK(reader.saved().streams.size() == NamedReader::kStreamsMax);
+    CHECK_FALSE(is_sent(reader, 1));
 }
 
 TEST_CASE("a reader forgets the numbers that expire first, not the lowest") {
