@@ -91,7 +91,8 @@ void warn_of_months(const std::string& option, const std::string& text) {
 
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& text,
                           const std::string& help) {
-    return verb.add_option(name, text, help)
+    return verb
+        .add_option(name == "--lifetime" || name == "--for" ? name + ",--ttl" : name, text, help)
         ->type_name("DURATION")
         ->check([](const std::string& given) {
             return given.empty() ? "is empty; write 10s, 500ms or 2min, or leave it out" : "";

@@ -11,7 +11,7 @@ namespace hearsay::client {
 using Milliseconds = std::chrono::milliseconds;
 
 // An option that takes a time as duration_argument() reads it. Given but empty, as from an unset
-// variable of the shell, it is an error.
+// variable of the shell, it is an error. --lifetime and --for are also called --ttl.
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, std::string& text,
                           const std::string& help);
 

@@ -25,7 +25,7 @@ _hearsay()
             _known_hosts_real -- "$cur"
             return
             ;;
-        --lifetime)
+        --lifetime | --ttl)
             mapfile -t COMPREPLY < <(compgen -W "10s 1min 1h 1d 7d 30d" -- "$cur")
             return
             ;;
@@ -114,7 +114,7 @@ _hearsay()
             [[ $sub ]] || choices=$(hearsay complete neighbours "${socket[@]}" 2>/dev/null)
             ;;
         publish)
-            choices="$selection --dry-run --sealed --header --lines --lifetime --no-wait --json"
+            choices="$selection --dry-run --sealed --header --lines --lifetime --ttl --no-wait --json"
             [[ $sub ]] || choices+=" $(hearsay complete topics "${socket[@]}" 2>/dev/null)"
             ;;
         subscribe)
@@ -133,13 +133,13 @@ _hearsay()
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="$selection --dry-run --sealed --lifetime --as --force --in-place --no-wait --json"
+            choices="$selection --dry-run --sealed --lifetime --ttl --as --force --in-place --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;
         answer) choices="--exec-jobs --header --exec" ;;
         set)
-            choices="--for --json --while-running"
+            choices="--for --ttl --json --while-running"
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
         get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;

@@ -113,7 +113,7 @@ complete -c hearsay -n '__hearsay_verb_is disconnect' -a '(__hearsay_ask neighbo
 complete -c hearsay -n '__hearsay_verb_is forget' -a '(__hearsay_ask members)'
 complete -c hearsay -n '__hearsay_verb_is publish' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is publish' -l lines -d 'One message for each line of input'
-complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -x -a '10s 1min 1h 1d 7d 30d'
+complete -c hearsay -n '__hearsay_verb_is publish' -l lifetime -l ttl -x -a '10s 1min 1h 1d 7d 30d'
 complete -c hearsay -n '__hearsay_verb_is publish' -l no-wait -d 'Be refused at once without room'
 complete -c hearsay -n '__hearsay_verb_is kept' -a '(__hearsay_ask topics)' -d Topic
 complete -c hearsay -n '__hearsay_verb_is withdraw' -a '(__hearsay_ask kept)' -d 'Kept message'
@@ -149,7 +149,7 @@ for verb in publish ask run share
     complete -c hearsay -n "__hearsay_verb_is $verb" -l sealed -d 'Encrypt it for the hosts of --to'
 end
 complete -c hearsay -n '__hearsay_verb_is share' -F
-complete -c hearsay -n '__hearsay_verb_is share' -l lifetime -x -a '1d 7d 30d' -d 'How long hosts that are off can get it'
+complete -c hearsay -n '__hearsay_verb_is share' -l lifetime -l ttl -x -a '1d 7d 30d' -d 'How long hosts that are off can get it'
 complete -c hearsay -n '__hearsay_verb_is share' -l as -x -d 'Its name on the receiving hosts'
 complete -c hearsay -n '__hearsay_verb_is share' -l force -d 'Write the same content again, and run handlers'
 complete -c hearsay -n '__hearsay_verb_is share' -l in-place -d 'Update file by file, so that mounts follow'
@@ -183,7 +183,7 @@ complete -c hearsay -n '__hearsay_verb_is answer' -l exec-jobs -x -d 'So many at
 for verb in set get unset
     complete -c hearsay -n "__hearsay_verb_is $verb" -a '(__hearsay_ask keys)' -d Key
 end
-complete -c hearsay -n '__hearsay_verb_is set' -l for -x -a '1min 10min 1h' -d 'TTL: it expires after this time'
+complete -c hearsay -n '__hearsay_verb_is set' -l for -l ttl -x -a '1min 10min 1h' -d 'TTL: it expires after this time'
 complete -c hearsay -n '__hearsay_verb_is set' -l while-running -x -a '(__fish_complete_command)' -d 'Until this ends; stands last'
 complete -c hearsay -n '__hearsay_verb_is get' -l watch -d 'Then print each change'
 for verb in get members top
