@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/shared/arguments.h"
+#include "cli/shared/command_line.h"
 #include "cli/shared/screen.h"
 #include "cli/shared/serf_names.h"
 #include "cli/shared/visit.h"
@@ -167,19 +168,17 @@ void tell(std::string text) {
     std::fprintf(stderr, "hearsay: %s\n", text.c_str());
 }
 
-bool has_option(const CLI::App& app, const std::string& word) {
-    const std::string name = word.substr(0, word.find('='));
-    return app.get_option_no_throw(name) != nullptr;
-}
-
 // How far the words lead, before options of the verb and what it is given.
 struct Way {
     const CLI::App* end;
     std::string problem;  // a word that is neither a verb here nor an option of all verbs
+    bool is_help = false;
 };
 
-Way follow(const CLI::App& app, const std::vector<std::string>& words) {
+// Takes "help" out of the words wherever it stands in the place of a verb.
+Way follow(const CLI::App& app, std::vector<std::string>& words) {
     const CLI::App* level = &app;
+    bool is_help = false;
     for (std::size_t i = 0; i < words.size(); ++i) {
         const std::string& word = words[i];
         const auto verbs = verbs_of(*level);
@@ -188,6 +187,11 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
             if (!has_option(app, word) && !has_option(*level, word))
                 return {level, "unknown option " + printable(word)};
             if (word == "--socket" || word == "--color") ++i;
+            continue;
+        }
+        if (word == "help") {
+            is_help = true;
+            words.erase(words.begin() + static_cast<std::ptrdiff_t>(i--));
             continue;
         }
         const CLI::App* const next = verb_named(*level, word);
@@ -200,57 +204,7 @@ Way follow(const CLI::App& app, const std::vector<std::string>& words) {
         }
         level = next;
     }
-    return {level, ""};
-}
-
-// The first word behind the verb that is neither an option nor its value; or "--".
-auto first_operand(const std::vector<std::string>& words, const CLI::App& verb) {
-    auto word = words.begin();
-    for (bool is_behind_verb = false; word != words.end() && *word != "--"; ++word) {
-        if (!word->starts_with('-') && std::exchange(is_behind_verb, true)) break;
-        const CLI::Option* option = verb.get_option_no_throw(*word);
-        if (option == nullptr) option = verb.get_parent()->get_option_no_throw(*word);
-        if (option != nullptr && option->get_items_expected_max() > 0 && word + 1 != words.end())
-            ++word;
-    }
-    return word;
-}
-
-// Slips that would run another command than is meant, or on other hosts. Empty: none.
-std::string slip_around_command(const std::vector<std::string>& words, const CLI::App& verb) {
-    const std::string& name = verb.get_name();
-    if (name != "run" && name != "once" && name != "hold") return "";
-    auto word = first_operand(words, verb);
-    const bool is_parted = word != words.end() && *word == "--";
-    if (name != "run")
-        return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
-    // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
-    constexpr std::array kRefused{"--to",   "--later", "--at-once", "--timeout", "--results",
-                                  "--stop", "--json",  "--help",    "--except",  "--sealed"};
-    for (; !is_parted && word != words.end(); ++word) {
-        if (!word->starts_with("--") || !has_option(verb, *word)) continue;
-        // mysqldump has --where=CONDITION.
-        if (std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0 ||
-            *word == "--where")
-            return "is " + printable(*word) +
-                   " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
-        warn_once(printable(*word) +
-                  " is passed to the command; options of hearsay go before the command");
-    }
-    return "";
-}
-
-// If `verb` is that one: all behind its own options becomes one word, which the library leaves
-// alone.
-void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
-    if (verb.get_name() != "run") return;
-    const auto word = first_operand(words, verb);
-    if (word == words.end()) return;
-    std::string joined;
-    for (auto part = word + (*word == "--" ? 1 : 0); part != words.end(); ++part)
-        joined += *part + '\0';
-    words.erase(word, words.end());
-    if (!joined.empty()) words.insert(words.end(), {"--", joined});
+    return {level, "", is_help};
 }
 
 // The innermost verb that was named, for its help.
@@ -323,17 +277,17 @@ int run_command(int count, char** arguments) {
     build(app, globals);
     unguard(app);
     std::vector<std::string> words(arguments + 1, arguments + count);
-    const bool is_help = !words.empty() && words.front() == "help";
-    if (is_help) words.erase(words.begin());
+    const Way way = follow(app, words);
+    const bool is_help = way.is_help;
+    globals.words = words;
     const auto mistake = [&, is_monitor = is_for_monitoring(app, words),
                           is_json = std::count(words.begin(), words.end(), "--json") > 0](
                              const CLI::App& verb, const std::string& text) {
         const int exit_code = usage_error(verb, words, text);
         return is_monitor ? finish(answer_monitor(text, is_json)) : exit_code;
     };
-    const Way way = follow(app, words);
     if (!way.problem.empty()) return mistake(*way.end, way.problem);
-    if (const std::string slip = slip_around_command(words, *way.end); !slip.empty())
+    if (const std::string slip = slip_in_line(words, *way.end); !slip.empty())
         return mistake(*way.end, slip);
     if (!is_help) join_command_of_run(words, *way.end);
     const bool is_answered_by_option = std::any_of(

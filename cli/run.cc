@@ -94,7 +94,7 @@ hearsay_run_plan run_plan_of(const RunOptions& options) {
     return plan;
 }
 
-void start_run(const Globals& globals, const RunOptions& options) {
+void start_run(const Globals& globals, const RunOptions& options, const SelectionTail& tail) {
     RunRequest request{options.command,
                        "",
                        false,
@@ -105,6 +105,7 @@ void start_run(const Globals& globals, const RunOptions& options) {
                        options.sends_input};
     check_recipients(options.is_sealed, options.to);
     const std::string script = options.script.empty() ? "" : read_run_script(options.script);
+    refuse_hosts_in_command(globals, tail, options.to, !script.empty());
     if (options.is_dry_run) {
         Visit visit(globals);
         if (!options.is_sealed)
@@ -132,11 +133,11 @@ void start_run(const Globals& globals, const RunOptions& options) {
     attend_run(globals, request);
 }
 
-void run_on_hosts(const Globals& globals, const RunOptions& options) {
+void run_on_hosts(const Globals& globals, const RunOptions& options, const SelectionTail& tail) {
     if (options.lists && !options.to.empty())
         throw Stop{kExitUsage, "--list shows all runs of this host, and selects no hosts"};
     if (options.lists) return list_runs(globals, options.is_json);
-    if (options.results.empty() && options.stop.empty()) return start_run(globals, options);
+    if (options.results.empty() && options.stop.empty()) return start_run(globals, options, tail);
     RunRequest request{{}, options.results + options.stop, !options.stop.empty(), options.to};
     request.plan.sealed = options.is_sealed ? 1 : 0;
     request.is_json = options.is_json;
@@ -223,13 +224,14 @@ void add_run(CLI::App& app, Globals& globals) {
             ->excludes(stop);
     add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     // Not with excludes(), which would repeat these three in the help of every other option.
-    on_run(verb, options, [&globals, of_new_run, results, stop, list](const RunOptions& chosen) {
-        for (const CLI::Option* const mode : {results, stop, list})
-            for (const CLI::Option* const option : of_new_run)
-                if (mode->count() > 0 && option->count() > 0)
-                    throw CLI::ExcludesError(mode->get_name(), option->get_name());
-        run_on_hosts(globals, chosen);
-    });
+    on_run(verb, options,
+           [&globals, &verb, of_new_run, results, stop, list](const RunOptions& chosen) {
+               for (const CLI::Option* const mode : {results, stop, list})
+                   for (const CLI::Option* const option : of_new_run)
+                       if (mode->count() > 0 && option->count() > 0)
+                           throw CLI::ExcludesError(mode->get_name(), option->get_name());
+               run_on_hosts(globals, chosen, selection_tail(globals.words, verb));
+           });
 }
 
 }  // namespace hearsay::client

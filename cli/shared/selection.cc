@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <optional>
+#include <set>
 
 #include "cli/shared/arguments.h"
 #include "cli/shared/host_list.h"
+#include "client/handle.h"
 #include "client/requests.h"
 
 namespace hearsay::client {
@@ -47,6 +50,58 @@ void add_selecting_option(CLI::App& verb, const std::string& name, const std::st
         ->allow_extra_args(false)
         ->transform(typed_text)
         ->check([name](const std::string& word) { return selection_mistake(name, word); });
+}
+
+using HostKeys = std::set<std::string>;
+
+// Asks what words would select, without the warnings that are due when they are really used.
+class SelectionProbe {
+public:
+    explicit SelectionProbe(const Globals& globals) : visit_(globals) {
+        visit_.client().get()->on_warning = [](const std::string&) {};
+    }
+
+    // None if the daemon refuses the words, as it does an unknown name.
+    HostKeys keys_of(const std::vector<std::string>& words) {
+        HostKeys keys;
+        for (const api::SelectedHost& host : hosts_of(words)) keys.insert(host.id);
+        return keys;
+    }
+
+    // Every host that a word of the command could mean. nullopt: it is no selector here.
+    std::optional<HostKeys> meant_by(const std::string& option, const std::string& word) {
+        HostKeys keys;
+        for (const std::string& part : split_host_words(typed_text(word), ","))
+            keys.merge(keys_of({"&" + part}));
+        if (!keys.empty() || (option == "--where" && has_known_key(word))) return keys;
+        return std::nullopt;
+    }
+
+private:
+    std::vector<api::SelectedHost> hosts_of(const std::vector<std::string>& words) try {
+        return select_hosts(visit_, words, true).hosts;
+    } catch (const Stop& stop) {
+        if (stop.exit_code == kExitNotRunning) throw;
+        return {};
+    }
+
+    // As a condition, role=db narrows also when every host has another role.
+    bool has_known_key(const std::string& word) {
+        if (!is_tag_word(word)) return false;
+        const std::string key = word.substr(0, word.find('='));
+        for (const api::SelectedHost& host : hosts_of({}))
+            for (const auto& [name, value] : host.tags)
+                if (name == key) return true;
+        return false;
+    }
+
+    Visit visit_;
+};
+
+bool changes_selection(const std::string& option, const HostKeys& selected, const HostKeys& meant) {
+    if (option == "--where") return !std::ranges::includes(meant, selected);
+    if (option != "--except") return !std::ranges::includes(selected, meant);
+    return std::ranges::any_of(meant, [&](const auto& key) { return selected.contains(key); });
 }
 
 std::string selected_state(const api::SelectedHost& host) {
@@ -101,6 +156,26 @@ api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
 
 void refuse_mistake(const std::string& mistake) {
     if (!mistake.empty()) throw Stop{kExitRefused, printable(mistake)};
+}
+
+void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
+                             const std::vector<std::string>& words, bool are_arguments) {
+    // A host that is taken for the program fails visibly, and only on hosts that were asked for.
+    // So `--to web1 docker ps` works in a network with a host called docker.
+    const bool adds_hosts = tail.option.starts_with("--to");
+    if (tail.words.empty() || (adds_hosts && !are_arguments)) return;
+    SelectionProbe probe(globals);
+    const HostKeys selected = probe.keys_of(words);
+    for (const std::string& word : tail.words) {
+        const auto meant = probe.meant_by(tail.option, word);
+        if (meant && (selected.empty() || changes_selection(tail.option, selected, *meant)))
+            throw Stop{kExitUsage, "does " + printable(word) +
+                                       " select hosts, or belong to the command? Write " +
+                                       (adds_hosts ? "--to" : tail.option) +
+                                       " before each selector, and -- before the command"};
+        // Among exceptions there may be a host that has been forgotten since.
+        if (!meant && !(are_arguments && tail.option == "--except")) return;
+    }
 }
 
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,

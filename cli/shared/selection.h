@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "api/selection.h"
+#include "cli/shared/command_line.h"
 #include "cli/shared/visit.h"
 
 namespace CLI {
@@ -25,6 +26,10 @@ void print_selection(Visit& visit, const std::vector<std::string>& words, bool i
                      bool is_kept = false);
 // Stops unless it is empty. For verbs that change hosts: see api::Selection::mistake.
 void refuse_mistake(const std::string& mistake);
+// Stops if the words of `tail` would select other hosts than `words` do, were they further values
+// of its option. `are_arguments`: of a script; otherwise the first is the program.
+void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
+                             const std::vector<std::string>& words, bool are_arguments);
 // The reply of the operation `select`.
 api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
                             bool is_kept = false);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cli/shared/text.h"
 #include "client/hearsay.hpp"
@@ -28,6 +29,7 @@ struct Globals {
     std::string socket;  // empty: $HEARSAY_SOCKET or the default
     std::string color = "auto";
     Painter paint;
+    std::vector<std::string> words;  // the command line as it was typed, without the program
 
     // After the arguments have been read.
     void decide_color();

@@ -305,9 +305,27 @@ TEST_CASE("a token is read from standard input, not from arguments") {
     CHECK_THAT(run("network join --socket /nowhere").err, Catch::Contains("no token"));
 }
 
+TEST_CASE("--ttl is another name for a lifetime") {
+    for (const std::string verb : {"publish t x", "share /nothing", "set key value"}) {
+        const Outcome outcome = run(verb + " --ttl 50d --socket /nowhere");
+        CHECK(outcome.exit_code == 2);
+        CHECK_THAT(outcome.err, Catch::Contains("50d is out of range"));
+    }
+}
+
 TEST_CASE("help is a verb, and half a verb is answered with what it has") {
     CHECK(run("help").exit_code == 0);
     CHECK(run("help wait").out == run("wait --help").out);
+    for (const std::string verb : {"run", "network", "network ban", "tags set"}) {
+        const std::size_t last = verb.rfind(' ') + 1;
+        for (const std::string& line : {"--socket /nowhere help " + verb,
+                                        verb.substr(0, last) + "help " + verb.substr(last)}) {
+            const Outcome outcome = run(line);
+            CHECK(outcome.exit_code == 0);
+            CHECK_THAT(outcome.out, Catch::Contains("Usage: hearsay " + verb + " "));
+        }
+    }
+    CHECK(run("network help").out == run("network --help").out);
     const Outcome half = run("network");
     CHECK(half.exit_code == 2);
     CHECK_THAT(half.out, Catch::Contains("rotate"));

@@ -1,0 +1,123 @@
+#include "cli/shared/command_line.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "cli/shared/arguments.h"
+#include "cli/shared/visit.h"
+#include "config/text/typed.h"
+
+namespace hearsay::client {
+namespace {
+
+using LineWords = std::vector<std::string>;
+
+// Also as it arrives from a document, with a dash for "--" or a no-break space before its value,
+// and from a quoted variable or a broken continuation line, with blanks inside the word.
+std::string option_name_in(const std::string& word) {
+    std::string name(config::trimmed(config::as_typed(word)));
+    if (name.starts_with('-') && !name.starts_with("--") && !config::trimmed(word).starts_with('-'))
+        name.insert(0, "-");
+    return name.substr(0, name.find_first_of("= \t"));
+}
+
+bool is_selection_option(const std::string& word) {
+    constexpr std::array kNames{"--to", "--to-file", "--where", "--except"};
+    return std::ranges::count(kNames, option_name_in(word)) > 0;
+}
+
+bool takes_next_word(const CLI::App& verb, const std::string& word) {
+    if (!word.starts_with('-')) return false;
+    const CLI::Option* option = verb.get_option_no_throw(word);
+    if (option == nullptr) option = verb.get_parent()->get_option_no_throw(word);
+    return option != nullptr && option->get_items_expected_max() > 0;
+}
+
+struct FirstOperand {
+    LineWords::const_iterator at;  // or at "--", or the end
+    std::string word_before;       // an option without its value, or the verb
+};
+
+// The first word behind the verb that is neither an option nor its value.
+FirstOperand first_operand(const LineWords& words, const CLI::App& verb) {
+    FirstOperand found{words.begin(), ""};
+    auto& word = found.at;
+    for (bool is_behind_verb = false; word != words.end() && *word != "--"; ++word) {
+        if (!word->starts_with('-') && std::exchange(is_behind_verb, true)) break;
+        found.word_before = *word;
+        if (takes_next_word(verb, *word) && word + 1 != words.end()) ++word;
+    }
+    return found;
+}
+
+// With an unset variable in `--as $NAME --to=web1`, the library would take the selection for the
+// name, and all hosts would be meant.
+std::string swallowed_option(const LineWords& words, const CLI::App& verb) {
+    const auto end =
+        verb.get_name() == "run" ? first_operand(words, verb).at : std::ranges::find(words, "--");
+    for (auto word = words.begin(); word != end && word + 1 != end; ++word) {
+        if (!takes_next_word(verb, *word)) continue;
+        const std::string& option = *word;
+        ++word;
+        if (word->starts_with("--") && has_option(verb, *word))
+            return option + " needs a value, and " + printable(*word) + " is an option";
+    }
+    return "";
+}
+
+std::string option_behind_command(const LineWords& words, const CLI::App& verb) {
+    auto word = first_operand(words, verb).at;
+    if (word == words.end() || *word == "--") return "";
+    // Scripts have passed any other option on to their command, as in `run rsync --dry-run`.
+    constexpr std::array kRefused{"--later", "--at-once", "--timeout", "--results",
+                                  "--stop",  "--json",    "--help",    "--sealed"};
+    for (; word != words.end(); ++word) {
+        if (is_selection_option(*word) ||
+            std::ranges::count(kRefused, word->substr(0, word->find('='))) > 0)
+            return "is " + printable(*word) +
+                   " for hearsay or for the command? Separate them: hearsay run OPTIONS -- COMMAND";
+        if (word->starts_with("--") && has_option(verb, *word))
+            warn_once(printable(*word) +
+                      " is passed to the command; options of hearsay go before the command");
+    }
+    return "";
+}
+
+}  // namespace
+
+bool has_option(const CLI::App& verb, const std::string& word) {
+    return verb.get_option_no_throw(word.substr(0, word.find('='))) != nullptr;
+}
+
+std::string slip_in_line(const std::vector<std::string>& words, const CLI::App& verb) {
+    const std::string& name = verb.get_name();
+    if (name == "once" || name == "hold") {
+        const auto word = first_operand(words, verb).at;
+        const bool is_parted = word != words.end() && *word == "--";
+        return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
+    }
+    if (!has_option(verb, "--to")) return "";
+    std::string slip = swallowed_option(words, verb);
+    return slip.empty() && name == "run" ? option_behind_command(words, verb) : slip;
+}
+
+void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {
+    if (verb.get_name() != "run") return;
+    const auto word = first_operand(words, verb).at;
+    if (word == words.end()) return;
+    std::string joined;
+    for (auto part = word + (*word == "--" ? 1 : 0); part != words.end(); ++part)
+        joined += *part + '\0';
+    words.erase(word, words.end());
+    if (!joined.empty()) words.insert(words.end(), {"--", joined});
+}
+
+SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb) {
+    const auto [first, option] = first_operand(words, verb);
+    if (!is_selection_option(option)) return {};
+    const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
+    return {option_name_in(option), {first, std::find_if(first, words.end(), is_option)}};
+}
+
+}  // namespace hearsay::client
