@@ -1,4 +1,4 @@
-#include "daemon/gossip/messages/busy_topics.h"
+#include "daemon/gossip/store/busy_topics.h"
 
 #include <algorithm>
 
