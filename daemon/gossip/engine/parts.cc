@@ -268,6 +268,8 @@ void Engine::Parts::settle(Now now) {
         decided = keeping.decisions().digest();
         board.handle_decided(now);
         kept.judge_again(now);
+        for (const auto& [key, lost] : intake.judge_again(now))
+            gaps.report(key, lost, now.monotonic);
     }
     handle_closed(now.monotonic);
     for (std::size_t i = membership.take_departures(); i > 0; --i)

@@ -30,8 +30,8 @@ namespace hearsay::gossip {
 struct Engine::Parts {
     Parts(EngineSetup setup, Now now);
     MessageParts message_parts() {
-        return {links,   store, streams,      records, membership, desk,
-                keeping, tree,  backpressure, fetch,   pace,       filters};
+        return {links, store,        streams, records, membership, desk,     keeping,
+                tree,  backpressure, fetch,   pace,    filters,    forbidden};
     }
 
     void begin(Now now);
@@ -106,6 +106,7 @@ struct Engine::Parts {
     PublishPace pace;
     Throttle throttle{core};
     LeafFilters filters{core, links, store, streams, membership, keeping};
+    Forbidden forbidden{core, streams, keeping};
     Congestion congestion{core, links, store, tree, filters, throttle};
     QueueWatch queue_watch{links, congestion};
     Mixing mixing{core, links, store, streams, membership, keeping};

@@ -44,6 +44,7 @@ public:
     void handle_link_up(Instant now);
     // A leaf asks about its holes at once, before short-lived batches expire and look lost.
     void hurry(Instant now);
+    void report(const StreamKey& key, const MissedBatches& missed, Instant now);
     void handle_link_down(std::size_t slot);
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
@@ -91,7 +92,6 @@ private:
     void limit_ranges(Instant now);
     void give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now);
     std::uint64_t excused_to(const StreamKey& key) const;
-    void report(const StreamKey& key, const MissedBatches& missed, Instant now);
 
     Core& core_;
     MessageParts parts_;

@@ -106,12 +106,17 @@ bool Intake::is_news(const wire::Chunk& chunk) const {
 Intake::Gate Intake::check_known(Link& from, const wire::Chunk& chunk, Now now) {
     if (wire::is_record(chunk.header.kind)) return check_record(from, chunk, now.monotonic);
     if (check_lifetime(chunk.header, now.wall) == Gate::refused) return Gate::refused;
-    if (wire::is_known(chunk.header.kind) && check_message(from, chunk, now) == Gate::refused)
-        return Gate::refused;
-    return check_right(chunk.header);
+    if (!wire::is_message(chunk.header.kind)) return check_right(chunk.header);
+    if (check_message(from, chunk, now) == Gate::refused) return Gate::refused;
+    if (!parts_.keeping.is_heard(chunk.header.publisher)) return check_right(chunk.header);
+    // Its topic is judged once the signature has shown that the number is its own.
+    if (parts_.forbidden.first_allowed(stream_of(chunk.header), chunk.header.seq) ==
+        chunk.header.seq)
+        return Gate::pass;
+    core_.count(Counter::duplicates);
+    return Gate::refused;
 }
 
-// Without a trace: who may say it later has it asked for again.
 Intake::Gate Intake::check_right(const wire::BatchHeader& header) {
     const auto refused = parts_.keeping.refusal(header.publisher, header.topic);
     if (refused) core_.count(*refused);
@@ -229,14 +234,10 @@ void Intake::accept(PendingBatch& pending, Now now) {
         core_.count(Counter::duplicates);
         return;
     }
+    if (wire::is_message(pending.header.kind)) return accept_message(pending, now);
+    if (wire::is_known(pending.header.kind)) return accept_record(pending, now);
     // Its publisher may have been put out while the signature was checked.
-    if (!wire::is_record(pending.header.kind) && check_right(pending.header) == Gate::refused)
-        return;
-    if (wire::is_message(pending.header.kind))
-        accept_message(pending, now);
-    else if (wire::is_known(pending.header.kind))
-        accept_record(pending, now);
-    else if (!accept_answer(pending, now))
+    if (check_right(pending.header) == Gate::pass && !accept_answer(pending, now))
         accept_later(pending, now);
 }
 
@@ -262,6 +263,8 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
         core_.count(Counter::duplicates);
         return;
     }
+    if (check_right(pending.header) == Gate::refused)
+        return parts_.forbidden.add(stream.key, seq, now.monotonic);
     if (check_room_for_large(pending.header, now.monotonic) == Gate::refused) return;
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = parts_.store.add(pending.header, pending.uid, pending.signature,
@@ -374,11 +377,25 @@ void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chun
     make_room(batch);
 }
 
-// Whole: never again, and now to the subscribers.
+// Only the topics are meant. A malformed body has that of its header.
+std::span<const Section> Intake::sections_of(const StoredBatch& batch) {
+    if (!batch.is_mixed() || !content_.read(batch, body_))
+        content_.sections.assign({{batch.topic}});
+    return content_.sections;
+}
+
+// Whole: never again, and now to the subscribers. One that is forbidden altogether stays in the
+// store unsettled, and is announced to nobody.
 void Intake::settle(StoredBatch& batch, Now now) {
     const wire::BatchHeader& header = batch.header;
     if (!wire::is_known(header.kind)) return remember_later(batch, now);
     if (!batch.is_message()) return;
+    const std::span<const Section> sections = sections_of(batch);
+    const bool is_allowed = parts_.forbidden.judge(batch, sections, now.monotonic);
+    if (!is_allowed && batch.first_from != 0) {
+        check_right(header);  // counts it
+        return parts_.forbidden.add(stream_of(header), header.seq, now.monotonic);
+    }
     dedup_.insert(batch.uid, batch.deadline, now.monotonic);
     Stream& stream = parts_.streams.get(stream_of(header), now.monotonic);
     parts_.streams.settle(stream, {header.seq, header.seq});
@@ -391,11 +408,30 @@ void Intake::settle(StoredBatch& batch, Now now) {
     parts_.streams.progress().account(stream.key, {header.seq, header.seq});
     parts_.streams.note_whole(stream, header.seq);
     spread_.note_whole(batch, now.monotonic);
-    if (was_filtered) return;
+    if (was_filtered || !is_allowed) return;
     deliverer_.follow_clock(now);
-    // It may have been banned while its message was arriving in pieces.
-    if (batch.chunks.size() > 1 && check_right(header) == Gate::refused) return;
     deliverer_.deliver(batch, stream, now.monotonic);
+}
+
+std::vector<std::pair<StreamKey, MissedBatches>> Intake::judge_again(Now now) {
+    std::vector<std::pair<StreamKey, MissedBatches>> lost;
+    for (const StreamKey& key : parts_.forbidden.take_affected(now.monotonic)) {
+        const Stream* const stream = parts_.streams.find(key);
+        if (stream == nullptr) continue;
+        MissedBatches missed{key.epoch, {UINT64_MAX, 0}};
+        for (const auto& [seq, slot] : stream->slots) {
+            StoredBatch& batch = parts_.store.at(slot);
+            if (batch.forbidden.empty()) continue;
+            if (!stream->settled.is_settled(seq)) {
+                settle(batch, now);
+            } else if (parts_.forbidden.allows_more(batch, sections_of(batch), now.monotonic)) {
+                missed.within = {std::min(missed.within.first, seq), seq};
+                ++missed.batches;
+            }
+        }
+        if (missed.batches > 0) lost.emplace_back(key, missed);
+    }
+    return lost;
 }
 
 bool Intake::is_missing(const StreamKey& key, std::uint64_t seq) const {

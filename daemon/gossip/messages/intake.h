@@ -2,11 +2,12 @@
 
 #include "daemon/gossip/core/verify_desk.h"
 #include "daemon/gossip/messages/backpressure.h"
-#include "daemon/gossip/messages/batch_body.h"
+#include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/chunk_proofs.h"
 #include "daemon/gossip/messages/dedup_cache.h"
 #include "daemon/gossip/messages/deliverer.h"
 #include "daemon/gossip/messages/fetch.h"
+#include "daemon/gossip/messages/forbidden.h"
 #include "daemon/gossip/messages/pending_batches.h"
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/rates.h"
@@ -31,6 +32,7 @@ struct MessageParts {
     Fetch& fetch;
     PublishPace& pace;
     LeafFilters& filters;
+    Forbidden& forbidden;
 };
 
 // Of a chunk that said `hops` when it came: it has crossed one link more.
@@ -50,7 +52,7 @@ constexpr StreamKey stream_of(const wire::BatchHeader& header) {
 // one (handle_chunk is the order):
 //   counts and sizes agree -> lifetime window -> settled or held already -> same header already
 //   being checked -> link's and publisher's rate -> hash -> parking space -> verify budget
-//   -> Ed25519 -> dedup, stream, store -> deliver when whole, relay
+//   -> Ed25519 -> ACL -> dedup, stream, store -> deliver when whole, relay
 // Copies come over every link, so only what is new is charged to a rate.
 class Intake {
 public:
@@ -75,6 +77,10 @@ public:
     void handle_verdict(std::uint64_t pending, bool is_valid, Now now);
     // The verdict never came. That is nobody's fault: the batch may come again.
     void forget_check(std::uint64_t pending);
+
+    // After a decision: delivers the stored batches that are no longer forbidden. Of one that was
+    // delivered in part, the rest is lost, as a batch has one place in what readers see: returned.
+    std::vector<std::pair<StreamKey, MissedBatches>> judge_again(Now now);
 
     // Signs it, stores it, delivers it here and relays it. Returns the id of its first message.
     // Its contents have been checked by the engine.
@@ -124,6 +130,7 @@ private:
     void fetch_rest(const StoredBatch& batch, const PendingBatch& pending, Instant now);
     void note_age(Stream& stream, StoredBatch& batch, const Link* from, Now now);
     void note_stored(Stream& stream, StoredBatch& batch, Instant now);
+    std::span<const Section> sections_of(const StoredBatch& batch);
     void settle(StoredBatch& batch, Now now);
     void make_room(const StoredBatch& batch);
     void note_removed(const std::vector<RemovedBatch>& removed);
@@ -147,6 +154,8 @@ private:
     std::uint64_t dedup_evicted_ = 0;
     std::vector<RemovedBatch> removed_;  // scratch, as are:
     Bytes signed_bytes_;
+    Bytes body_;
+    BatchContent content_;
 };
 
 }  // namespace hearsay::gossip

@@ -85,6 +85,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.tree = crypto::PartialTree(header.chunk_count, root);
     batch.chunks.assign(header.chunk_count, {});
     batch.held_count = 0;
+    batch.forbidden.clear();
     batch.hops = 0;
     batch.first_from = 0;
     batch.is_urgent = batch.is_history = batch.is_age_known = batch.has_refused_topics = false;

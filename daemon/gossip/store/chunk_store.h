@@ -109,6 +109,7 @@ struct StoredBatch {
     crypto::PartialTree tree;         // proves the chunks that are held
     std::vector<StoredChunk> chunks;  // chunk_count of them
     std::size_t held_count = 0;
+    std::vector<bool> forbidden;      // of each section, if any is: see Forbidden::judge()
     LinkMask first_from = 0;          // the link that brought it first; none: published here
     LinkMask deferred_for = 0;        // links too congested for it: left to repair
     std::uint8_t hops = 0;            // links it crossed to get here

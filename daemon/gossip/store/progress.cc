@@ -158,6 +158,15 @@ void Progress::reopen(Instant now) {
     }
 }
 
+void Progress::reopen(const StreamKey& key, const RangeSet& numbers, Instant now) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end() || numbers.is_empty()) return;
+    Entry& entry = found->second;
+    entry.excused_to = entry.reported_to();
+    for (const auto& [first, last] : numbers) entry.accounted.remove({first, last});
+    update_holes(key, entry, now);
+}
+
 void Progress::restore(const StreamKey& key, std::uint64_t head, std::uint64_t reported_to,
                        Instant grown_at, Instant now) {
     Entry& entry = get(key);

@@ -80,6 +80,8 @@ public:
     // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
     // Letters do not depend on that, and must not be judged again by later tags.
     void reopen(Instant now);
+    // The same for these numbers alone.
+    void reopen(const StreamKey& key, const RangeSet& numbers, Instant now);
 
     // After a clean stop: whatever is not restored was published while this host was offline.
     void note_clean_restart() { has_history_ = true; }

@@ -63,15 +63,21 @@ void Streams::settle(Stream& stream, const wire::NumberRange& range) {
 
 void Streams::reopen(Instant now) {
     progress_.reopen(now);
-    for (const auto& [key, stream] : streams_) {
-        const Progress::Entry* const entry = progress_.find(key);
-        if (entry == nullptr) continue;
-        const StreamWindow& window = stream.settled;
-        progress_.account(key, {1, window.complete_to()});
-        for (auto run = window.next_settled(entry->excused_to); run;
-             run = window.next_settled(run->last))
-            progress_.account(key, *run);
-    }
+    for (const auto& [key, stream] : streams_)
+        if (const Progress::Entry* const entry = progress_.find(key))
+            account_settled(stream, entry->excused_to);
+}
+
+void Streams::reopen(const StreamKey& key, const RangeSet& numbers, Instant now) {
+    progress_.reopen(key, numbers, now);
+    if (const Stream* const stream = find(key)) account_settled(*stream, 0);
+}
+
+void Streams::account_settled(const Stream& stream, std::uint64_t after) {
+    const StreamWindow& window = stream.settled;
+    progress_.account(stream.key, {1, window.complete_to()});
+    for (auto run = window.next_settled(after); run; run = window.next_settled(run->last))
+        progress_.account(stream.key, *run);
 }
 
 void Streams::note_stored(Stream& stream, std::uint64_t seq, std::uint32_t slot) {

@@ -137,6 +137,7 @@ public:
     void settle(Stream& stream, const wire::NumberRange& range);
     // See Progress::reopen(). What was delivered above a hole stays accounted for.
     void reopen(Instant now);
+    void reopen(const StreamKey& key, const RangeSet& numbers, Instant now);
     void note_stored(Stream& stream, std::uint64_t seq, std::uint32_t slot);
     void note_whole(Stream& stream, std::uint64_t seq);
     void note_removed(const StreamKey& key, std::uint64_t seq);
@@ -152,6 +153,7 @@ public:
     void check_invariants() const;
 
 private:
+    void account_settled(const Stream& stream, std::uint64_t after);
     void erase(std::map<StreamKey, Stream>::iterator at);
 
     Core& core_;

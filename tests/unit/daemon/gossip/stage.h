@@ -11,8 +11,8 @@ namespace hearsay::gossip::ground {
 struct Stage {
     explicit Stage(const config::Gossip& config = {}, unsigned number = 1);
     MessageParts parts() {
-        return {links,   store, streams,      records, membership, desk,
-                keeping, tree,  backpressure, fetch,   pace,       filters};
+        return {links, store,        streams, records, membership, desk,     keeping,
+                tree,  backpressure, fetch,   pace,    filters,    forbidden};
     }
 
     // Node `number` at place(number) becomes a neighbour; told of to repair and membership.
@@ -55,6 +55,7 @@ struct Stage {
     Fetch fetch;
     PublishPace pace;
     LeafFilters filters{core, links, store, streams, membership, keeping};
+    Forbidden forbidden{core, streams, keeping};
     Deliverer deliverer;
     Offers offers{core, store, links};
     Spread spread;
