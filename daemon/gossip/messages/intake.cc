@@ -263,7 +263,10 @@ void Intake::accept_message(PendingBatch& pending, Now now) {
         core_.count(Counter::duplicates);
         return;
     }
-    if (check_right(pending.header) == Gate::refused)
+    // The header of a mixed batch names only the first of its topics: see settle().
+    const bool is_judged_later = (pending.header.flags & wire::kFlagMixed) != 0 &&
+                                 parts_.keeping.is_heard(pending.header.publisher);
+    if (!is_judged_later && check_right(pending.header) == Gate::refused)
         return parts_.forbidden.add(stream.key, seq, now.monotonic);
     if (check_room_for_large(pending.header, now.monotonic) == Gate::refused) return;
     parts_.streams.touch(stream, now.monotonic);
