@@ -29,11 +29,12 @@ void Gaps::handle_timeout(Instant now) {
     if (progress_.with_holes().empty() || parts_.links.size() == 0) return searches_.clear();
     tick_at_ = now + kTick;
     limit_ranges(now);
+    for (const StreamKey& key : progress_.with_holes())
+        searches_[key].update(*progress_.find(key), now);
+    pass_over_forbidden(now);
     std::erase_if(searches_, [&](const auto& search) {
         return !progress_.with_holes().contains(search.first);
     });
-    for (const StreamKey& key : progress_.with_holes())
-        searches_[key].update(*progress_.find(key), now);
 
     std::size_t running = 0;
     std::multimap<Instant, StreamKey> due;  // those that have waited longest go first
@@ -48,6 +49,24 @@ void Gaps::handle_timeout(Instant now) {
     }
     for (const auto& [since, key] : due)
         if (running < kInquiriesMax && inquire(key, searches_[key], now)) ++running;
+}
+
+// Not while a decision that allows them may be on its way: they would be lost without a report.
+void Gaps::pass_over_forbidden(Instant now) {
+    bool is_informed = !parts_.keeping.decisions().limits_nobody();
+    parts_.links.for_each([&](const Link& link) {
+        if (link.tracks_streams() && link.service() == Link::Service::all)
+            is_informed = is_informed && parts_.keeping.agrees_with(link);
+    });
+    if (!is_informed) return;
+    for (const auto& [key, search] : searches_) {
+        if (!progress_.with_holes().contains(key)) continue;
+        const RangeSet passed =
+            parts_.forbidden.pass_over(key, search.head_at(now - kInquireAfter), now);
+        if (passed.is_empty()) continue;
+        deliveries_.note_skipped();
+        deliveries_.stop_awaiting(key, passed);
+    }
 }
 
 std::optional<wire::NumberRange> Gaps::next_page(const Progress::Entry& entry, Pass& pass,

@@ -14,7 +14,7 @@ namespace hearsay::gossip {
 // report until the lowest hole has not moved for kGiveUpAfter. Without neighbours nothing is known,
 // and nothing reported.
 //
-// A report settles nothing: a copy that comes later is delivered.
+// A report settles nothing: a copy that comes later is delivered. What is Forbidden is no loss.
 //
 // Bounds: kInquiriesMax streams are asked about at a time. Beyond kRangesMax ranges of all streams,
 // the lowest holes of the most fragmented are reported at once. kLossesMax publishers are shown.
@@ -86,6 +86,7 @@ private:
 
     static std::optional<wire::NumberRange> next_page(const Progress::Entry& entry, Pass& pass,
                                                       wire::NumberRange within, Instant now);
+    void pass_over_forbidden(Instant now);
     bool inquire(const StreamKey& key, Search& search, Instant now);
     void conclude(const StreamKey& key, Search& search, Instant now);
     RangeSet still_coming(const StreamKey& key, const Round& round);

@@ -441,7 +441,7 @@ bool Intake::is_missing(const StreamKey& key, std::uint64_t seq) const {
     const Stream* stream = parts_.streams.find(key);
     if (stream != nullptr && (stream->settled.is_settled(seq) || stream->whole.contains(seq)))
         return false;
-    return !pending_.has(key, seq);
+    return !pending_.has(key, seq) && parts_.forbidden.first_allowed(key, seq) == seq;
 }
 
 void Intake::note_equivocation(const crypto::NodeId& publisher, std::uint64_t seq) {

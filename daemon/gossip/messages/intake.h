@@ -87,7 +87,7 @@ public:
     MessageId publish(const Draft& draft, Now now);
     void publish_record(const Publication& publication, Now now);
 
-    // Whether this seq is neither settled nor whole nor being checked: worth asking for.
+    // Whether this seq is not settled, whole, forbidden or being checked: worth asking for.
     bool is_missing(const StreamKey& key, std::uint64_t seq) const;
     // Whose share of large messages that are not whole a publisher's count to: its own, or the one
     // of all that have no presence here.

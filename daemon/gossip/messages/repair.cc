@@ -139,7 +139,7 @@ void Repair::add_offer(const Link& from, Announced offer, Instant now) {
     const StreamKey& key = offer.key;
     wire::NumberRange& range = offer.range;
     if (range.last - range.first >= kRangeSizeMax) range.first = range.last - kRangeSizeMax + 1;
-    const auto first = next_missing(parts_.streams.find(key), range.first);
+    const auto first = next_missing(key, range.first);
     if (!first || *first > range.last) return;
     range.first = *first;
     Peer& peer = peers_[from.slot()];
@@ -201,13 +201,17 @@ bool Repair::is_coming_otherwise(const Link& link, const StreamKey& key, Instant
     return queued != 0 && static_cast<std::size_t>(std::countr_zero(queued)) != link.slot();
 }
 
-// The first seq at or after `from` that is not settled; nullopt when there is none.
-std::optional<std::uint64_t> Repair::next_missing(const Stream* stream, std::uint64_t from) const {
-    if (stream == nullptr || !stream->settled.is_settled(from)) return from;
-    if (const auto gap = stream->settled.next_missing(from)) return gap->first;
-    const std::uint64_t top = std::max(from, stream->settled.top());
-    if (top == UINT64_MAX) return std::nullopt;
-    return top + 1;
+// The first seq at or after `from` that is neither settled nor forbidden; nullopt: there is none.
+std::optional<std::uint64_t> Repair::next_missing(const StreamKey& key, std::uint64_t from) const {
+    const Stream* const stream = parts_.streams.find(key);
+    while (const auto seq = parts_.forbidden.first_allowed(key, from)) {
+        if (stream == nullptr || !stream->settled.is_settled(*seq)) return seq;
+        const auto gap = stream->settled.next_missing(*seq);
+        const std::uint64_t top = std::max(*seq, stream->settled.top());
+        if (!gap && top == UINT64_MAX) break;
+        from = gap ? gap->first : top + 1;
+    }
+    return std::nullopt;
 }
 
 void Repair::settle_outstanding(Peer& peer, std::size_t slot, Instant now) {
@@ -303,11 +307,11 @@ void Repair::ask(Link& link, Peer& peer, Instant now) {
 bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& asking, Instant now) {
     const Stream* stream = parts_.streams.find(announced.key);
     const std::uint64_t last = announced.range.last;
-    auto seq = next_missing(stream, announced.range.first);
+    auto seq = next_missing(announced.key, announced.range.first);
     if (seq && *seq > announced.asked_to) announced.tries = 0;
     if (seq && announced.tries >= kTriesMax && free_at({announced.key, *seq}, link.slot()) <= now) {
-        seq =
-            announced.asked_to < last ? next_missing(stream, announced.asked_to + 1) : std::nullopt;
+        seq = announced.asked_to < last ? next_missing(announced.key, announced.asked_to + 1)
+                                        : std::nullopt;
         announced.tries = 0;
     }
     if (!seq || *seq > last) {
@@ -349,7 +353,7 @@ bool Repair::ask_range(Link& link, Peer& peer, Announced& announced, Asking& ask
                  *seq == announced.range.first)
             ++announced.tries;
         announced.asked_to = std::max(announced.asked_to, *seq);
-        seq = *seq == UINT64_MAX ? std::nullopt : next_missing(stream, *seq + 1);
+        seq = *seq == UINT64_MAX ? std::nullopt : next_missing(announced.key, *seq + 1);
     }
     announced.ready_at = again_at;
     return true;

@@ -16,9 +16,9 @@ namespace hearsay::gossip {
 // learns of each kTellLazily after it came, but not more often than every kTellLazilyPause; of a
 // lone one on a clean link with the next heartbeat (Spread).
 //
-// What is asked: only what is missing and was announced by that neighbour, some time after the
-// announcement (it may be on its way), from one neighbour at a time, at most kOutstandingMax at
-// once from all, again after kWantRetry, elsewhere if another has announced it.
+// What is asked: only what is missing, not Forbidden, and was announced by that neighbour, some
+// time after the announcement (it may be on its way), from one neighbour at a time, at most
+// kOutstandingMax at once from all, again after kWantRetry, elsewhere if another has announced it.
 //
 // That time is kWantDelay where messages come quickly. Where all is busy they come later, and to
 // ask too early is to make it busier. So when an announced batch is pushed by another neighbour
@@ -160,7 +160,7 @@ private:
     void send_want(Link& link, Asking& asking);
     Instant free_at(const Seq& seq, std::size_t slot) const;
     void settle_outstanding(Peer& peer, std::size_t slot, Instant now);
-    std::optional<std::uint64_t> next_missing(const Stream* stream, std::uint64_t from) const;
+    std::optional<std::uint64_t> next_missing(const StreamKey& key, std::uint64_t from) const;
     void answer_stream(Link& to, const wire::StreamRanges& wanted, Instant now);
     bool answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now);
 

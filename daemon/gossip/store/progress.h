@@ -15,8 +15,8 @@ struct StreamKey {
 
 // For each stream: its head, the highest number known to exist, and which numbers up to it are
 // accounted for. A number is accounted for when its batch is whole here, when a hub says that it
-// is not for this leaf, or when it has been reported as missed. All others are holes, which Gaps
-// looks into.
+// is not for this leaf, when it is forbidden, or when it has been reported as missed. All others
+// are holes, which Gaps looks into.
 //
 // Heads are partly neighbours' claims. So nothing here decides whether a batch is delivered: that
 // is StreamWindow, which only signatures change. A lie can cause a false gap or fill this table.

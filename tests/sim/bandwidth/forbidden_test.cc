@@ -105,4 +105,50 @@ TEST_CASE("random ACLs keep away their own topics and no others", "[sim][forbidd
     }
 }
 
+TEST_CASE("a host that restarts refuses each forbidden batch at most once", "[sim][forbidden]") {
+    const std::uint64_t seeds = number_from_environment("HEARSAY_SIM_SEEDS", 25);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + seeds; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("ban", seed);
+        const bool is_banned = seed % 2 == 1;
+        const bool had_them = random.below(2) == 0;
+        Scenario run(kept_ethernet(seed));
+        if (!had_them) run.network.stop_and_wait(kReturner);
+        Flow flow{.publisher = 1, .interval = 10ms, .duration = 2s, .lifetime = 5min};
+        flow.size = random.below(2) == 0 ? 100 : 3000;
+        const std::size_t logs = run.workload.start(flow);
+        flow.publisher = is_banned ? 2 : 1;
+        flow.topic = "orders";
+        flow.after = 5ms;
+        const std::size_t orders = run.workload.start(flow);
+        run.network.run_for(3s);
+        const crypto::NodeId id = run.network.node(1).id;
+        if (is_banned)
+            REQUIRE_FALSE(run.network.decide(0, gossip::BanHost{id}));
+        else
+            restrict_to_ops(run, "logs");
+        run.network.run_for(1s);
+        if (had_them) run.network.stop_and_wait(kReturner);
+        return_informed(run);
+        run.network.run_for(1s);
+        CHECK(delivered(run, orders) == 200);
+        // A decision about something else is no reason to try again.
+        REQUIRE_FALSE(run.network.decide(0, gossip::SetRole{run.network.node(2).id, "web"}));
+        run.network.run_for(4s);
+        const gossip::Counters before = run.network.snapshot(kReturner).counters;
+        run.network.run_for(10s);
+        const gossip::Counters after = run.network.snapshot(kReturner).counters;
+        REQUIRE(after[Counter::refused_not_in] + after[Counter::refused_no_role] <= 200);
+        REQUIRE(after[Counter::chunks_wanted] == before[Counter::chunks_wanted]);
+        REQUIRE(after[Counter::bytes_received] - before[Counter::bytes_received] < 20'000);
+        run.network.run_for(60s);
+        REQUIRE(run.workload.gaps(kReturner).empty());
+
+        REQUIRE_FALSE(run.network.decide(
+            0, is_banned ? gossip::Order(gossip::AcceptHost{id}) : gossip::SetRole{id, "ops"}));
+        run.network.run_for(3s);
+        REQUIRE(delivered(run, logs) == 200);
+    }
+}
+
 }  // namespace hearsay::sim
