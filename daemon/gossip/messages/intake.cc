@@ -387,6 +387,17 @@ std::span<const Section> Intake::sections_of(const StoredBatch& batch) {
     return content_.sections;
 }
 
+// Precondition: `sections` are those that sections_of() has returned last.
+void Intake::note_topics(StoredBatch& batch, std::span<const Section> sections) {
+    batch.topics.reserve(sections.size());
+    for (const Section& section : sections) {
+        const std::size_t bytes =
+            sections.size() == 1 ? batch.header.body_size : content_.size_of(section);
+        batch.topics.push_back({key_of_topic(section.topic), static_cast<std::uint32_t>(bytes)});
+    }
+    parts_.store.note_topics(batch);
+}
+
 // Whole: never again, and now to the subscribers. One that is forbidden altogether stays in the
 // store unsettled, and is announced to nobody.
 void Intake::settle(StoredBatch& batch, Now now) {
@@ -399,6 +410,7 @@ void Intake::settle(StoredBatch& batch, Now now) {
         check_right(header);  // counts it
         return parts_.forbidden.add(stream_of(header), header.seq, now.monotonic);
     }
+    note_topics(batch, sections);
     dedup_.insert(batch.uid, batch.deadline, now.monotonic);
     Stream& stream = parts_.streams.get(stream_of(header), now.monotonic);
     parts_.streams.settle(stream, {header.seq, header.seq});

@@ -400,7 +400,7 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
         if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
         const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
-        return *group << 1 | (busy_.is_busy(draft.topic) ? 1 : 0);
+        return *group << 3 | busy_.quietness(key_of_topic(draft.topic));
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
     is_turn_of_copy_ = batch.has_value();

@@ -2,27 +2,61 @@
 
 #include <algorithm>
 
-#include "daemon/gossip/store/topic_family.h"
-
 namespace hearsay::gossip {
 
-std::size_t BusyTopics::Volumes::place_of(std::string_view name) const {
-    return std::hash<std::string_view>{}(name) % by_hash.size();
+// FNV-1a. It needs no key: a publisher that makes its topics collide harms only those.
+TopicKey key_of_topic(std::string_view topic) {
+    constexpr std::uint32_t kBasis = 0x811c9dc5;
+    constexpr std::uint32_t kPrime = 0x01000193;
+    TopicKey key{kBasis, kBasis};
+    bool is_number = false;
+    for (const char c : topic) {
+        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        is_number = (c >= '0' && c <= '9') || (is_number && is_letter);
+        key.topic = (key.topic ^ static_cast<std::uint8_t>(c)) * kPrime;
+        if (!is_number) key.family = (key.family ^ static_cast<std::uint8_t>(c)) * kPrime;
+    }
+    return key;
 }
 
-void BusyTopics::Volumes::add(std::string_view name, std::size_t bytes) {
-    most = std::max(most, by_hash[place_of(name)] += bytes);
+void BusyTopics::Volumes::add(std::uint32_t name, std::size_t bytes) {
+    Set& set = sets[name % sets.size()];
+    auto* cell = std::ranges::find(set, name, &Cell::name);
+    if (cell == set.end()) {
+        cell = std::ranges::min_element(set, {}, &Cell::bytes);
+        *cell = {name, 0};
+    }
+    cell->bytes += static_cast<std::uint32_t>(std::min<std::size_t>(bytes, ~cell->bytes));
+    most = std::max<std::uint64_t>(most, cell->bytes);
     total += bytes;
 }
 
+void BusyTopics::Volumes::remove(std::uint32_t name, std::size_t bytes) {
+    Set& set = sets[name % sets.size()];
+    if (auto* const cell = std::ranges::find(set, name, &Cell::name); cell != set.end())
+        cell->bytes -= static_cast<std::uint32_t>(std::min<std::size_t>(bytes, cell->bytes));
+    total -= bytes;
+    removed += bytes;
+    if (removed <= total / 8) return;
+    most = removed = 0;
+    for (const Set& each : sets)
+        for (const Cell& cell : each) most = std::max<std::uint64_t>(most, cell.bytes);
+}
+
 void BusyTopics::Volumes::halve() {
-    for (std::uint64_t& bytes : by_hash) bytes /= 2;
+    for (Set& set : sets)
+        for (Cell& cell : set) cell.bytes /= 2;
     most /= 2;
     total /= 2;
 }
 
-bool BusyTopics::Volumes::is_quiet(std::string_view name) const {
-    return kQuieter * by_hash[place_of(name)] <= most;
+unsigned BusyTopics::Volumes::quietness(std::uint32_t name) const {
+    const Set& set = sets[name % sets.size()];
+    const auto* const cell = std::ranges::find(set, name, &Cell::name);
+    std::uint64_t bytes = cell == set.end() ? 0 : cell->bytes;
+    unsigned steps = 0;
+    for (; steps < kQuietnessMax && kQuieter * bytes <= most; ++steps) bytes *= kQuieter;
+    return steps;
 }
 
 // Only one half is lost in a pause, in which a slow host may have held the flood back.
@@ -32,13 +66,22 @@ void BusyTopics::note(std::string_view topic, std::size_t bytes, Instant now) {
         topics_.halve();
         families_.halve();
     }
-    topics_.add(topic, bytes);
-    families_.add(family_of(topic), bytes);
+    add(key_of_topic(topic), bytes);
 }
 
-bool BusyTopics::is_busy(std::string_view topic) const {
-    const bool has_leader = 2 * kQuieter * topics_.most >= topics_.total;
-    return !(has_leader && topics_.is_quiet(topic)) && !families_.is_quiet(family_of(topic));
+void BusyTopics::add(TopicKey key, std::size_t bytes) {
+    topics_.add(key.topic, bytes);
+    families_.add(key.family, bytes);
+}
+
+void BusyTopics::remove(TopicKey key, std::size_t bytes) {
+    topics_.remove(key.topic, bytes);
+    families_.remove(key.family, bytes);
+}
+
+unsigned BusyTopics::quietness(TopicKey key) const {
+    const bool are_few = kFewTopics * topics_.most >= topics_.total;
+    return std::max(families_.quietness(key.family), are_few ? topics_.quietness(key.topic) : 0);
 }
 
 }  // namespace hearsay::gossip

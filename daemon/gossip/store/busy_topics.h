@@ -1,37 +1,68 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <string_view>
 
 #include "base/time.h"
 
 namespace hearsay::gossip {
 
-// Which of this node's topics carry most of what it publishes. The others are spared their fate: an
-// alarm overtakes a flood of logs, and shares no batch with it.
+// Hashes of a topic and of its family, which is the topic with each word cut off at its first
+// digit: `jobs/17` and `jobs/18` are of one family, `jobs/alarm` is of another.
+struct TopicKey {
+    std::uint32_t topic = 0;
+    std::uint32_t family = 0;
+};
+TopicKey key_of_topic(std::string_view topic);
+
+// Which of a publisher's topics carry most of its bytes. The others are spared their fate: an alarm
+// overtakes a flood of logs, shares no batch with it, and outlasts it in a full store.
 //
-// A topic is busy if its family is (family_of()), unless one topic outweighs it: `jobs/18` is busy
-// among a thousand of its kind, and `camera/2` is not beside a flood on `camera/1`. Bytes are
-// counted by hash, so a quiet topic is taken for busy in one of 256 cases for each busy one.
+// A topic is as quiet as its family, or as it is by itself where few topics carry the bytes:
+// `jobs/18` is busy among a thousand of its kind, and `camera/2` is not beside a flood on
+// `camera/1`.
+//
+// Bound: 32 KiB, for about a thousand topics and as many families. Beyond, the smallest make room
+// and count as quiet. A quiet topic is never taken for busy.
 class BusyTopics {
 public:
-    // A topic or family is quiet beside one that has so many times its bytes.
+    // A topic or family is one step quieter than one that has so many times its bytes.
     static constexpr std::uint64_t kQuieter = 4;
+    static constexpr unsigned kQuietnessMax = 5;
+    // Topics are compared by themselves while the largest has this part of all bytes. That is
+    // twice as many topics as a store tells apart (StoreShares::kGroupsMax).
+    static constexpr std::uint64_t kFewTopics = 128;
     static constexpr Duration kHalfLife = std::chrono::seconds(1);
 
+    // For a rate: what is noted fades.
     void note(std::string_view topic, std::size_t bytes, Instant now);
-    bool is_busy(std::string_view topic) const;
+    // For an amount.
+    void add(TopicKey key, std::size_t bytes);
+    void remove(TopicKey key, std::size_t bytes);
+
+    // In steps below the busiest.
+    unsigned quietness(TopicKey key) const;
+    bool is_busy(std::string_view topic) const { return quietness(key_of_topic(topic)) == 0; }
 
 private:
+    // A set-associative cache of byte counts.
     struct Volumes {
-        std::array<std::uint64_t, 256> by_hash{};
+        struct Cell {
+            std::uint32_t name = 0;
+            std::uint32_t bytes = 0;
+        };
+        using Set = std::array<Cell, 8>;
+
+        std::array<Set, 256> sets{};
         std::uint64_t most = 0;
         std::uint64_t total = 0;
+        std::uint64_t removed = 0;  // since `most` was exact
 
-        std::size_t place_of(std::string_view name) const;
-        void add(std::string_view name, std::size_t bytes);
+        void add(std::uint32_t name, std::size_t bytes);
+        void remove(std::uint32_t name, std::size_t bytes);
         void halve();
-        bool is_quiet(std::string_view name) const;
+        unsigned quietness(std::uint32_t name) const;
     };
 
     Volumes topics_;

@@ -5,7 +5,6 @@
 #include <functional>
 
 #include "base/insist.h"
-#include "daemon/gossip/store/topic_family.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -91,8 +90,10 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.is_urgent = batch.is_history = batch.is_age_known = batch.has_refused_topics = false;
     batch.own_messages = 0;
     batch.deferred_for = 0;
-    batch.topic_hash = static_cast<std::uint16_t>(crypto::short_hash(
-        hash_key_, bytes_of(batch.is_mixed() ? family_of(batch.topic) : batch.topic)));
+    const TopicKey key = key_of_topic(batch.topic);
+    const auto name =
+        std::bit_cast<std::array<std::uint8_t, 4>>(batch.is_mixed() ? key.family : key.topic);
+    batch.topic_hash = static_cast<std::uint16_t>(crypto::short_hash(hash_key_, name));
     batch.letter_size = 0;
     batch.stored_at = Instant::max();
     batch.deadline = deadline;
@@ -120,6 +121,15 @@ bool ChunkStore::add_chunk(StoredBatch& batch, const wire::Chunk& chunk, Bytes b
     return true;
 }
 
+void ChunkStore::note_topics(StoredBatch& batch) {
+    // The first is part of kBatchOverhead.
+    const std::size_t bytes = (batch.topics.size() - 1) * sizeof(StoreShares::TopicBytes);
+    batch.byte_count += bytes;
+    bytes_ += bytes;
+    shares_.grow(batch, bytes);
+    StoreShares::note_topics(batch);
+}
+
 void ChunkStore::remove(StoredBatch& batch) {
     found_last_ = nullptr;
     by_uid_.erase(batch.slot);
@@ -129,6 +139,8 @@ void ChunkStore::remove(StoredBatch& batch) {
     ++slot.generation;
     free_.push_back(batch.slot);
     batch.chunks.clear();
+    batch.topics.clear();
+    if (batch.is_mixed()) batch.topics.shrink_to_fit();
     if (spares_.size() < kSparesMax)
         spares_.push_back(std::move(slot.batch));
     else
@@ -165,6 +177,7 @@ void ChunkStore::evict(const StoredBatch& keep, std::vector<RemovedBatch>& remov
     while (bytes_ > bytes_max_) {
         StoredBatch* out = shares_.next_out(keep);
         if (out == nullptr) return;
+        if (StoreShares::spare(*out)) continue;
         removed.push_back(removal_of(*out, false));
         remove(*out);
     }
@@ -225,11 +238,17 @@ void StoreShares::add(StoredBatch& batch) {
     GroupKey key{static_cast<std::uint8_t>(std::bit_width(batch.header.lifetime_ms)),
                  batch.topic_hash};
     if (share.groups.size() >= kGroupsMax && !share.groups.contains(key)) key.topic = 0;
+    link(batch, share, key);
+    reorder(share);
+}
+
+void StoreShares::link(StoredBatch& batch, Share& share, GroupKey key) {
     Group& group = share.groups.try_emplace(key, Group{key}).first->second;
     batch.place = {&share, &group, group.newest, nullptr};
     (group.newest != nullptr ? group.newest->place.newer : group.oldest) = &batch;
     group.newest = &batch;
-    grow(batch, batch.byte_count);
+    group.bytes += batch.byte_count;
+    share.bytes += batch.byte_count;
 }
 
 void StoreShares::grow(const StoredBatch& batch, std::size_t bytes) {
@@ -238,7 +257,32 @@ void StoreShares::grow(const StoredBatch& batch, std::size_t bytes) {
     reorder(*batch.place.share);
 }
 
-void StoreShares::remove(StoredBatch& batch) {
+void StoreShares::note_topics(const StoredBatch& batch) {
+    if (BusyTopics* const topics = batch.place.share->topics.get())
+        for (const auto& [key, bytes] : batch.topics) topics->add(key, bytes);
+}
+
+bool StoreShares::spare(StoredBatch& batch) {
+    Share& share = *batch.place.share;
+    const GroupKey from = batch.place.group->key;
+    const bool is_among_its_own = from.topic != 0 && !batch.is_mixed();
+    if (is_among_its_own || batch.topics.empty() || share.bytes < kSparedFrom) return false;
+    if (share.topics == nullptr) {
+        share.topics = std::make_unique<BusyTopics>();
+        for (const auto& [key, group] : share.groups)
+            for (const StoredBatch* each = group.oldest; each != nullptr; each = each->place.newer)
+                note_topics(*each);
+    }
+    unsigned tier = 0;
+    for (const TopicBytes& each : batch.topics)
+        tier = std::max(tier, share.topics->quietness(each.key));
+    if (tier <= from.tier) return false;
+    unlink(batch);
+    link(batch, share, {from.lifetime_class, 0, static_cast<std::uint8_t>(tier)});
+    return true;
+}
+
+void StoreShares::unlink(StoredBatch& batch) {
     const Place place = std::exchange(batch.place, {});
     Share& share = *place.share;
     Group& group = *place.group;
@@ -247,6 +291,14 @@ void StoreShares::remove(StoredBatch& batch) {
     group.bytes -= batch.byte_count;
     if (group.oldest == nullptr) share.groups.erase(GroupKey(group.key));
     share.bytes -= batch.byte_count;
+}
+
+void StoreShares::remove(StoredBatch& batch) {
+    Share& share = *batch.place.share;
+    unlink(batch);
+    if (share.bytes < kSparedFrom / 2) share.topics.reset();
+    if (share.topics != nullptr)
+        for (const auto& [key, bytes] : batch.topics) share.topics->remove(key, bytes);
     reorder(share);
     if (!share.groups.empty()) return;
     order_.erase({share.step, share.number});
@@ -269,12 +321,17 @@ StoredBatch* StoreShares::next_out(const StoredBatch& keep) const {
 
 StoredBatch* StoreShares::next_out_of(const Share& share, const StoredBatch& keep) {
     std::array<std::uint64_t, 33> class_bytes{};  // by the width of 32 bits
-    for (const auto& [key, group] : share.groups) class_bytes[key.lifetime_class] += group.bytes;
+    std::array<std::array<std::uint64_t, BusyTopics::kQuietnessMax + 1>, 33> tier_bytes{};
+    for (const auto& [key, group] : share.groups) {
+        class_bytes[key.lifetime_class] += group.bytes;
+        tier_bytes[key.lifetime_class][key.tier] += group.bytes;
+    }
     StoredBatch* out = nullptr;
-    std::pair<std::uint64_t, std::uint64_t> most;
+    std::array<std::uint64_t, 3> most{};
     for (const auto& [key, group] : share.groups) {
         StoredBatch* const oldest = group.oldest == &keep ? keep.place.newer : group.oldest;
-        const std::pair size{class_bytes[key.lifetime_class], group.bytes};
+        const std::array size{class_bytes[key.lifetime_class],
+                              tier_bytes[key.lifetime_class][key.tier], group.bytes};
         if (oldest == nullptr || size <= most) continue;
         most = size;
         out = oldest;

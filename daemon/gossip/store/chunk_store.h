@@ -11,6 +11,7 @@
 
 #include "crypto/partial_tree.h"
 #include "daemon/gossip/core/core.h"
+#include "daemon/gossip/store/busy_topics.h"
 #include "daemon/gossip/store/chunk_ref.h"
 
 namespace hearsay::gossip {
@@ -33,13 +34,25 @@ inline std::uint8_t flow_of(const crypto::NodeId& publisher) {
 // The batches of one group are a list through the batches themselves, so a place here costs its
 // publisher some hundred bytes and a batch four pointers. Beyond kGroupsMax groups of a publisher,
 // further topics share one group for each class.
+//
+// Where topics share a batch or a group, the oldest batch may hold that one order. So it is judged
+// by its quietest topic (BusyTopics), and moves to a tier of such batches instead of leaving. Of a
+// class, the tier that takes most loses, so what is spared cannot crowd out new messages.
 class StoreShares {
 public:
     static constexpr std::size_t kGroupsMax = 64;
+    // A smaller share is not worth the memory of a BusyTopics.
+    static constexpr std::size_t kSparedFrom = 4 * sizeof(BusyTopics);
+
+    struct TopicBytes {
+        TopicKey key;
+        std::uint32_t bytes = 0;
+    };
 
     struct GroupKey {
         std::uint8_t lifetime_class = 0;  // each covers a factor of two
         std::uint16_t topic = 0;
+        std::uint8_t tier = 0;  // BusyTopics::quietness(), of batches that were spared
         auto operator<=>(const GroupKey&) const = default;
     };
     struct Group {
@@ -54,6 +67,7 @@ public:
         std::uint64_t step = 0;    // what it is ordered by
         std::uint64_t number = 0;  // falls with each new publisher
         std::map<GroupKey, Group> groups;
+        std::unique_ptr<BusyTopics> topics;  // of its batches; null until spare() needs it
     };
     // In each batch.
     struct Place {
@@ -70,14 +84,20 @@ public:
     void add(StoredBatch& batch);
     // It has grown by so much.
     void grow(const StoredBatch& batch, std::size_t bytes);
+    // StoredBatch::topics has been filled.
+    static void note_topics(const StoredBatch& batch);
     void remove(StoredBatch& batch);
     // The next to leave, never `keep`; nullptr when there is no other.
     StoredBatch* next_out(const StoredBatch& keep) const;
+    // Of that batch: true if it has moved to a higher tier, and another has to be chosen.
+    static bool spare(StoredBatch& batch);
 
     // The bytes of all; aborts when a list or the order contradicts itself.
     std::uint64_t check_invariants() const;
 
 private:
+    static void link(StoredBatch& batch, Share& share, GroupKey key);
+    static void unlink(StoredBatch& batch);
     void reorder(Share& share);
     static StoredBatch* next_out_of(const Share& share, const StoredBatch& keep);
 
@@ -108,6 +128,7 @@ struct StoredBatch {
     crypto::Signature signature;
     crypto::PartialTree tree;         // proves the chunks that are held
     std::vector<StoredChunk> chunks;  // chunk_count of them
+    std::vector<StoreShares::TopicBytes> topics;  // of a whole message, one for each section
     std::size_t held_count = 0;
     std::vector<bool> forbidden;      // of each section, if any is: see Forbidden::judge()
     LinkMask first_from = 0;          // the link that brought it first; none: published here
@@ -192,6 +213,8 @@ public:
     bool add_chunk(StoredBatch& batch, const wire::Chunk& chunk) {
         return add_chunk(batch, chunk, Bytes(chunk.bytes.begin(), chunk.bytes.end()));
     }
+    // Once for each batch, when StoredBatch::topics has been filled.
+    void note_topics(StoredBatch& batch);
     void remove(StoredBatch& batch);
     // Makes room of this one, whatever its age.
     void give_up(StoredBatch& batch, std::vector<RemovedBatch>& removed);

@@ -33,6 +33,61 @@ TEST_CASE("in a full store logs evict logs", "[sim][slow_links][offline]") {
     CHECK(run.workload.figures(order, 2).delivered == 1);
 }
 
+// Names without digits, so that no two are of one family.
+std::string log_topic(std::size_t number) {
+    return {'t', '/', static_cast<char>('a' + number / 26), static_cast<char>('a' + number % 26)};
+}
+
+// 50 orders, and logs of twice the store's size, all of one lifetime. The orders come steadily or
+// in a burst, and take up to a sixth of a topic's fair share. Returns how many of them a host gets
+// that was away meanwhile.
+std::size_t orders_that_outlast(const std::vector<std::string>& logs, std::size_t store,
+                                std::size_t flood, std::uint64_t seed) {
+    Options options = ethernet(3, seed);
+    options.config.limits.store = store;
+    Scenario run(options);
+    crypto::Random random = plan_random("store", seed);
+    run.network.stop_and_wait(2);
+    const std::size_t first_log = random.below(logs.size());  // the orders come in between
+    Flow order{.topic = "orders", .burst = seed % 3 == 0 ? 10U : 1U, .interval = 40ms};
+    order.duration = 2000ms / order.burst;
+    order.size = 8 + random.below(store / (logs.size() + 1) / 6 / 50 - 8);
+    std::size_t orders = 0;
+    for (std::size_t i = 0; i < logs.size(); ++i) {
+        if (i == first_log) orders = run.workload.start(order);
+        const std::size_t bytes = 2 * store / 100 / logs.size();
+        run.workload.start({.topic = logs[i], .size = bytes, .interval = 20ms, .duration = 2s});
+    }
+    if (flood > 0) run.workload.start({.size = flood / 100, .interval = 20ms, .duration = 2s});
+    run.network.run_for(3s);
+    REQUIRE(run.network.snapshot(1).counters[gossip::Counter::store_evicted] > 0);
+    run.network.restart(2);
+    run.network.run_for(3s);
+    return run.workload.figures(orders, 2).delivered;
+}
+
+TEST_CASE("40 log topics evict no orders of the same lifetime", "[sim][offline][eviction]") {
+    std::vector<std::string> logs;
+    while (logs.size() < 40) logs.push_back(log_topic(logs.size()));
+    CHECK(orders_that_outlast(logs, 4 << 20, 0, base_seed()) == 50);
+}
+
+TEST_CASE("a quiet topic outlasts any number of busy ones",
+          "[sim][slow_links][offline][eviction]") {
+    const std::uint64_t seeds = number_from_environment("HEARSAY_SIM_SEEDS", 8);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + seeds; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("topics", seed);
+        const bool are_numbered = random.below(3) == 0;
+        std::vector<std::string> logs(1 + random.below(seed % 2 == 0 ? 10 : 150));
+        for (std::size_t i = 0; i < logs.size(); ++i)
+            logs[i] = are_numbered ? "logs/" + std::to_string(i) : log_topic(i);
+        const std::size_t flood = random.below(2) * (4 << 20);
+        CAPTURE(logs.size(), are_numbered, flood);
+        CHECK(orders_that_outlast(logs, 2 << 20, flood, seed) == 50);
+    }
+}
+
 TEST_CASE("1,000 alarms between expired logs wait for offline hosts",
           "[sim][slow_links][offline]") {
     Options options = ethernet(4);
