@@ -23,6 +23,8 @@ WITH_KEPT_MESSAGES = ["publish t x --lifetime 7d", "kept", "run -- true", "run -
 WITH_SEALING = ["publish t x --sealed --to alpha", "publish t x --sealed --to role=db", "publish t x --except beta",
                 "ask load --except gamma", "ask load --to g*", "run --dry-run -- true", "run --except gamma -- true",
                 "run --list", "tags set --persist role=db", "network trust"]
+WITH_HEADERS = ["publish t x --header a=b", "ask load --one", "ask load --one --to gamma", "ask unheard --one",
+                "groups", "groups --leave nothing", "network export"]
 # Wrong results of a release: (release, state of gamma) -> the right exit codes.
 CORRECTED = {
     ("25bfaef", "failed"): dict.fromkeys(ASKING_GAMMA_TOO, 1),  # it left a failed host out without a word
@@ -58,7 +60,7 @@ def start_programs(host, old, asker):
 def codes_when(state, old, daemons, clients):
     """For each client: line -> exit code, for all that `old` offers, while gamma is in that state."""
     lines = (OF_ALL + WITH_KEEPERS * old.knows_keepers + WITH_KEPT_MESSAGES * old.keeps_messages
-             + WITH_SEALING * old.seals)
+             + WITH_SEALING * old.seals + WITH_HEADERS * old.has_headers)
     with tempfile.TemporaryDirectory() as place, network(place, alpha=daemons, beta=daemons, gamma=daemons) as hosts:
         alpha, _, gamma = hosts
         for host in hosts:

@@ -1,4 +1,4 @@
-"""Messages with headers beside a host of a release, which knows none."""
+"""Messages with headers beside a host of a release. One before 0.3.0 knows none."""
 import json
 import tempfile
 
@@ -18,6 +18,10 @@ def read(api: Api, count: int, kind: str = "message") -> list[Message]:
     return [(payload, head.get("headers")) for head, payload in (api.next_event(kind) for _ in range(count))]
 
 
+def as_seen_by(host: FullHost, headers: dict[str, str] | None) -> dict[str, str] | None:
+    return headers if host.build.has_headers else None
+
+
 def messages(sender: FullHost, old: FullHost, new: FullHost) -> None:
     with sender.daemon.api() as api, old.daemon.api() as at_old, new.daemon.api() as at_new:
         for reader in (at_old, at_new):
@@ -28,7 +32,8 @@ def messages(sender: FullHost, old: FullHost, new: FullHost) -> None:
         for payload, headers in sent:
             api.call("publish", payload, topic="t", headers=headers)
         assert read(at_new, COUNT) == sent, "the new host got something else"
-        assert read(at_old, COUNT) == [(payload, None) for payload, _ in sent], "the old host got something else"
+        assert read(at_old, COUNT) == [(payload, as_seen_by(old, headers)) for payload, headers in sent], \
+            "the old host got something else"
         to = [key_of(old), key_of(new)]
         for op, options, can in (("publish", {"to": to}, old.build.knows_keepers),
                                  ("publish", {"lifetime": 7200}, old.build.keeps_messages),
@@ -38,7 +43,7 @@ def messages(sender: FullHost, old: FullHost, new: FullHost) -> None:
             too_old = api.call(op, payload, topic="t", headers=HEADERS, **options)["too_old"]
             assert too_old == ([] if can else ["old"]), (op, options, too_old)
             assert read(at_new, 1) == [(payload, HEADERS)], (op, options)
-            assert not can or read(at_old, 1) == [(payload, None)], (op, options)
+            assert not can or read(at_old, 1) == [(payload, as_seen_by(old, HEADERS))], (op, options)
         assert at_old.is_silent(0.5) and at_new.is_silent(0), "a message too many"
     # The receive buffers of these daemons are small.
     findings = [text for text in old.call("status")["health"] if "kernel dropped" not in text]
@@ -50,12 +55,13 @@ def questions(old: FullHost, new: FullHost) -> None:
         with asking.daemon.api() as asker, answering.daemon.api() as responder:
             responder.call("answer", topics=["q"])
             for op in ("ask", "ask.sealed") if old.build.seals else ("ask",):
-                asker.call(op, b"?", topic="q", to=[key_of(answering)], **{"headers": HEADERS} if asking is new else {})
+                asker.call(op, b"?", topic="q", to=[key_of(answering)],
+                           **{"headers": HEADERS} if asking.build.has_headers else {})
                 head, payload = responder.next_event("question")
-                assert (payload, head.get("headers")) == (b"?", None), head
+                assert (payload, head.get("headers")) == (b"?", as_seen_by(old, HEADERS)), head
                 responder.call("reply", b"!", question=head["question"],
-                               **{"headers": HEADERS} if answering is new else {})
-                assert read(asker, 1, "answer") == [(b"!", None)], op
+                               **{"headers": HEADERS} if answering.build.has_headers else {})
+                assert read(asker, 1, "answer") == [(b"!", as_seen_by(old, HEADERS))], op
 
 
 def old_programs(old: Build, new: FullHost) -> None:
@@ -70,8 +76,12 @@ def headers(old: Build, new: Build) -> str:
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, \
             network(folder, sender=new, old=old, new=new) as (sender, old_host, new_host):
         messages(sender, old_host, new_host)
+        if old.has_headers:
+            messages(old_host, sender, new_host)
         if old.knows_keepers:
             questions(old_host, new_host)
         old_programs(old, new_host)
+    if old.has_headers:
+        return f"{COUNT} messages and one of each other kind went each way, in order and with their headers"
     return (f"{COUNT} messages came in order, with their headers on a new host and bare on the old one; of each other "
             "kind it got the bare payload or was named as too old; old programs read messages that have headers")

@@ -16,6 +16,7 @@ import subprocess
 import sys
 from typing import Any
 
+from declarations import LANGUAGES
 from release import GOLDEN, Build, release
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -62,7 +63,9 @@ def main() -> None:
     from record_bundles import record_bundles
     from record_command import record_command
     from record_config import record_config
+    from record_export import record_export
     from record_library import record_library
+    from record_messaging import record_messaging
     from record_restart import record_restart
     from record_state import record_state, record_tokens
     from record_stores import record_stores
@@ -74,12 +77,16 @@ def main() -> None:
     record_stores(build, folder / "stores")
     record_restart(build, folder / "restart")
     record_bundles(build, folder / "bundles.json")
+    record_messaging(build, folder / "messaging")
+    record_export(build, folder / "export")
     record_tokens(folder / "tokens.json")
     record_api(folder / "api.json")
     record_command(build, folder / "command.txt")
     record_config(build, folder / "config")
     record_library(build, folder / "library")
     record_python(build, folder / "python.json")
+    for language, declarations_of in LANGUAGES.items():
+        (folder / f"{language}.txt").write_text("".join(f"{line}\n" for line in declarations_of(build.source)))
     for program in (HERE / "programs").iterdir():
         shutil.copy(program, folder)
     vectors = digests_of(build.source / "tests/vectors")

@@ -1,4 +1,4 @@
-"""Hosts before 0.3.0 cannot read a batch of several topics. One that joins gets copies of what still lives."""
+"""Batches of several topics. A host before 0.3.0 cannot read them, and gets copies of what still lives."""
 import collections
 import json
 import threading
@@ -29,8 +29,9 @@ def flood(host: BuiltHost, stopping: threading.Event, **options: object) -> list
     return sent
 
 
-def many_topics(old: Build, new: Build) -> str:
-    with lan({"new1": new, "new2": new, "old": old, "new3": new}) as hosts:
+def flood_while_hosts_join(publishing: Build, joining: Build) -> tuple[int, int]:
+    """How many messages each host got, and how many batches the one of the build `joining` could not read."""
+    with lan({"source": publishing, "second": publishing, "joiner": joining, "last": publishing}) as hosts:
         source, second, joiner, last = hosts
         join_all([source, second])
         token = source.run("network", "token")
@@ -54,7 +55,15 @@ def many_topics(old: Build, new: Build) -> str:
             got = collections.Counter(payload for _, payload in each.messages)
             assert got == sent, f"{each.name}: {(sent - got).total()} lost, {(got - sent).total()} too many"
             assert all(payload.split()[0].decode() == head["topic"] for head, payload in each.messages), each.name
-        refused = counter(joiner, "refused_bad_body")
+        return len(sent), counter(joiner, "refused_bad_body")
+
+
+def many_topics(old: Build, new: Build) -> str:
+    count, refused = flood_while_hosts_join(new, old)
+    seen = f"{count} messages on {TOPICS} topics came once on each host, also on two that joined meanwhile"
+    if not old.has_headers:
         assert refused > 0, "the old host has seen no mixed batch"
-        return (f"{len(sent)} messages on {TOPICS} topics came once on each host, also on an old and a new one that "
-                f"joined meanwhile; the old one could not read {refused} batches")
+        return f"{seen}; the old one could not read {refused} batches"
+    refused += flood_while_hosts_join(old, new)[1]
+    assert refused == 0, f"{refused} batches could not be read"
+    return f"{seen}; each version read the other's mixed batches"

@@ -33,11 +33,18 @@ class BundlePeer(Peer):
             caller.flags = FLAG_READS_EXTRAS
         assert self.run_until(lambda: any(link.heard for link in self.links.values()), PATIENCE), self.refused
 
+    def say_presence(self):
+        """Stays off the member list: beside a host without the features of 0.3.0 nothing is mixed."""
+
     def send_extra(self, extra, body):
         link, = self.links.values()
         plaintext = bytearray(plaintext_of([body]))
         plaintext[2] = extra
         self.send(link.address, link.session.seal(FLATBUFFERS, bytes(plaintext)))
+
+    def ask_for_bundles(self):
+        self.send_extra(READS, struct.pack("<Q", 1 << FRAGMENT))
+        self.run_until(lambda: False, 1)  # nothing confirms that it was read
 
     def handle_sealed(self, source, packet):
         link = self.links[packet.session]
@@ -61,8 +68,7 @@ def record_bundles(build, file: pathlib.Path) -> None:
         token = host.call("network.token")["token"]
         peer = BundlePeer(token, host.daemon)
         host.callback(peer.close)
-        peer.send_extra(READS, struct.pack("<Q", 1 << FRAGMENT))
-        peer.run_until(lambda: False, 1)  # nothing confirms that it was read
+        peer.ask_for_bundles()
         message = host.call("publish", PAYLOAD.encode(), topic="bundled", lifetime=3600)["message"]
         assert peer.run_until(lambda: peer.whole_bundles() >= 2, PATIENCE), f"{peer.whole_bundles()} bundles came"
     file.write_text(json.dumps({"time": int(time.time()), "token": token, "message": message, "payload": PAYLOAD,

@@ -30,7 +30,11 @@ OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],
                ["run", "--at-once", "25%", "--pause", "1s", "--max-failures", "1", "--wait-reboot",
                 "--wait-timeout", "1s", "true"],
                ["members", "--to-file", "/dev/null", "--to", "web1"],
-               ["setup", "--dry-run", "--allow-run", "@ops", "--run-as", "nobody"]]
+               ["setup", "--dry-run", "--allow-run", "@ops", "--run-as", "nobody"],
+               ["subscribe", "t", "--group", "workers", "--attempts", "2", "--confirm-timeout", "1s", "--exec", "true"],
+               ["publish", "t", "x", "--header", "a=b"], ["ask", "t", "--one", "--retry", "--header", "a=b"],
+               ["answer", "t", "--header", "a=b", "--exec", "true"],
+               ["config", "check", "/nothing/hearsay.toml", "--as", "handlers"]]
 DAEMON_LINES = [["--version"], ["--help"], ["--check", "--config", "/nothing"],
                 ["--config=/nothing", "--check"], ["--no-such-option"]]
 

@@ -34,7 +34,7 @@ USUAL = {
     "log.level": "debug", "network.keeper": KEEPER,
     "files.senders": ["ops"], "files.folder": "/srv/files", "files.room": "50GiB", "files.rate": "20MB",
     "files.port": 4329, "flood.rate": "1MB", "files.group": "adm",
-    "flood.leaf": True, "flood.topics": ["alarm/*"], "flood.site_tag": "role",
+    "flood.leaf": True, "flood.auto_leaf": False, "flood.topics": ["alarm/*"], "flood.site_tag": "role",
     "api.runners": ["@wheel"], "api.keepers": ["root"],
     "api.topic": [{"match": "db/*", "read": ["alice"], "write": ["@wheel"]}],
 }

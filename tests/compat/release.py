@@ -22,6 +22,8 @@ class Build:
         self.keeps_messages = commit not in ("9dfde4d", "25bfaef")
         # And all else of 0.2.0: leaves, bundles, summaries of withdrawals, narrow selections, the new options of `run`.
         self.seals = commit not in ("9dfde4d", "25bfaef", "fa1f5ea")
+        # And all else of 0.3.0: mixed batches, queue groups, one reply, network exports, Go and Node.js.
+        self.has_headers = self.seals and commit != "0a01b83"
         self.source = pathlib.Path(source)
         self.build = pathlib.Path(build)
         self.daemon = self.build / "daemon/hearsayd"

@@ -25,6 +25,7 @@ def run(at, *words, **more):
 
 TAGGED = '[node.tags]\nrole = "web"\n'
 QUEUE = '[api]\nsubscriber_queue = "64KiB"\n'
+HEADERS = {"content-type": "text/plain"}
 SCAN = '[discovery]\nscan = ["127.0.3.0/30"]\nseeds = ["127.0.3.1:$quiet"]\n'
 
 WITHOUT_A_NETWORK = [
@@ -193,6 +194,42 @@ RUNS_AND_COMPONENTS = [
     ask("alpha", "status"),
     ask("alpha", "health.report", name="services", key="5c1f", on=False),
 ]
+GROUPS_AND_HEADERS = [
+    ask("beta/headers", "subscribe", topics=["traced"]),
+    ask("beta/traced", "subscribe", topics=["traced"], batch=True),
+    ask("alpha", "publish", "x", topic="traced", headers=HEADERS),
+    hear("beta/headers", "message"),
+    hear("beta/traced", "messages"),
+    ask("alpha", "publish", "x", topic="traced", headers={"no good": "name"}),
+    ask("alpha/asker", "ask", "now?", topic="load", one=True, retry=True, headers=HEADERS,
+        keep={"question": "question"}),
+    hear("beta/worker", "question"),
+    ask("beta/worker", "reply", "0.7", question="$question", headers=HEADERS),
+    hear("alpha/asker", "answer"),
+    hear("alpha/asker", "asked"),
+    ask("alpha/asker", "ask", "now?", topic="unheard", one=True),
+    ask("alpha/jobs", "subscribe", topics=["jobs"], group="workers", limit=1, timeout=60, attempts=2),
+    ask("alpha", "publish", "x", topic="jobs", keep={"job": "message"}),
+    hear("alpha/jobs", "message"),
+    ask("alpha/jobs", "extend", message="$job"),
+    ask("alpha/jobs", "release", message="$job", failed=True),
+    hear("alpha/jobs", "message"),
+    ask("alpha/jobs", "release", message="$job", failed=True),
+    hear("alpha/jobs", "job_failed"),
+    ask("alpha/jobs", "extend", message="$job"),
+    ask("alpha", "publish", "x", topic="jobs", keep={"job": "message"}),
+    hear("alpha/jobs", "message"),
+    ask("alpha", "groups"),
+    ask("beta", "groups", until={"groups": "*"}),
+    ask("alpha", "status"),
+    run("alpha", "groups", "--json"),
+    run("alpha", "groups"),
+    ask("alpha/jobs", "confirm", messages=["$job"]),
+    ask("alpha", "group.leave", group="workers"),
+    ask("alpha/jobs", "unsubscribe"),
+    ask("alpha", "group.leave", group="workers"),
+    ask("alpha", "group.leave", group="workers"),
+]
 CHANGES = [
     {"configure": "alpha", "config": QUEUE + '[flood]\nlifetime = "30s"\n[limits]\nlinks = 9\n'},
     ask("alpha", "reload"),
@@ -234,11 +271,11 @@ PARTING = [
     ask("beta", "leave"),
     hear("alpha/events", "link_lost"),
     {"start": "delta"},
-    ask("delta", "network.join", token="$new_token", seeds=["$alpha"]),
+    ask("delta", "network.replace", token="$new_token", seeds=["$alpha"]),
     {"start": "double", "key_of": "alpha"},
     ask("double", "network.join", token="$new_token", seeds=["$delta"]),
     hear("alpha/events", "duplicate_identity"),
     ask("alpha", "doctor", until={"duplicate": "*"}),
 ]
 STEPS = (WITHOUT_A_NETWORK + MEETING + REFUSALS + MESSAGES + COMMANDS + QUESTIONS_AND_VALUES + KEPT_MESSAGES
-         + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + CHANGES + PARTING)
+         + SELECTIONS_AND_SEALING + RUNS_AND_COMPONENTS + GROUPS_AND_HEADERS + CHANGES + PARTING)
