@@ -11,7 +11,6 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::size_t kAbbreviationMin = 3;
 constexpr std::size_t kExpandedNamesMax = 4096;
 
 bool is_small_letter(char letter) { return letter >= 'a' && letter <= 'z'; }
@@ -27,17 +26,25 @@ std::vector<std::string> runs_of(std::string_view text) {
     return runs;
 }
 
-bool is_slip(std::string_view one, std::string_view other) {
-    if (!is_small_letter(one[0]) || !is_small_letter(other[0]))
-        return edit_distance(one, other) == 0;  // "-" for "_"
-    if (one.size() > other.size()) std::swap(one, other);
-    if (one == other) return true;
-    if (one.size() >= kAbbreviationMin && other.starts_with(one)) return true;
-    // Two letters are all different words, such as "eu" and "es", unless they are swapped.
-    if (other.size() == 2)
-        return one.size() == 2 && one[0] == other[1] && one[1] == other[0] && one != "no" &&
-               one != "on";
-    return other.size() > 2 && edit_distance(one, other) == 1;
+// Whether `shorter` is `longer` without one letter; with `is_doubled`, without one of two alike.
+bool lacks_one_letter(std::string_view shorter, std::string_view longer, bool is_doubled) {
+    if (shorter.size() + 1 != longer.size()) return false;
+    const auto at =
+        static_cast<std::size_t>(std::ranges::mismatch(shorter, longer).in2 - longer.begin());
+    return shorter.substr(at) == longer.substr(at + 1) &&
+           (!is_doubled || (at > 0 && longer[at] == longer[at - 1]));
+}
+
+bool is_slip(std::string_view typed, std::string_view meant) {
+    if (!is_small_letter(typed[0]) || !is_small_letter(meant[0]))
+        return edit_distance(typed, meant) == 0;  // "-" for "_"
+    if (typed == meant) return true;
+    if (typed.size() == meant.size())
+        return std::ranges::is_permutation(typed, meant) && edit_distance(typed, meant) == 1 &&
+               typed != "no" && typed != "on";
+    // Words of one and two letters are all different, such as "e" and "eu".
+    return std::max(typed.size(), meant.size()) > 2 &&
+           (lacks_one_letter(typed, meant, false) || lacks_one_letter(meant, typed, true));
 }
 
 // Without punctuation and leading zeros, and with "o" for a zero between letters.

@@ -10,7 +10,8 @@
 namespace hearsay::config {
 
 // The first of `texts` that differs only by case, punctuation or leading zeros, or by a slip in
-// some of its runs of letters: one letter added, dropped, changed or swapped, or an abbreviation.
+// some of its runs of letters: a letter dropped or doubled, or two swapped. Another letter or a
+// longer word makes another name, as "gpu" is beside "cpu" and "webmail" beside "web".
 std::optional<std::string> near_miss_of(std::string_view word, const std::set<std::string>& texts);
 
 // The pattern with one such slip corrected, so that it matches one of `names`; or that name.

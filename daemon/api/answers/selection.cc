@@ -220,6 +220,7 @@ private:
     // Without the hosts that use another's confirmed name.
     Hosts owners_of(Hosts hosts) {
         if (is_everybody_) return hosts;
+        const Host* namesake = nullptr;
         std::erase_if(hosts, [&](const Host* host) {
             if (host->name_owner == nullptr) return false;
             // A forgotten owner would not be missed, and the rest would look like success.
@@ -231,8 +232,13 @@ private:
                                               "key. To move the name, on a keeper: " +
                                               config::hint::sudo() + "hearsay network accept " +
                                               crypto::short_text(host->member.id));
+            if (!host->member.is_gone()) namesake = host;
             return !host->is_replaced;
         });
+        // A message that is not kept would reach nobody.
+        if (namesake != nullptr && use_ == KnownHosts::Use::brief &&
+            std::ranges::all_of(hosts, [](const Host* host) { return host->member.is_gone(); }))
+            fail(name_is_anothers(namesake->member.name, *namesake->name_owner, *namesake));
         return hosts;
     }
 
@@ -307,12 +313,25 @@ private:
             for (const config::Tag& tag : host->member.tags)
                 if (is_tag) texts.insert(tag.key + "=" + tag.value);
         }
-        const auto meant =
+        auto meant =
             is_tag ? config::near_miss_of(word, texts) : config::near_miss_of_pattern(word, texts);
+        if (!meant) meant = first_of_several(word);
         if (meant)
             selection_.mistake = "no host matches the exception \"" + word + "\" (did you mean \"" +
-                                 *meant +
-                                 "\"?), so nothing was sent; if it is right, give it twice";
+                                 *meant + "\"?), so nothing was sent; if it is right, use " +
+                                 "--except-exactly, or give it twice";
+    }
+
+    // Of "db* web*" or "env=prod db1", which were meant as several words: a part that matches.
+    std::optional<std::string> first_of_several(const std::string& word) const {
+        for (std::size_t at = 0; at < word.size();) {
+            const std::string part = word.substr(at, word.find_first_of(" \t\n;|", at) - at);
+            at += part.size() + 1;
+            if (part.empty() || part == word) continue;
+            const Selection alone = Selector(known_, use_, false).select({{}, {part}});
+            if (!alone.hosts.empty()) return part;
+        }
+        return std::nullopt;
     }
 
     // False: the word matches nobody.

@@ -4,15 +4,15 @@
 
 namespace hearsay::config {
 
-TEST_CASE("every single slip in the letters of a tag is a near miss") {
+TEST_CASE("a dropped, doubled or swapped letter in a tag is a near miss") {
     const std::string tag = "site=paris";
-    std::vector<std::string> slips{"site=Paris", " site=paris ", "sites=par", "site=paris.",
-                                   "site=pa-ris"};
+    std::vector<std::string> slips{"site=Paris", " site=paris ", "site=paris.", "site=pa-ris"};
     for (std::size_t at = 0; at < tag.size(); ++at) {
         if (tag[at] == '=') continue;
         slips.push_back(std::string(tag).erase(at, 1));
-        slips.push_back(std::string(tag).insert(at, "x"));
-        slips.push_back(std::string(tag).replace(at, 1, "x"));
+        slips.push_back(std::string(tag).insert(at, 1, tag[at]));
+        CHECK_FALSE(near_miss_of(std::string(tag).insert(at, "x"), {tag}));
+        CHECK_FALSE(near_miss_of(std::string(tag).replace(at, 1, "x"), {tag}));
         if (at + 1 < tag.size() && tag[at + 1] != '=')
             slips.push_back(std::string(tag).replace(at, 2, {tag[at + 1], tag[at]}));
     }
@@ -21,10 +21,11 @@ TEST_CASE("every single slip in the letters of a tag is a near miss") {
 
 TEST_CASE("other numbers, letters and words are meant as typed") {
     const std::set<std::string> tags{"rack=11",      "zone=eu-1a", "maintenance=no",
-                                     "state=active", "site=eu",    "env=prod"};
+                                     "state=active", "site=eu",    "env=prod",
+                                     "pool=cpu",     "app=web",    "job=webmail"};
     for (const char* const typed :
          {"rack=12", "rack=1", "zone=eu-1b", "maintenance=yes", "maintenance=on", "state=inactive",
-          "site=es", "env=preprod", "env=prod2"})
+          "site=es", "env=preprod", "env=prod2", "pool=gpu", "app=webmail", "job=web"})
         CHECK_FALSE(near_miss_of(typed, tags));
 }
 
@@ -35,7 +36,7 @@ TEST_CASE("a pattern is a near miss if one correction makes it match") {
     for (const char* const typed : {"db-1*", "db01*"})
         CHECK(near_miss_of_pattern(typed, names) == "db1");
     CHECK(near_miss_of("env=pr0d", {"env=prod"}) == "env=prod");
-    for (const char* const typed : {"db2*", "bd2*", "mail*"})
+    for (const char* const typed : {"db2*", "bd2*", "mail*", "webmail*", "dc1*"})
         CHECK_FALSE(near_miss_of_pattern(typed, names));
 }
 
