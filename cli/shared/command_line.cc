@@ -23,7 +23,7 @@ std::string option_name_in(const std::string& word) {
 }
 
 bool is_selection_option(const std::string& word) {
-    constexpr std::array kNames{"--to", "--to-file", "--where", "--except"};
+    constexpr std::array kNames{"--to", "--to-file", "--where", "--except", "--except-exactly"};
     return std::ranges::count(kNames, option_name_in(word)) > 0;
 }
 

@@ -7,9 +7,11 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
-#include <span>
+#include <filesystem>
+#include <optional>
 
-#include "cli/shared/visit.h"
+#include "cli/shared/host_addresses.h"
+#include "cli/shared/sending.h"
 #include "config/text/encoding.h"
 #include "config/text/endpoint.h"
 #include "config/text/host_pattern.h"
@@ -24,9 +26,15 @@ constexpr std::size_t kHostListSizeMax = std::size_t{1} << 20;
 constexpr std::size_t kWordsInListMax = 4096;
 
 std::string_view without_comment(std::string_view line) {
-    for (std::size_t at = line.find('#'); at != std::string_view::npos; at = line.find('#', at + 1))
-        if (at == 0 || std::string_view(" \t,;\"").find(line[at - 1]) != std::string_view::npos)
+    for (std::size_t at = 0; at < line.size(); ++at) {
+        const std::string_view rest = line.substr(at);
+        if (rest.starts_with("=\"") || rest.starts_with("='")) {  // the quoted value of a variable
+            if (const std::size_t end = line.find(rest[1], at + 2); end != line.npos) at = end;
+        } else if (rest[0] == '#' &&
+                   (at == 0 || std::string_view(" \t,;\"").find(line[at - 1]) != line.npos)) {
             return line.substr(0, at);
+        }
+    }
     return line;
 }
 
@@ -78,7 +86,10 @@ std::string add_host_word(std::string_view typed, std::vector<std::string>& word
 
 // What is wrong with the line; empty: its words are in `words`.
 std::string add_host_line(std::string_view line, std::vector<std::string>& words) {
-    line = without_quotes(without_bullet(line));
+    line = without_bullet(line);
+    // The quotes at the ends of "web1","web2" are not a pair.
+    if (line.find('=') != line.npos || std::ranges::count(line, line.front()) == 2)
+        line = without_quotes(line);
     const auto signs = std::ranges::count(line, '=');
     const std::vector<std::string> parts = split_host_words(line, " \t,;");
     // The value of a tag may have spaces and commas. But "web1 env=test" and "role=web env=test"
@@ -95,35 +106,33 @@ std::string add_host_line(std::string_view line, std::vector<std::string>& words
     return "";
 }
 
-// Reads plain lists, and Ansible's inventories in INI and in YAML. Groups and variables are
-// skipped.
+// Reads plain lists, and Ansible's inventories in INI and in YAML. It skips no line that could name
+// a host.
 class HostListReader {
 public:
-    // What is wrong with the line; empty: nothing.
-    std::string add(std::string_view whole) {
-        const std::string_view line = config::trimmed(without_comment(whole));
-        if (line.empty() || line.starts_with(';') || line.starts_with("//") || line == "---" ||
-            line == "...")
-            return "";
-        const bool is_key =
-            line.ends_with(':') && line.find('=') == line.npos && !line.ends_with("::");
-        if (form_ == Form::unknown) form_ = is_key ? Form::yaml : Form::list;
-        if (form_ == Form::yaml) return add_yaml(line, whole.find_first_not_of(" \t"));
-        if (is_section(line)) {
-            form_ = line.find(':') == line.npos ? Form::ini_hosts : Form::ini_other;
-            return "";
+    HostGroups read(std::string_view text) {
+        has_addresses_ = text.find("ansible_host") != text.npos;
+        for (; !text.empty(); ++number_) {
+            const std::string_view line = text.substr(0, text.find('\n'));
+            add(line);
+            text.remove_prefix(std::min(line.size() + 1, text.size()));
         }
-        if (form_ == Form::ini_other) return "";
-        const std::string_view first = line.substr(0, line.find_first_of(" \t"));
-        const bool has_variables = line.find('=') != line.npos && first.find('=') == first.npos &&
-                                   (form_ == Form::ini_hosts || line.find("ansible_") != line.npos);
-        return has_variables ? add_host_word(first, words) : add_host_line(line, words);
+        for (const auto& [group, line] : misplaced_)
+            if (groups_.entries_of(group).empty()) throw LineMistake{line, kNotInYaml};
+        return std::move(groups_);
     }
 
-    std::vector<std::string> words;
-
 private:
-    enum class Form { unknown, list, ini_hosts, ini_other, yaml };
+    // What the lines of a section are, or those below a key of YAML.
+    enum class Part { hosts, children, group_variables, group, host_variables, value };
+    struct Level {
+        std::size_t indent;
+        Part part;
+        std::string name;  // of the group or host
+    };
+
+    static constexpr const char* kNotInYaml =
+        "is neither a group of a YAML inventory nor below its \"hosts:\"";
 
     // Not "[1-3]" or "[fd00::1]", which select hosts.
     static bool is_section(std::string_view line) {
@@ -132,66 +141,131 @@ private:
                !config::parse_endpoint(line, std::uint16_t{0});
     }
 
-    // Hosts are the keys directly below "hosts", outside of "vars".
-    std::string add_yaml(std::string_view line, std::size_t indent) {
-        while (!parents_.empty() && parents_.back().first >= indent) parents_.pop_back();
-        const std::size_t colon = line.ends_with(':') ? line.size() - 1 : line.find(": ");
-        const std::string key(without_quotes(line.substr(0, colon)));
-        const auto is_below = [&](const char* name) {
-            return std::ranges::count(parents_, name, &Parent::second) > 0;
-        };
-        const bool is_host = !parents_.empty() && parents_.back().second == "hosts";
-        const bool is_structure = !is_host && !is_below("hosts") && !is_below("vars");
-        const bool is_taken = is_host && !is_below("vars");
-        parents_.emplace_back(indent, key);
-        if (is_structure && !line.ends_with(':') && !line.ends_with("{}"))
-            return "is neither a group of a YAML inventory nor below its \"hosts:\"";
-        return is_taken ? add_host_word(without_bullet(key), words) : "";
+    static std::optional<Part> part_called(std::string_view word) {
+        if (word == "hosts") return Part::hosts;
+        if (word == "children") return Part::children;
+        if (word == "vars") return Part::group_variables;
+        return std::nullopt;
     }
 
-    using Parent = std::pair<std::size_t, std::string>;  // its indentation and key
-    Form form_ = Form::unknown;
-    std::vector<Parent> parents_;
+    void refuse(const std::string& mistake) const {
+        if (!mistake.empty()) throw LineMistake{number_, mistake};
+    }
+
+    void add(std::string_view whole) {
+        const std::string_view line = config::trimmed(without_comment(whole));
+        if (line.empty() || line.starts_with(';') || line.starts_with("//") ||
+            line.starts_with("```") || line == "---" || line == "...")
+            return;
+        if (!is_yaml_)
+            is_yaml_ = line.ends_with(':') && line.find('=') == line.npos && !line.ends_with("::");
+        if (*is_yaml_) return add_yaml(line, whole.find_first_not_of(" \t"));
+        is_section(line) ? begin_section(line.substr(1, line.size() - 2)) : add_to_section(line);
+    }
+
+    void add_hosts(const std::string& group, const std::vector<std::string>& words) {
+        for (const std::string& word : words) {
+            has_star_ |= word == "*";
+            if (++word_count_ > 1 && has_star_)
+                refuse("has *, which means all hosts, next to other words");
+            groups_.add_host(group, word, number_);
+        }
+    }
+
+    // Returns its word.
+    std::string add_host(const std::string& group, std::string_view typed,
+                         std::string_view variables) {
+        std::vector<std::string> words;
+        refuse(add_host_word(typed, words));
+        add_hosts(group, words);
+        if (words.empty()) return "";
+        groups_.set_host_variables(words.front(), variables);
+        return words.front();
+    }
+
+    void begin_section(std::string_view title) {
+        const std::size_t colon = title.find(':');
+        const auto part =
+            colon == title.npos
+                ? Part::hosts
+                : part_called(config::small_letters(config::trimmed(title.substr(colon + 1))));
+        if (!part)
+            throw LineMistake{number_,
+                              "is not [GROUP], [GROUP:hosts], [GROUP:children] or [GROUP:vars]"};
+        levels_ = {{0, *part, std::string(config::trimmed(title.substr(0, colon)))}};
+        groups_.add_group(levels_.back().name);
+    }
+
+    void add_to_section(std::string_view line) {
+        const Level section = levels_.empty() ? Level{0, Part::hosts, "ungrouped"} : levels_.back();
+        const std::vector<std::string> parts = split_host_words(line, " \t");
+        const auto is_variable = [](std::string_view text) { return text.find('=') != text.npos; };
+        if (section.part == Part::children)
+            return groups_.add_child(section.name, parts[0], number_);
+        if (section.part == Part::group_variables) {
+            if (!is_variable(line)) refuse("is among a group's variables, and is not NAME=VALUE");
+            return groups_.set_group_variables(section.name, line);
+        }
+        const bool is_inventory = !levels_.empty() || line.find("ansible_") != line.npos;
+        if (is_inventory && is_variable(line) && !is_variable(parts[0])) {
+            if (!is_variable(parts[1]))
+                refuse("has " + printable(parts[1]) + " behind its host, which is not NAME=VALUE");
+            add_host(section.name, parts[0], line);
+            return;
+        }
+        std::vector<std::string> words;
+        refuse(add_host_line(line, words));
+        add_hosts(section.name, words);
+    }
+
+    void add_yaml(std::string_view line, std::size_t indent) {
+        while (!levels_.empty() && levels_.back().indent >= indent) levels_.pop_back();
+        const Level parent = levels_.empty() ? Level{0, Part::children, "all"} : levels_.back();
+        const std::size_t colon =
+            std::min(line.find(": "), line.size() - (line.ends_with(':') ? 1 : 0));
+        const std::string key(without_quotes(line.substr(0, colon)));
+        const std::string_view value =
+            config::trimmed(line.substr(std::min(colon + 1, line.size())));
+        // An alias is not followed, so it may hide an address. It stands in for one.
+        const bool hides_address =
+            has_addresses_ && value.starts_with('*') && (key == "<<" || parent.part == Part::hosts);
+        const std::string variables =
+            hides_address ? "ansible_host=" + std::string(value) : std::string(line);
+        Level own{indent, Part::value, ""};
+        if (parent.part == Part::hosts) {
+            own = {indent, Part::host_variables,
+                   add_host(parent.name, without_bullet(key), variables)};
+        } else if (parent.part == Part::host_variables) {
+            groups_.set_host_variables(parent.name, variables);
+        } else if (parent.part == Part::group_variables) {
+            groups_.set_group_variables(parent.name, variables);
+        } else if (parent.part != Part::value) {
+            if (!line.ends_with(':') && value != "{}") refuse(kNotInYaml);
+            const auto part = part_called(key);
+            own = {indent, part.value_or(Part::group), part ? parent.name : key};
+            if (!part) add_yaml_group(parent, key);
+        }
+        levels_.push_back(std::move(own));
+    }
+
+    void add_yaml_group(const Level& parent, const std::string& name) {
+        groups_.add_group(name);
+        groups_.add_child(parent.name, name, number_);
+        if (parent.part == Part::group) misplaced_.emplace_back(name, number_);
+    }
+
+    HostGroups groups_;
+    std::size_t number_ = 1;
+    std::optional<bool> is_yaml_;  // by the first line
+    std::vector<Level> levels_;    // in INI: the section
+    // Keys directly below a group. Those without hosts below them are probably hosts themselves.
+    std::vector<std::pair<std::string, std::size_t>> misplaced_;
+    std::size_t word_count_ = 0;
+    bool has_star_ = false;
+    bool has_addresses_ = false;
 };
 
-}  // namespace
-
-std::vector<std::string> split_host_words(std::string_view text, std::string_view separators) {
-    std::vector<std::string> parts(1);
-    bool is_in_range = false;
-    for (const char letter : text) {
-        if (letter == '[' || letter == ']') is_in_range = letter == '[';
-        if (is_in_range || separators.find(letter) == std::string_view::npos)
-            parts.back() += letter;
-        else
-            parts.emplace_back();
-    }
-    std::erase(parts, "");
-    return parts;
-}
-
-std::vector<std::string> parse_host_list(std::string_view bytes, const std::string& path) {
-    const std::string text = config::without_marks(config::as_typed(config::text_of_file(bytes)));
-    HostListReader reader;
-    std::size_t number = 1;
-    std::size_t checked = 0;
-    for (std::string_view rest = text; !rest.empty(); ++number) {
-        const std::string_view line = rest.substr(0, rest.find('\n'));
-        std::string mistake = reader.add(line);
-        if (reader.words.size() > 1 &&
-            (reader.words.front() == "*" ||
-             std::ranges::count(std::span(reader.words).subspan(checked), "*") > 0))
-            mistake = "has *, which means all hosts, next to other words";
-        checked = reader.words.size();
-        if (!mistake.empty())
-            throw Stop{kExitUsage,
-                       printable(path) + ": line " + std::to_string(number) + " " + mistake};
-        rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-    }
-    return reader.words;
-}
-
-std::vector<std::string> read_host_list(const std::string& path) {
+std::string host_list_bytes(const std::string& path) {
     const auto refusal = [&](const std::string& why) {
         return Stop{kExitUsage, "cannot read the hosts in " + printable(path) + ": " + why};
     };
@@ -212,7 +286,45 @@ std::vector<std::string> read_host_list(const std::string& path) {
         const os::FileDescriptor unreadable(::open("/dev/null", O_WRONLY | O_CLOEXEC));
         if (dup2(unreadable.get(), STDIN_FILENO) < 0) throw refusal(std::strerror(errno));
     }
-    return parse_host_list(bytes, path);
+    return bytes;
+}
+
+}  // namespace
+
+std::vector<std::string> split_host_words(std::string_view text, std::string_view separators) {
+    std::vector<std::string> parts(1);
+    bool is_in_range = false;
+    for (const char letter : text) {
+        if (letter == '[' || letter == ']') is_in_range = letter == '[';
+        if (is_in_range || separators.find(letter) == std::string_view::npos)
+            parts.back() += letter;
+        else
+            parts.emplace_back();
+    }
+    std::erase(parts, "");
+    return parts;
+}
+
+HostGroups parse_host_list(std::string_view bytes) {
+    return HostListReader().read(
+        config::without_marks(config::as_typed(config::text_of_file(bytes))));
+}
+
+std::vector<std::string> read_host_list(const Globals& globals, const std::string& source) {
+    const std::size_t colon = access(source.c_str(), F_OK) == 0 ? source.npos : source.rfind(':');
+    const std::string path = source.substr(0, colon);
+    const std::string group = colon == source.npos ? "all" : source.substr(colon + 1);
+    try {
+        HostGroups groups = parse_host_list(host_list_bytes(path));
+        if (const auto names = groups.group_names(); std::ranges::count(names, group) == 0)
+            throw Stop{kExitUsage, printable(path) + " has no group \"" + printable(group) +
+                                       "\"; it has " + some_of(names)};
+        if (path != "-") groups.read_variable_files(std::filesystem::path(path).parent_path());
+        return verified_words(globals, groups.entries_of(group));
+    } catch (const LineMistake& mistake) {
+        throw Stop{kExitUsage,
+                   printable(path) + ": line " + std::to_string(mistake.line) + " " + mistake.text};
+    }
 }
 
 }  // namespace hearsay::client

@@ -4,6 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/shared/host_groups.h"
+#include "cli/shared/visit.h"
+
 // Lists of hosts as people write and save them.
 namespace hearsay::client {
 
@@ -11,10 +14,10 @@ namespace hearsay::client {
 std::vector<std::string> split_host_words(std::string_view text, std::string_view separators);
 
 // The words of --to in a file: one a line, or several names apart by spaces, commas or semicolons.
-// `#` begins a comment, except in NAME#KEY. Any encoding and line end of config::text_of_file().
-// Throws Stop with the line of a mistake; `path` is for that message.
-std::vector<std::string> parse_host_list(std::string_view bytes, const std::string& path);
-// "-": standard input.
-std::vector<std::string> read_host_list(const std::string& path);
+// `#` begins a comment, except in NAME#KEY. Or an Ansible inventory, in INI or YAML. Any encoding
+// and line end of config::text_of_file(). Throws LineMistake.
+HostGroups parse_host_list(std::string_view bytes);
+// `source` is FILE or FILE:GROUP, with "-" for standard input. Throws Stop.
+std::vector<std::string> read_host_list(const Globals& globals, const std::string& source);
 
 }  // namespace hearsay::client

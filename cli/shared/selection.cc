@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,15 +36,17 @@ std::string selection_mistake(const std::string& option, const std::string& word
     for (const std::string& part : parts)
         apart += " " + (is_condition && option == "--to" && !apart.empty() ? "--where" : option) +
                  " " + shell_word(part);
-    if (!is_condition || option == "--except")
+    if (!is_condition || option.starts_with("--except"))
         return "takes one value; repeat it for each:" + apart;
     return "takes one tag; for the hosts that have all of these:" + apart;
 }
 
 void add_selecting_option(CLI::App& verb, const std::string& name, const std::string& mark,
                           std::vector<std::string>& words, const std::string& help) {
-    const auto add = [&words, mark](const std::vector<std::string>& given) {
-        for (const std::string& word : given) words.push_back(mark + word);
+    // The daemon takes an exception that is given twice as meant.
+    const std::size_t times = name == "--except-exactly" ? 2 : 1;
+    const auto add = [&words, mark, times](const std::vector<std::string>& given) {
+        for (const std::string& word : given) words.insert(words.end(), times, mark + word);
     };
     verb.add_option_function<std::vector<std::string>>(name, add, help)
         ->type_name("WHOM")
@@ -57,7 +60,7 @@ using HostKeys = std::set<std::string>;
 // Asks what words would select, without the warnings that are due when they are really used.
 class SelectionProbe {
 public:
-    explicit SelectionProbe(const Globals& globals) : visit_(globals) {
+    explicit SelectionProbe(const Globals& globals) : globals_(globals), visit_(globals) {
         visit_.client().get()->on_warning = [](const std::string&) {};
     }
 
@@ -73,6 +76,7 @@ public:
         HostKeys keys;
         for (const std::string& part : split_host_words(typed_text(word), ","))
             keys.merge(keys_of({"&" + part}));
+        if (option == "--to-file") keys.merge(keys_in_file(word));
         if (!keys.empty() || (option == "--where" && has_known_key(word))) return keys;
         return std::nullopt;
     }
@@ -82,6 +86,16 @@ private:
         return select_hosts(visit_, words, true).hosts;
     } catch (const Stop& stop) {
         if (stop.exit_code == kExitNotRunning) throw;
+        return {};
+    }
+
+    // As from `--to-file lists/*`.
+    HostKeys keys_in_file(const std::string& path) try {
+        std::error_code error;
+        if (path.starts_with("/dev/") || !std::filesystem::is_regular_file(path, error)) return {};
+        const std::vector<std::string> words = read_host_list(globals_, path);
+        return words.empty() ? HostKeys() : keys_of(words);
+    } catch (const Stop&) {
         return {};
     }
 
@@ -95,12 +109,13 @@ private:
         return false;
     }
 
+    const Globals& globals_;
     Visit visit_;
 };
 
 bool changes_selection(const std::string& option, const HostKeys& selected, const HostKeys& meant) {
     if (option == "--where") return !std::ranges::includes(meant, selected);
-    if (option != "--except") return !std::ranges::includes(selected, meant);
+    if (option.starts_with("--to")) return !std::ranges::includes(selected, meant);
     return std::ranges::any_of(meant, [&](const auto& key) { return selected.contains(key); });
 }
 
@@ -116,22 +131,27 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
                          "Only these hosts: a name, web*, web[01-20], a tag (app=web) or a @role; "
                          "each --to adds hosts");
     const auto add_files = [&to, &verb](const std::vector<std::string>& paths) {
+        Globals globals;  // files are read before the verb is given its own
+        verb.get_parent()->get_option("--socket")->results(globals.socket);
         const std::size_t before = to.size();
         for (const std::string& path : paths)
-            for (std::string& word : read_host_list(path)) to.push_back(std::move(word));
+            for (std::string& word : read_host_list(globals, path)) to.push_back(std::move(word));
         // No word at all would mean every host.
         if (to.size() == before && verb.count("--to") == 0)
             throw Stop{kExitRefused,
                        "no host is selected: " + printable(paths.back()) + " names none"};
     };
-    verb.add_option_function<std::vector<std::string>>("--to-file", add_files,
-                                                       "Like --to, for each line of this file")
-        ->type_name("FILE")
+    verb.add_option_function<std::vector<std::string>>(
+            "--to-file", add_files,
+            "Like --to, for each line of this file, or a group of an Ansible inventory")
+        ->type_name("FILE[:GROUP]")
         ->allow_extra_args(false);
     add_selecting_option(verb, "--where", "&", to,
                          "Only hosts that also match this; may be repeated");
     add_selecting_option(verb, "--except", "!", to,
                          "Leave out hosts that match this; may be repeated");
+    add_selecting_option(verb, "--except-exactly", "!", to,
+                         "Like --except, and never taken for a typo of a tag or name that exists");
 }
 
 void add_dry_run_flag(CLI::App& verb, bool& is_dry_run) {
@@ -171,10 +191,10 @@ void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
         if (meant && (selected.empty() || changes_selection(tail.option, selected, *meant)))
             throw Stop{kExitUsage, "does " + printable(word) +
                                        " select hosts, or belong to the command? Write " +
-                                       (adds_hosts ? "--to" : tail.option) +
+                                       tail.option +
                                        " before each selector, and -- before the command"};
         // Among exceptions there may be a host that has been forgotten since.
-        if (!meant && !(are_arguments && tail.option == "--except")) return;
+        if (!meant && !(are_arguments && tail.option.starts_with("--except"))) return;
     }
 }
 

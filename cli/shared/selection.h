@@ -14,7 +14,8 @@ class App;
 // The options that select hosts, the same for every verb.
 namespace hearsay::client {
 
-// --to, --to-file, --where and --except, into one list: &WORD is a --where and !WORD an --except.
+// --to, --to-file, --where and the two --except, into one list: &WORD is a --where and !WORD an
+// --except.
 // The list is empty only if none of them was given.
 void add_to_option(CLI::App& verb, std::vector<std::string>& to);
 void add_dry_run_flag(CLI::App& verb, bool& is_dry_run);

@@ -47,7 +47,8 @@ class CommandLine(RunCase):
                       *(["--script", self.up, *line.split()] for line in (
                           "--except db1 db2", "--except=db1 db2 -- now", "--except db1 forgotten db2",
                           "--except db1 db2,web1", "--to db1 db2", "--where env=test db*",
-                          "--where db* env=staging", f"--to-file {hosts} db2"))):
+                          "--where db* env=staging", f"--to-file {hosts} db2",
+                          f"--to-file {hosts} {self.file('more.txt', 'db1')}", "--except-exactly db1 db2"))):
             self.assertEqual(self.run_line(*words), (2, {}), words)
         self.assertEqual(self.a.call("runs")["runs"], [])
 
@@ -61,6 +62,16 @@ class CommandLine(RunCase):
                            ("--script UP --to env=test --except db2 -- web1", "web1"),
                            ("--to web1 --script UP db1", "db1")):
             self.assertEqual(self.run_line(*line.replace("UP", self.up).split()), (0, {"web1": said + "\n"}), line)
+
+    def test_an_exception_that_matches_nobody_is_refused_only_as_a_typo(self):
+        self.others[0].call("tags.set", tags=["pool=cpu", "app=web"])
+        eventually(lambda: "app" in self.a.members()["db1"]["tags"], "the tags")
+        for word in ("pool=gpu", "app=webmail", "webmail*"):
+            self.assertEqual(self.run_line("--to", "db1", "--except", word, "true"), (0, {"db1": ""}), word)
+        for word in ("pool=CPU", "pool=cpu ", "pool=cp", "pool=cup", "pool=cpu app=web", "db* web*"):
+            self.assertEqual(self.run_line("--to", "db1", "--except", word, "true"), (1, {}), word)
+            self.assertEqual(self.run_line("--to", "db1", "--except-exactly", word, "true"), (0, {"db1": ""}), word)
+        self.assertEqual(self.run_line("--to", "db*", "--except-exactly", "pool=cpu", "true"), (0, {"db2": ""}))
 
     def selection(self, draw):
         """Groups of words to put anywhere in a line, and the hosts that they leave."""

@@ -1,0 +1,89 @@
+"""An Ansible inventory in --to-file selects the machines that Ansible would reach, or is refused."""
+import json
+import pathlib
+import unittest
+
+from support.harness import Case, key_of
+from support.waiting import eventually
+
+ADDRESSES = {"db1": "127.0.0.2", "web1": "127.0.0.3"}
+STAGING = "127.0.0.9"
+
+
+class HostFile(Case):
+    def setUp(self):
+        super().setUp()
+        self.a, = self.network_of("alpha")
+        self.db1, self.web1 = (self.join(name, address) for name, address in ADDRESSES.items())
+        self.file = pathlib.Path(self.folder, "inventory")
+
+    def join(self, name, address):
+        host = self.daemon(f"host{len(self.daemons)}")
+        host.name = name
+        host.write_config(listen=f'addresses = ["{address}"]\nport = 0\n')
+        host.start().call("network.join", token=self.a.call("network.token")["token"], seeds=[self.a.address()])
+        eventually(lambda: any(one["id"] == key_of(host) and one["addresses"]
+                               for one in self.a.call("members")["members"]), f"{name} to be met")
+        return host
+
+    def dry_run(self, text, group=""):
+        self.file.write_text(text)
+        return self.a.command("run", "--json", "--dry-run", "--to-file", f"{self.file}{group}")
+
+    def selected(self, text, group="", key="name"):
+        done = self.dry_run(text, group)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return sorted(host[key] for host in json.loads(done.stdout)["hosts"])
+
+    def assert_refused(self, text, said, group=""):
+        done = self.dry_run(text, group)
+        self.assertEqual((done.returncode, done.stdout), (2, ""), text)
+        self.assertRegex(done.stderr, said)
+
+    def test_a_member_must_have_the_address_of_its_line(self):
+        self.assertEqual(self.selected("db1 ansible_host=127.0.0.2\nweb1 ansible_host=127.0.0.3 x=1\n"),
+                         ["db1", "web1"])
+        self.assertEqual(self.selected("alpha ansible_host=localhost\ndb1 ansible_host=db1\n"), ["alpha", "db1"])
+        self.assert_refused(f"web1 ansible_host=127.0.0.3\ndb1 ansible_host={STAGING}\n",
+                            f"line 2 has db1 at {STAGING}; the member db1 is at 127.0.0.2:")
+        self.assert_refused("db1 ansible_host=127.0.0.3\n", "which is the member web1")
+        self.assert_refused("db1 ansible_host=localhost\n", "which is the member alpha")
+        self.assertEqual(self.selected(f"db1 ansible_host={STAGING} hearsay_match=name\n"), ["db1"])
+        for verb in (["run", "true"], ["share", str(self.file)], ["publish", "t", "x"]):
+            self.file.write_text(f"db1 ansible_host={STAGING}\n")
+            self.assertEqual(self.a.command(verb[0], "--to-file", str(self.file), *verb[1:]).returncode, 2)
+        self.assertEqual(self.a.call("runs")["runs"], [])
+
+    def test_variable_files_beside_the_inventory_count(self):
+        for name in ("host_vars/db1.yml", "host_vars/db1/main.yml", "group_vars/db", "group_vars/all.yaml"):
+            variables = pathlib.Path(self.folder, name)
+            variables.parent.mkdir(parents=True, exist_ok=True)
+            variables.write_text(f"---\nansible_host: {STAGING}\n")
+            self.assert_refused("[db]\ndb1\n", f"has db1 at {STAGING}")
+            variables.write_text(f"ansible_host: 127.0.0.2 # ansible_host: {STAGING}\npeer:\n  ansible_host: ::1\n")
+            self.assertEqual(self.selected("[db]\ndb1\n"), ["db1"])
+            variables.unlink()
+
+    def test_the_address_chooses_among_namesakes(self):
+        other = self.join("db1", STAGING)
+        for host, address in ((self.db1, "127.0.0.2"), (other, STAGING)):
+            self.assertEqual(self.selected(f"db1 ansible_host={address}\n", key="id"), [key_of(host)])
+
+    def test_a_host_whose_address_is_forgotten_is_meant_only_beside_a_verified_one(self):
+        for host in (self.db1, self.web1, self.a):
+            host.stop()
+        self.a.start()
+        self.assert_refused(f"db1 ansible_host={STAGING}\n", "no member has that name or address")
+        self.assertEqual(self.selected("alpha ansible_host=127.0.0.1\ndb1 ansible_host=127.0.0.2\n"), ["alpha", "db1"])
+
+    def test_a_group_is_selected(self):
+        text = f"alpha\n[web:hosts]\nweb1\n[db]\ndb1\n[app:children]\nweb\ndb\n[staging]\nweb2 ansible_host={STAGING}\n"
+        self.assertEqual(self.selected(text, ":web"), ["web1"])
+        self.assertEqual(self.selected(text, ":app"), ["db1", "web1"])
+        self.assert_refused(text, 'no group "wbe"; it has all, app, db, staging', ":wbe")
+        self.assert_refused(text, 'no group ""', ":")
+        self.assertEqual(self.dry_run("alpha\n[none]\n", ":none").returncode, 1)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
