@@ -344,12 +344,14 @@ struct Finding {
     std::string severity;
     std::string text;
     Texts commands;
+    bool is_advice = false;  // nothing has failed, and it is not among the sentences of the health
 
     static void fields(auto& field, auto& self) {
         field.required("code", self.code);
         field.required("severity", self.severity);
         field.required("text", self.text);
         field.required("commands", self.commands);
+        field.sparse("advice", self.is_advice);
     }
 };
 

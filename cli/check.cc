@@ -50,6 +50,25 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
                              std::to_string(links) + (links == 1 ? " link" : " links")};
 }
 
+// They do not change the verdict.
+api::Texts advice_in(const api::Status* status) {
+    api::Texts lines;
+    if (status == nullptr) return lines;
+    for (const api::Finding& finding :
+         status->health.findings.value_or(std::vector<api::Finding>())) {
+        if (!finding.is_advice) continue;
+        lines.push_back(finding.text);
+        for (const std::string& command : finding.commands) lines.push_back("  " + command);
+    }
+    return lines;
+}
+
+// In the output of a plugin, '|' would begin the performance data.
+std::string without_bars(std::string text) {
+    std::ranges::replace(text, '|', '/');
+    return text;
+}
+
 // `status`: null when the daemon gave none.
 [[noreturn]] void conclude(const Conclusion& found, const api::Status* status, bool is_json) {
     static constexpr const char* kWords[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
@@ -60,19 +79,22 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
                    {"suspect", status->members.suspect},
                    {"failed", status->members.failed},
                    {"links", status->links}};
+    const api::Texts advice = advice_in(status);
     if (is_json) {
-        print_json({{"verdict", kWords[code]},
-                    {"text", found.text},
-                    {"figures", figures},
-                    {"health", status == nullptr ? api::Texts() : status->health.sentences}});
+        Json reply{{"verdict", kWords[code]},
+                   {"text", found.text},
+                   {"figures", figures},
+                   {"health", status == nullptr ? api::Texts() : status->health.sentences}};
+        if (!advice.empty()) reply["advice"] = advice;
+        print_json(reply);
     } else {
         std::string performance;
         for (const auto& [name, value] : figures.items())
             performance += " " + name + "=" + value.dump();
-        std::string text = found.text;
-        std::ranges::replace(text, '|', '/');  // it would begin the performance data
-        std::printf("%s - %s%s%s\n", kWords[code], text.c_str(), performance.empty() ? "" : " |",
-                    performance.c_str());
+        std::printf("%s - %s%s%s\n", kWords[code], without_bars(found.text).c_str(),
+                    performance.empty() ? "" : " |", performance.c_str());
+        // Monitors take further lines as the long output.
+        for (const std::string& line : advice) std::puts(without_bars(printable(line)).c_str());
     }
     throw Stop{code, ""};
 }

@@ -146,7 +146,8 @@ void find_hub_shortage(const gossip::Snapshot& snapshot, std::vector<Finding>& f
              " full hosts as hubs, and have " + std::to_string(hubs) +
              (leaves > hubs * kEach ? ": some may have no hub and miss messages"
                                     : ": some may be without a hub when one fails"),
-         {"hearsay members", edit_command("on a leaf with a fast link: flood.leaf = false")}});
+         {"hearsay members", edit_command("on a leaf with a fast link: flood.leaf = false")},
+         true});
 }
 
 void find_full_tables(const NodeFacts& facts, std::vector<Finding>& findings) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,17 +43,19 @@ struct NodeFacts {
     gossip::Snapshot snapshot;
     gossip::DiscoverySnapshot discovery;
     gossip::KeepingSnapshot keeping;
+    // Those known since before an upgrade (see Roll), with whether they had been replaced by then.
+    std::map<crypto::NodeId, bool> inherited_hosts;
     std::vector<gossip::Interface> interfaces;  // that are up, one for each address
     std::vector<SeedFacts> seeds;
-    std::optional<Duration> alone_for;          // no other member is alive
-    bool has_duplicate = false;                 // of our identity, seen in the last minutes
-    std::optional<Endpoint> duplicate_at;       // where, when that is known
+    std::optional<Duration> alone_for;     // no other member is alive
+    bool has_duplicate = false;            // of our identity, seen in the last minutes
+    std::optional<Endpoint> duplicate_at;  // where, when that is known
     Duration duplicate_ago{};
-    std::uint64_t dropped_lately = 0;           // datagrams, by the kernel, in the last minute
+    std::uint64_t dropped_lately = 0;  // datagrams, by the kernel, in the last minute
     std::uint64_t send_failed = 0;
     bool has_evicted_streams = false;  // in the last ten minutes
     bool has_refused_kept = false;     // likewise
-    std::string their_codecs;  // of discovery.no_common_codec, by name
+    std::string their_codecs;          // of discovery.no_common_codec, by name
     std::string our_codecs;
     std::string beacon_problem;
     std::vector<std::string> missing_interfaces;  // that beacons are to use

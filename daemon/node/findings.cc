@@ -63,6 +63,7 @@ public:
             nobody();
             kept();
             find_delivery_problems(facts_, config_, findings_);
+            find_name_problems(facts_, findings_);
             find_member_problems(facts_.snapshot, findings_);
             find_keeping_problems(facts_, findings_);
         } else {
@@ -154,15 +155,14 @@ private:
                                            ? ", which is too far to publish from here"
                                            : "";
             if (is_one_against_one())
-                return error(
-                    "clock",
-                    "the clocks of this host and of its only neighbour are " + apart + " apart" +
-                        beyond,
-                    {"timedatectl   # on both hosts",
-                     "sudo timedatectl set-ntp true   # where it is off"});
+                return error("clock",
+                             "the clocks of this host and of its only neighbour are " + apart +
+                                 " apart" + beyond,
+                             {"timedatectl   # on both hosts",
+                              "sudo timedatectl set-ntp true   # where it is off"});
             return error("clock",
-                         "this host's clock is " + apart +
-                             (offset > 0s ? " behind" : " ahead of") + " its neighbours'" + beyond,
+                         "this host's clock is " + apart + (offset > 0s ? " behind" : " ahead of") +
+                             " its neighbours'" + beyond,
                          {"sudo timedatectl set-ntp true", "timedatectl"});
         }  // those who are right look wrong from there
         const auto& other = facts_.discovery.wrong_clock;

@@ -21,12 +21,17 @@ struct Finding {
     Severity severity{};
     std::string text;                     // what was seen
     std::vector<std::string> commands{};  // what mends it or shows more: "COMMAND   # when"
+    // Nothing has failed, so it is no part of the health by which monitoring judges the host.
+    bool is_advice = false;
 };
 
 // Gravest first; none: all is well.
 std::vector<Finding> find_problems(const NodeFacts& facts, const config::Config& config);
 // Those that are about single members.
 void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>& findings);
+
+// Those about names that no longer reach the host that a person would expect.
+void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings);
 
 // Those about who belongs to the network and who may say what.
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings);

@@ -155,9 +155,8 @@ std::vector<RememberedHost> Node::remembered_hosts() const {
     if (!parts_->engine) return {};
     if (parts_->names_timer.due()) parts_->call_roll();  // members have changed since
     std::vector<RememberedHost> hosts = parts_->roll.all();
-    std::erase_if(hosts, [&](const auto& host) {
-        return parts_->engine->is_unlisted(host.member.id);
-    });
+    std::erase_if(hosts,
+                  [&](const auto& host) { return parts_->engine->is_unlisted(host.member.id); });
     return hosts;
 }
 
@@ -546,6 +545,8 @@ NodeFacts Node::facts() const {
     facts.status = status();
     facts.snapshot = snapshot();
     facts.keeping = keeping();
+    for (const RememberedHost& host : p.roll.all())
+        if (host.is_inherited) facts.inherited_hosts.emplace(host.member.id, host.is_replaced);
     facts.trust = p.trust;
     facts.interfaces = p.interfaces;
     facts.seeds = p.seeds.facts();

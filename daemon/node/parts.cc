@@ -312,9 +312,13 @@ void Node::Parts::write_kept() {
 
 gossip::Snapshot Node::Parts::call_roll() {
     gossip::Snapshot members = engine->snapshot(Loop::both());
+    const gossip::KeepingSnapshot keeping = engine->keeping();
+    std::set<crypto::NodeId> name_owners;
+    for (const gossip::KeepingSnapshot::Host& host : keeping.hosts)
+        if (host.is_confirmed) name_owners.insert(host.id);
     roll.note(
         members, [&](const crypto::NodeId& id) { return engine->is_unlisted(id); }, Loop::wall(),
-        mere_namesakes(members, engine->keeping()));
+        mere_namesakes(members, keeping), name_owners);
     return roll.with_absent(std::move(members));
 }
 

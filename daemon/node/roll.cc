@@ -20,6 +20,7 @@ constexpr unsigned kRollHasLeft = 8;
 constexpr unsigned kRollReadsMoreHosts = 16;
 constexpr unsigned kRollHasRunBesideNamesake = 32;
 constexpr unsigned kRollIsSecondhand = 64;
+constexpr unsigned kRollIsNotInherited = 128;
 
 constexpr std::uint64_t kDayMs = 86'400'000;
 // One extra, and a quarter of a link's queue of them: about 1,000 hosts.
@@ -47,6 +48,7 @@ Roll::Roll(ByteView saved) {
         host.reads_more_hosts = (flags & kRollReadsMoreHosts) != 0;
         host.has_run_beside_namesake = (flags & kRollHasRunBesideNamesake) != 0;
         host.is_secondhand = (flags & kRollIsSecondhand) != 0;
+        host.is_inherited = (flags & kRollIsNotInherited) == 0;
         host.name = text();
         for (int left = reader.u8(); left > 0; --left) host.tags.push_back({text(), text()});
         if (reader.ok()) hosts_[id] = std::move(host);
@@ -66,7 +68,8 @@ void Roll::write(Bytes& bytes, const crypto::NodeId& id, const Host& host) {
         (host.opens_sealed ? kRollOpensSealed : 0) | (host.is_replaced ? kRollIsReplaced : 0) |
         (host.has_left ? kRollHasLeft : 0) | (host.reads_more_hosts ? kRollReadsMoreHosts : 0) |
         (host.has_run_beside_namesake ? kRollHasRunBesideNamesake : 0) |
-        (host.is_secondhand ? kRollIsSecondhand : 0)));
+        (host.is_secondhand ? kRollIsSecondhand : 0) |
+        (host.is_inherited ? 0 : kRollIsNotInherited)));
     write_text(host.name);
     writer.u8(static_cast<std::uint8_t>(host.tags.size()));
     for (const config::Tag& tag : host.tags) {
@@ -121,6 +124,7 @@ bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
             continue;
         host.day = std::min(host.day, now.ms / kDayMs);
         host.is_secondhand = true;
+        host.is_inherited = false;
         hosts_[id] = std::move(host);
         ++count;
     }
@@ -128,8 +132,10 @@ bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
 }
 
 void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
-                const std::set<crypto::NodeId>& doubted) {
+                const std::set<crypto::NodeId>& doubted,
+                const std::set<crypto::NodeId>& name_owners) {
     const std::uint64_t today = now.ms / kDayMs;
+    if (first_day_ == 0 || is_of_unset_clock({first_day_ * kDayMs}, now)) first_day_ = today;
     std::set<crypto::NodeId> living;
     std::multimap<std::string, const gossip::MemberSnapshot*> taken_names;
     for (const gossip::MemberSnapshot& member : snapshot.members) {
@@ -154,15 +160,19 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
     }
     for (auto& [id, host] : hosts_) {
         if (is_of_unset_clock({host.day * kDayMs}, now)) host.day = today;
+        if (!host.is_replaced && first_day_ + kInheritedDays < today) host.is_inherited = false;
         if (host.is_replaced || host.has_run_beside_namesake || living.contains(id) ||
             !taken_names.contains(host.name))
             continue;
         host.is_replaced = true;
+        host.is_inherited = false;
         host.day = today;
     }
     std::erase_if(hosts_, [&](const auto& entry) {
-        return (entry.second.is_replaced && entry.second.day + kReplacedDays < today) ||
-               is_unlisted(entry.first);
+        const auto& [id, host] = entry;
+        const bool holds_name_off = host.is_inherited && name_owners.contains(id);
+        return (host.is_replaced && host.day + kReplacedDays < today && !holds_name_off) ||
+               is_unlisted(id);
     });
 }
 
@@ -208,6 +218,7 @@ std::vector<RememberedHost> Roll::all() const {
         member.reads_more_hosts = host.reads_more_hosts;
         remembered.is_replaced = host.is_replaced;
         remembered.is_secondhand = host.is_secondhand;
+        remembered.is_inherited = host.is_inherited;
     }
     return all;
 }

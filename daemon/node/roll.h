@@ -13,6 +13,7 @@ struct RememberedHost {
     gossip::MemberSnapshot member;  // as failed or left
     bool is_replaced = false;       // another host has taken its name while it was offline
     bool is_secondhand = false;     // only a neighbour has seen it
+    bool is_inherited = false;      // from the roll of a release up to 0.3.0
 };
 
 // Every host that this one has seen, with name and tags, until a person forgets or bans it: those
@@ -27,6 +28,9 @@ class Roll {
 public:
     // A replaced key is worth a warning for as long as a message for it can live.
     static constexpr std::uint64_t kReplacedDays = 30;
+    // For so long after an upgrade the hosts count as inherited: time for a person to look. A
+    // guess. The days begin again with each start. A replaced host stays inherited.
+    static constexpr std::uint64_t kInheritedDays = 7;
     static constexpr std::size_t kCountMax = 8192;
     static constexpr std::size_t kSecondhandMax = 1024;
     // Whom a person has put out or forgotten.
@@ -39,9 +43,11 @@ public:
     Bytes encode() const;
 
     // A living member replaces an offline namesake, unless it is among `doubted`, or both have run
-    // at the same time: then they are two hosts, and one is missing.
+    // at the same time: then they are two hosts, and one is missing. A replaced host among
+    // `name_owners` stays, or its name would return to it.
     void note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
-              const std::set<crypto::NodeId>& doubted = {});
+              const std::set<crypto::NodeId>& doubted = {},
+              const std::set<crypto::NodeId>& name_owners = {});
     std::vector<RememberedHost> all() const;
     // The living members of `snapshot`, and as failed or left ones those that may come back.
     gossip::Snapshot with_absent(gossip::Snapshot snapshot) const;
@@ -66,6 +72,7 @@ private:
         bool reads_more_hosts = false;
         bool has_run_beside_namesake = false;
         bool is_secondhand = false;
+        bool is_inherited = false;
     };
 
     static void write(Bytes& bytes, const crypto::NodeId& id, const Host& host);
@@ -73,6 +80,7 @@ private:
     bool make_room(std::uint64_t today);
 
     std::map<crypto::NodeId, Host> hosts_;
+    std::uint64_t first_day_ = 0;  // of note() since the start
 };
 
 }  // namespace hearsay::host

@@ -35,6 +35,7 @@ class Names(RunCase):
         refused = self.a.command("publish", "--sealed", "--to", "db2", "t", "secret")
         self.assertEqual(refused.returncode, 1)
         self.assertIn("hearsay network accept " + key_of(db2)[:16], refused.stderr)
+        self.assertNotIn("db2", self.a.command("check").stdout)  # only an upgrade is a cause for that
         self.a.call("network.accept", member="db2")
         self.assertEqual(self.sealed_for("db2"), self.sealed_for("db*"))
         self.assertEqual(self.sealed_for("db2"), [key_of(db2)])
@@ -55,6 +56,10 @@ class Names(RunCase):
         other.start().call("connect", address=self.a.address())
         eventually(lambda: {"id": key_of(other), "state": "alive"} in (
             {key: one[key] for key in ("id", "state")} for one in self.a.call("members")["members"]), "it to be back")
+        for word in ("web1", "web*"):
+            self.assertRaisesRegex(Refused, "network accept", self.a.call, "publish", b"", topic="t", to=[word])
+        checked = self.a.command("check")
+        self.assertRegex(checked.stdout, f"^WARNING - web1: .*network accept {key_of(other)[:16]}")
         self.allow(other)
         for later in ([], ["--later", "2h"]):
             ran = self.a.command("run", "--to", "web1", *later, *self.script("echo ran >> $OUT"))

@@ -117,6 +117,7 @@ KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()
         if (remembered.is_secondhand) continue;
         Host& host = add(remembered.member, Host::Source::remembered);
         host.is_replaced = remembered.is_replaced && host.member.is_gone();
+        host.has_lost_name = host.is_replaced && remembered.is_inherited;
     }
     for (const gossip::KeepingSnapshot::Host& listed : keeping_.hosts) {
         gossip::MemberSnapshot gone;
@@ -145,7 +146,7 @@ KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()
 void KnownHosts::find_name_owners() {
     std::map<std::string, const Host*> owners;
     for (const Host& host : hosts_)
-        if (!host.confirmed_name.empty())
+        if (!host.confirmed_name.empty() && !host.has_lost_name)
             owners[config::small_letters(host.confirmed_name)] = &host;
     for (Host& host : hosts_) {
         const std::string name = config::small_letters(host.member.name);
@@ -287,7 +288,9 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
         ((use == Use::kept || use == Use::grant) && !is_called_by_key(host, word));
     if (!host.is_in() && needs_admission) return {nullptr, not_admitted(word, host)};
     const bool may_be_reinstalled = namesake != nullptr && host.member.is_gone();
-    if (may_be_reinstalled && (use == Use::grant || !is_within_reach(host, use, word)))
+    // A message that is not kept would reach neither of them.
+    if (may_be_reinstalled &&
+        (use == Use::grant || use == Use::brief || !is_within_reach(host, use, word)))
         return {nullptr, name_is_anothers(word, host, *namesake)};
     if (!is_within_reach(host, use, word))
         return {nullptr, ApiError{"no_such_member",
@@ -297,7 +300,7 @@ KnownHosts::Found KnownHosts::find(const std::string& word, Use use,
     // "web1" has meant web1.example.com until that went offline.
     if (minds_owners && host.confirmed_name.empty() && word == host.member.name)
         for (const Host& other : hosts_)
-            if (other.member.is_gone() &&
+            if (other.member.is_gone() && !other.has_lost_name &&
                 name_stem(other.confirmed_name) == config::small_letters(word))
                 return {nullptr, name_is_anothers(word, other, host)};
 

@@ -35,8 +35,10 @@ public:
         std::string label = {};  // labels.h
         std::string listed_name = {};
         std::vector<std::string> roles = {};
-        bool is_decided = false;  // the keeper key has admitted or banned it
+        bool is_decided = false;   // the keeper key has admitted or banned it
         bool is_replaced = false;  // offline, and another host has taken its name since
+        // Replaced under a release up to 0.2.0, in which a reinstall took even a confirmed name.
+        bool has_lost_name = false;
         // Its tags, and its name unless the keeper lists one, are a neighbour's claim: see Roll.
         // It counts as an offline host of a group, and nothing is addressed to its key for that.
         bool is_secondhand = false;

@@ -179,14 +179,15 @@ api::Status status_of(const NodeFacts& facts, const config::Flood& flood, Instan
 
 api::Finding listed_finding(const Finding& finding) {
     return {std::string(finding.code), std::string(name_of(finding.severity)), finding.text,
-            finding.commands};
+            finding.commands, finding.is_advice};
 }
 
 api::Health health_of(const std::vector<Finding>& findings) {
     api::Health health{std::vector<api::Finding>(), {}};
     for (const Finding& finding : findings) {
         health.findings->push_back(listed_finding(finding));
-        if (finding.severity != Severity::warning) health.sentences.push_back(sentence_of(finding));
+        if (finding.severity != Severity::warning && !finding.is_advice)
+            health.sentences.push_back(sentence_of(finding));
     }
     return health;
 }

@@ -1,5 +1,6 @@
 #include "daemon/node/findings.h"
 
+#include "daemon/api/answers/view.h"
 #include "daemon/net/interfaces.h"
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/recent_rise.h"
@@ -328,6 +329,7 @@ TEST_CASE("hubs are short when they cannot give each leaf two places", "[finding
             auto& added = facts.snapshot.members.emplace_back(member("m" + std::to_string(i), i));
             (i < hubs ? added.can_be_hub : added.is_leaf) = true;
         }
+        CHECK(health_of(find_problems(facts, {})).sentences.empty());  // so `check` exits with 0
         return codes(facts);
     };
     CHECK(codes_with(2, 48).empty());

@@ -56,6 +56,30 @@ TEST_CASE("the roll keeps the last tags of a host, and that it left", "[roll]") 
     CHECK(saved[1].member.state == gossip::MemberState::failed);
 }
 
+TEST_CASE("hosts of an earlier release's roll are inherited for a week, a replaced one for good",
+          "[roll]") {
+    Roll earlier = roll_of_three();
+    gossip::Snapshot snapshot;
+    snapshot.members = {bench1_as(4, gossip::MemberState::alive)};
+    earlier.note(snapshot, nobody_is_unlisted, {kRollDayMs});
+    const auto inherited = [](const Roll& roll) {
+        return std::ranges::count_if(Roll(roll.encode()).all(), &RememberedHost::is_inherited);
+    };
+    CHECK(inherited(earlier) == 0);
+    Bytes saved = earlier.encode();
+    constexpr std::size_t kFlagsAt = 40;
+    const std::size_t entry_size = roll_of_three().encode().size() / 3;
+    for (std::size_t at = kFlagsAt; at < saved.size(); at += entry_size) saved[at] &= 0x7f;
+    Roll roll(saved);
+    const std::set<crypto::NodeId> owners{bench1_as(1, gossip::MemberState::failed).id};
+    for (const auto& [day, count] : {std::pair{20U, 4}, {27U, 4}, {28U, 1}, {1000U, 1}}) {
+        roll.note(snapshot, nobody_is_unlisted, {day * kRollDayMs}, {}, owners);
+        CHECK(inherited(roll) == count);
+    }
+    roll.note(snapshot, nobody_is_unlisted, {1000 * kRollDayMs});
+    CHECK(inherited(roll) == 0);
+}
+
 TEST_CASE("a replaced key is dropped after 30 days, counted with a clock that is set", "[roll]") {
     Roll roll = roll_of_three();
     gossip::Snapshot snapshot;
