@@ -103,7 +103,8 @@ struct Rules {
     std::vector<ListedHost> hosts;
     std::vector<TopicRule> topics;
     std::vector<Invitation> invitations;
-    std::string untrusted = {};  // why grants do not apply to this network; empty: they do
+    std::string untrusted = {};    // why grants do not apply to this network; empty: they do
+    bool allows_wildcard = false;  // "*" grants all the same
 
     static void fields(auto& field, auto& self) {
         Keeper::fields(field, self.keeper);
@@ -114,6 +115,7 @@ struct Rules {
         field.required("topics", self.topics);
         field.required("invitations", self.invitations);
         field.sparse("untrusted", self.untrusted);
+        field.sparse("allows_wildcard", self.allows_wildcard);
     }
 };
 

@@ -58,6 +58,7 @@ void NetworkState::take_rules(const api::Rules& reply) {
     banned_.clear();
     name_owners_.clear();
     distrust_ = reply.untrusted;
+    allows_wildcard_ = reply.allows_wildcard;
     for (const api::ListedHost& listed : reply.hosts) {
         const bool is_in = listed.standing == api::Standing::in;
         roles_of_host_[listed.id] = is_in ? listed.roles : std::vector<std::string>();
@@ -123,7 +124,8 @@ config::HostFacts NetworkState::facts_of(const std::string& id) const {
 bool NetworkState::selects(const config::SelectorPolicy& policy, std::string_view word,
                            const config::HostFacts& host) const {
     const bool is_long = word.size() >= config::kGrantKeyPrefixMin;
-    if (!distrust_.empty()) return is_long && host.key.starts_with(word);
+    if (!distrust_.empty() && !(allows_wildcard_ && word == "*"))
+        return is_long && host.key.starts_with(word);
     if (!config::selects(policy, word, host)) return false;
     const auto owners = name_owners_.find(word);
     const bool is_anothers =

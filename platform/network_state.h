@@ -24,7 +24,7 @@ struct Host {
     HostState state = HostState::alive;
     std::vector<std::string> addresses;
     std::uint64_t epoch = 0;  // grows with each start of its daemon
-    Moment since = {};       // of its state; for this host, when it started or joined
+    Moment since = {};        // of its state; for this host, when it started or joined
 
     bool is_gone() const { return api::is_gone(state); }
 };
@@ -78,9 +78,9 @@ public:
 
     // Why grants do not apply to this network, with the fix; empty: they do. See pin_network().
     const std::string& distrust() const { return distrust_; }
-    // config::selects() for a word that grants a right. Only keys count while the network is not
-    // trusted, and a word that begins a known key is never a name: a host chooses its own. A
-    // confirmed name selects only its key.
+    // config::selects() for a word that grants a right. While the network is not trusted, only
+    // keys count, and "*" if the daemon allows it. A word that begins a known key is never a name:
+    // a host chooses its own. A confirmed name selects only its key.
     bool selects(const config::SelectorPolicy& policy, std::string_view word,
                  const config::HostFacts& host) const;
 
@@ -98,6 +98,7 @@ private:
 
     std::string self_;
     std::string distrust_;
+    bool allows_wildcard_ = false;
     bool has_link_ = false;
     std::map<std::string, Host> hosts_;
     std::map<std::string, SaidByHost> values_;

@@ -63,13 +63,20 @@ Json json_of(const Rule& rule, const Undecided& undecided) {
     return json;
 }
 
+// A key grants in any network, and "*" does until it is seen to be denied.
+bool depends_on_trust(const Rule& rule) {
+    return rule.denied > 0 || std::ranges::any_of(rule.handler.from, [](const std::string& word) {
+               return word != "*" && !config::is_key_word(word);
+           });
+}
+
 }  // namespace
 
 std::error_code write_status(const std::string& file, const Runner& runner, const Folder& folder) {
     const std::list<Rule>& rules = runner.rules();
     Json status{{"pid", getpid()}, {"handlers", Json::array()}, {"problems", Json::array()}};
     for (const Rule& rule : rules) status["handlers"].push_back(json_of(rule, runner.undecided()));
-    if (!runner.distrust().empty())
+    if (!runner.distrust().empty() && std::ranges::any_of(rules, depends_on_trust))
         status["problems"].push_back("only keys count in `from`: " + runner.distrust());
     for (const config::Problem& problem : folder.problems())
         status["problems"].push_back(config::to_text(problem));

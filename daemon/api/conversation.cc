@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/json/reader.h"
+#include "config/text/hint.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {
@@ -247,12 +248,18 @@ void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& au
     const auto former = authority();
     write_answer(request, audit);
     NetworkTrust after = before;
-    if (authority() != former) after.changed_by = is_trusted ? "" : caller_.user();
+    const bool is_changed = authority() != former;
+    if (is_changed) after = {before.is_pinned, is_trusted ? "" : caller_.user()};
     // If this fails they stay suspended, which `status` says.
     if (after != target.trust()) target.set_trust(after);
     if (target.trust().suspends_grants()) {
         audit.add("grants", "suspended");
         add_warning(scratch_, sentence_of(untrusted_finding(target.trust())));
+    } else if (is_changed && !is_trusted && target.status().network) {
+        add_warning(scratch_,
+                    "this was not done by root, so roles and names in `from` of handlers and in "
+                    "`files.senders` will grant nothing on this host until: " +
+                        config::hint::sudo() + "hearsay network trust");
     }
     output_.reply(scratch_);
 }

@@ -12,7 +12,11 @@ struct NetworkTrust {
     // The account that has changed the network or its keeper, though it may not move grants.
     // Empty: none has. It is noted before the first grant too, or that would go to its network.
     std::string changed_by;
+    bool was_changed_before_pin = false;
 
+    // A grant to every member that was made in the present network gives that account nothing that
+    // it would lack in a network of root's choice: its own host is a member of either.
+    bool allows_wildcard() const { return !is_pinned || was_changed_before_pin; }
     bool suspends_grants() const { return is_pinned && !changed_by.empty(); }
     bool operator==(const NetworkTrust&) const = default;
 };

@@ -99,6 +99,8 @@ struct StartProblem {
 
 // Behind the user in `trust`. Release 0.2.0 takes it for a part of the name, which is safe.
 constexpr std::string_view kNotPinned = " (before any grant)";
+// Releases up to 0.3.0 take it for a part of the name, and suspend all grants but those to keys.
+constexpr std::string_view kPinnedSince = " (before the first grant)";
 
 // The others say which network this is, or are of use only together.
 bool stands_alone(std::string_view name) {
@@ -339,7 +341,9 @@ NetworkTrust StateFolder::trust() {
         std::string_view user = text_of(*content);
         const bool is_pinned = !user.ends_with(kNotPinned);
         user.remove_suffix(is_pinned ? 0 : kNotPinned.size());
-        return {is_pinned, std::string(user)};
+        const bool was_changed_before_pin = user.ends_with(kPinnedSince);
+        user.remove_suffix(was_changed_before_pin ? kPinnedSince.size() : 0);
+        return {is_pinned, std::string(user), was_changed_before_pin};
     }
     if (content.error() == StateFileError::not_there) return {};
     tell_loss("trust", explain(content.error()));
@@ -351,7 +355,9 @@ bool StateFolder::save_trust(const NetworkTrust& trust) {
         remove("trust");
         return true;
     }
-    const std::string text = trust.changed_by + std::string(trust.is_pinned ? "" : kNotPinned);
+    const std::string text = trust.changed_by +
+                             std::string(trust.was_changed_before_pin ? kPinnedSince : "") +
+                             std::string(trust.is_pinned ? "" : kNotPinned);
     return write_or_refuse("trust", bytes_of(text));
 }
 

@@ -68,6 +68,29 @@ class Trust(HandlersCase):
         self.assertRegex(self.handlers.log, rf'audit: run.toml: run \w+ of alpha \(\w+, user "[^"]*{USER}"\), as root')
         eventually(lambda: self.handlers.shown().returncode == 0, "the problem to be gone")
 
+    def test_a_first_grant_to_everyone_counts_in_a_users_network_and_one_to_a_role_does_not(self):
+        self.assertIn("hearsay network trust", self.as_user("network", "create", "mine").stderr)
+        self.assertEqual(self.as_user("network", "role", "ops", "alpha").returncode, 0)
+        self.handlers.write("all", "echo all >> $OUT")
+        self.handlers.write("named", "echo named >> $OUT", publisher='@ops", "alpha')
+        self.handlers.start().stop()
+        self.a.stop()
+        self.a.start()
+        self.handlers.start()
+        self.a.call("publish", b"", topic="t")
+        eventually(lambda: self.handlers.lines() == ["all"] and self.handlers.has_count("named", "denied", 1),
+                   "only the grant to everyone to count")
+        self.assertEqual(self.as_user("run", "--", "id").stdout, "does not allow it: alpha\n")
+        for name in ("run", "named"):
+            (self.handlers.files / f"{name}.toml").unlink()
+        eventually(lambda: self.handlers.shown().returncode == 0, "no problem to be left")
+
+        self.assertEqual(self.as_user("network", "leave").returncode, 0)
+        self.assertEqual(self.as_user("network", "create", "another").returncode, 0)
+        eventually(lambda: self.as_user("publish", "t", "x") and self.handlers.shown().returncode == 1,
+                   "a later change to suspend it")
+        self.assertEqual(self.handlers.lines(), ["all"])
+
     def test_a_daemon_without_a_network_is_pinned_again_when_it_comes_back_without_its_state(self):
         self.handlers.start()
         self.a.stop()

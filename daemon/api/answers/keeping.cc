@@ -173,8 +173,10 @@ void Answer::rules() {
         std::erase_if(keeping.hosts, [&](const auto& host) { return host.id != *id; });
     }
     api::Rules reply = rules_of(keeping);
-    if (!target_.trust().changed_by.empty())
-        reply.untrusted = sentence_of(untrusted_finding(target_.trust()));
+    if (const NetworkTrust& trust = target_.trust(); !trust.changed_by.empty()) {
+        reply.untrusted = sentence_of(untrusted_finding(trust));
+        reply.allows_wildcard = trust.allows_wildcard();
+    }
     send(reply);
 }
 

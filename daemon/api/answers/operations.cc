@@ -246,7 +246,9 @@ void answer_reload(const ApiCall& to) {
 void answer_pin(const ApiCall& to) {
     NodeCommands& target = to.context.target;
     const NetworkTrust& trust = target.trust();
-    to.done(trust.is_pinned ? std::nullopt : target.set_trust({true, trust.changed_by}));
+    to.done(trust.is_pinned
+                ? std::nullopt
+                : target.set_trust({true, trust.changed_by, !trust.changed_by.empty()}));
 }
 
 void answer_trust(const ApiCall& to) {

@@ -357,7 +357,10 @@ TEST_CASE("grants are suspended when a plain member changes a pinned network", "
 
 TEST_CASE("a first grant does not go to a network that a plain member has chosen", "[rights]") {
     AccountsFixture f;
-    CHECK_FALSE(f.as("ann").ask(R"({"op":"network.create","name":"mine"})").contains("warnings"));
+    CHECK_THAT(f.as("ann")
+                   .ask(R"({"op":"network.create","name":"mine"})")["warnings"][0]
+                   .get<std::string>(),
+               Catch::Contains("network trust"));
     f.as("root").ask(R"({"op":"network.pin"})");
     CHECK_THAT(f.as("root").ask(R"({"op":"network.rules"})")["untrusted"].get<std::string>(),
                Catch::Contains("ann"));

@@ -235,7 +235,8 @@ TEST_CASE("forgetting a network forgets its members and seeds, not the key", "[h
 
 TEST_CASE("who changed the network is remembered, with or without a grant", "[host][state]") {
     Fixture f;
-    for (const NetworkTrust& trust : {NetworkTrust{false, "ann"}, {}, {true, "ann"}, {true, ""}}) {
+    for (const NetworkTrust& trust :
+         {NetworkTrust{false, "ann"}, {}, {true, "ann"}, {true, "ann", true}, {true, ""}}) {
         REQUIRE(f.open().save_trust(trust));
         CHECK(f.open().trust() == trust);
     }
