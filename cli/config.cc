@@ -161,8 +161,9 @@ void add_handler_files(const std::vector<config::HandlerFile>& files, config::Lo
 }
 
 void add_handler_folder(const std::string& folder, config::Loaded& loaded,
-                        std::vector<std::string>& warnings) {
-    add_handler_files(config::load_handlers(folder), loaded, warnings);
+                        std::vector<std::string>& warnings,
+                        config::FileUse use = config::FileUse::installed) {
+    add_handler_files(config::load_handlers(folder, use), loaded, warnings);
     for (const std::string& unread : config::unread_files_in(folder))
         warnings.push_back(printable(unread));
 }
@@ -182,12 +183,13 @@ void add_service_file(const config::ServiceFile& file, config::Loaded& loaded,
 
 // A folder, or one file.
 void add_service_files(const std::string& place, config::Loaded& loaded,
-                       std::vector<std::string>& warnings) {
+                       std::vector<std::string>& warnings,
+                       config::FileUse use = config::FileUse::installed) {
     if (!std::filesystem::is_directory(place))
         return add_service_file(config::load_service_file(place), loaded, warnings);
     for (const std::string& unread : config::unread_files_in(place))
         warnings.push_back(printable(unread));
-    for (const config::ServiceFile& file : config::load_services(place))
+    for (const config::ServiceFile& file : config::load_services(place, use))
         add_service_file(file, loaded, warnings);
 }
 
@@ -210,10 +212,16 @@ void add_folders_beside(const std::string& file, config::Loaded& loaded,
     const Installation& own = Installation::current();
     const std::string services =
         file.empty() ? own.services_folder() : (path.parent_path() / "services.d").string();
-    if (access(services.c_str(), F_OK) == 0) add_service_files(services, loaded, warnings);
+    std::error_code error;
+    const bool is_installed =
+        file.empty() ||
+        std::filesystem::equivalent(std::filesystem::absolute(path).parent_path(),
+                                    std::filesystem::path(usual_file()).parent_path(), error);
+    const auto use = is_installed ? config::FileUse::installed : config::FileUse::draft;
+    if (access(services.c_str(), F_OK) == 0) add_service_files(services, loaded, warnings, use);
     add_handler_folder(
         file.empty() ? own.handlers_folder() : (path.parent_path() / "handlers.d").string(), loaded,
-        warnings);
+        warnings, use);
 }
 
 void check(const ConfigOptions& options) {

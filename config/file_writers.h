@@ -9,6 +9,10 @@
 // Who else can decide what a privileged service reads or runs.
 namespace hearsay::config {
 
+// A service refuses a file that everybody may write. In a draft, such as a checkout, that is only a
+// doubt: the file gets its mode when it is installed.
+enum class FileUse { installed, draft };
+
 // A sentence, with the command that fixes it, for each way in which another account than root can
 // write or replace `path`: by its owner, group or mode, or those of a directory or symbolic link on
 // the way to it. Outside the system's configuration the account of this process counts as root.

@@ -325,13 +325,14 @@ HandlerFile read_handlers(std::string_view text, const std::string& file) {
 
 namespace {
 
-HandlerFile judge(const FileText& file, std::set<std::string>& told) {
+HandlerFile judge(const FileText& file, FileUse use, std::set<std::string>& told) {
     if (!file.error.empty()) return {file.name, {}, {{file.name, 0, 0, "", file.error}}};
     HandlerFile result = read_handlers(file.text, file.name);
     result.text = file.text;
     if (!file.name.ends_with(".toml")) result.problems.push_back({file.name, 0, 0, "", kNotRead});
     struct stat about {};
-    if (stat(file.name.c_str(), &about) == 0 && (about.st_mode & S_IWOTH) != 0)
+    if (use == FileUse::installed && stat(file.name.c_str(), &about) == 0 &&
+        (about.st_mode & S_IWOTH) != 0)
         result.problems.push_back(
             {file.name, 0, 0, "",
              "any user can write to it, and so run commands as other users: `" + hint::sudo() +
@@ -343,16 +344,16 @@ HandlerFile judge(const FileText& file, std::set<std::string>& told) {
 
 }  // namespace
 
-std::vector<HandlerFile> load_handlers(const std::string& folder) {
+std::vector<HandlerFile> load_handlers(const std::string& folder, FileUse use) {
     std::vector<HandlerFile> files;
     std::set<std::string> told;
-    for (const FileText& file : read_folder(folder)) files.push_back(judge(file, told));
+    for (const FileText& file : read_folder(folder)) files.push_back(judge(file, use, told));
     return files;
 }
 
 HandlerFile load_handler_file(const std::string& file) {
     std::set<std::string> told;
-    return judge(read_file(file), told);
+    return judge(read_file(file), FileUse::installed, told);
 }
 
 }  // namespace hearsay::config

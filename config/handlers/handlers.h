@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "config/file_writers.h"
 #include "config/text/problem.h"
 
 // Which command runs for which messages, as /etc/hearsay/handlers.d/*.toml says it.
@@ -37,7 +38,7 @@ struct HandlerFile {
     // Words that no message can match. They are mistakes, but the rest of such a file works.
     std::vector<Problem> dead_words = {};
     std::string text = {};
-    bool says_nothing = false;  // it is empty, or all remarks
+    bool says_nothing = false;         // it is empty, or all remarks
     std::vector<Problem> doubts = {};  // what is valid and may be meant otherwise
 
     // Both kinds.
@@ -48,7 +49,7 @@ struct HandlerFile {
 bool is_key_word(std::string_view word);
 
 // Every file by name. One that everybody may write has a problem; other writers give a doubt.
-std::vector<HandlerFile> load_handlers(const std::string& folder);
+std::vector<HandlerFile> load_handlers(const std::string& folder, FileUse use = FileUse::installed);
 HandlerFile load_handler_file(const std::string& file);
 // As if the text were in `file`.
 HandlerFile read_handlers(std::string_view text, const std::string& file);

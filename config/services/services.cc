@@ -172,11 +172,13 @@ std::string complete_service(const std::string& file, Service& service) {
     return std::string("name is missing, and the file's name is not a valid one: ") + kNameRule;
 }
 
-std::string why_unusable(const FileText& file) {
+std::string why_unusable(const FileText& file, FileUse use) {
     if (!file.error.empty()) return file.error;
     if (std::ranges::count(file.text, '.') > kDotsInServiceMax) return "has more than 4096 dots";
     struct stat about {};
-    if (stat(file.name.c_str(), &about) != 0 || (about.st_mode & S_IWOTH) == 0) return "";
+    if (use == FileUse::draft || stat(file.name.c_str(), &about) != 0 ||
+        (about.st_mode & S_IWOTH) == 0)
+        return "";
     return "any user can write to it, and so run commands as other users: `" + hint::sudo() +
            "chmod o-w " + file.name + "`";
 }
@@ -192,8 +194,8 @@ bool has_secret(const Service& service) {
            url.find('@') < url.find_first_of("/?", url.find("://") + 3);
 }
 
-ServiceFile read_service(const FileText& file, std::set<std::string>& told) {
-    const std::string why = why_unusable(file);
+ServiceFile read_service(const FileText& file, FileUse use, std::set<std::string>& told) {
+    const std::string why = why_unusable(file, use);
     if (!why.empty()) return {file.name, {}, {{file.name, 0, 0, "", why}}};
     ServiceFile result = read_service_text(file.text, file.name);
     add_writer_doubts(file.name, told, result.doubts);
@@ -233,12 +235,12 @@ bool is_service_name(std::string_view name) {
            name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == name.npos;
 }
 
-std::vector<ServiceFile> load_services(const std::string& folder) {
+std::vector<ServiceFile> load_services(const std::string& folder, FileUse use) {
     std::vector<ServiceFile> files;
     std::map<std::string, std::string> file_of;
     std::set<std::string> told;
     for (const FileText& text : read_folder(folder)) {
-        ServiceFile& file = files.emplace_back(read_service(text, told));
+        ServiceFile& file = files.emplace_back(read_service(text, use, told));
         if (!file.problems.empty()) continue;
         const auto [first, is_new] = file_of.emplace(file.service.name, file.file);
         if (!is_new)
@@ -255,7 +257,7 @@ std::vector<ServiceFile> load_services(const std::string& folder) {
 
 ServiceFile load_service_file(const std::string& file) {
     std::set<std::string> told;
-    return read_service(read_file(file), told);
+    return read_service(read_file(file), FileUse::installed, told);
 }
 
 }  // namespace hearsay::config

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "config/file_writers.h"
 #include "config/text/problem.h"
 
 // What this host offers, as /etc/hearsay/services.d/*.toml says it: one service in each file.
@@ -27,7 +28,7 @@ struct Service {
     // For an HTTP check. They may be secrets: no message shows them.
     std::vector<std::string> headers;  // "Name: value"
     std::string credentials;           // "user:password"
-    std::string user;  // empty: nobody
+    std::string user;                  // empty: nobody
     Duration interval = std::chrono::seconds(5);
     Duration timeout = std::chrono::seconds(3);
 
@@ -40,7 +41,7 @@ struct ServiceFile {
     Service service;  // to be used only if there are no problems
     std::vector<Problem> problems;
     std::string text = {};
-    bool says_nothing = false;  // it is empty, or all comments
+    bool says_nothing = false;         // it is empty, or all comments
     std::vector<Problem> doubts = {};  // what is valid and may be meant otherwise
 };
 
@@ -49,7 +50,7 @@ bool is_service_name(std::string_view name);
 
 // Every file by name. The second of one service has a problem, and so has one that everybody may
 // write.
-std::vector<ServiceFile> load_services(const std::string& folder);
+std::vector<ServiceFile> load_services(const std::string& folder, FileUse use = FileUse::installed);
 ServiceFile load_service_file(const std::string& file);
 // As if the text were in `file`.
 ServiceFile read_service_text(const std::string& text, const std::string& file);

@@ -38,6 +38,19 @@ class Commands(HandlersCase):
                     done = self.a.command("config", "check", *words)
                     self.assertEqual(done.returncode, code, done)
 
+    def test_config_check_judges_a_checkout_by_its_text_and_not_by_its_modes(self):
+        folder = self.a.folder / "checkout"
+        for name, text in (("hearsay.toml", ""), ("handlers.d/run.toml", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n'),
+                           ("services.d/web.toml", "port = 80\n")):
+            file = folder / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            for typo, code in (("prot = 1\n", 1), ("", 0)):
+                file.write_text(text + typo)
+                file.chmod(0o666)
+                done = self.a.command("config", "check", f"{folder}/hearsay.toml")
+                self.assertEqual(done.returncode, code, done)
+        self.assertEqual(self.a.command("config", "check", f"{folder}/handlers.d").returncode, 1)
+
     def test_it_reaches_the_processes_of_the_host_and_leaves_none_of_its_own(self):
         server = subprocess.Popen(["sleep", "60"])
         self.addCleanup(server.kill)
