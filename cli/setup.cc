@@ -42,17 +42,22 @@ void add_ports(const config::Config& config, const Request& request, Report& rep
 }
 
 void set_up(const Globals& given, const Options& options, Report& report) {
-    const Request request(options);
+    Request request(options);
     const Installation& installation = Installation::current();
     if (!installation.is_of_user && geteuid() != 0 && !options.is_dry_run)
         throw Stop{kExitRefused, "setup needs root; use sudo"};
     const config::Config loaded =
         load_before_change(installation.config_file(), config::MainFile::optional).config;
     const Globals globals = with_own_socket(given, loaded);
+    if (options.adds_grants && !request.files_from.empty()) {
+        std::ranges::copy(loaded.files.senders, std::back_inserter(request.files_from));
+        request.files_from = canonical_grantees(request.files_from);
+    }
 
     // Whatever can be refused is refused before the first change.
     const Settings settings(request, installation.config_file(), loaded);
-    const auto run_grant = plan_run_grant(request, installation.handlers_folder(), report);
+    const auto run_grants =
+        plan_run_grants(request, options.adds_grants, installation.handlers_folder(), report);
     Membership membership(options);
     const bool starts_units = has_units() && !options.is_no_start;
     if (starts_units) {
@@ -73,9 +78,9 @@ void set_up(const Globals& given, const Options& options, Report& report) {
     // so that the services bind them to this network.
     settings.apply(globals, has_daemon, report);
     membership.apply(globals, report);
-    if (run_grant) {
-        if (!options.is_dry_run) run_grant->write();
-        run_grant->add_to(report);
+    for (const GeneratedFile& grant : run_grants) {
+        if (!options.is_dry_run) grant.write();
+        grant.add_to(report);
     }
     if (starts_units) start_components(request.components, report);
     add_ports(settings.config(), request, report);
@@ -133,6 +138,8 @@ void add_setup(CLI::App& app, Globals& globals) {
         ->needs(allow_run);
     verb.add_option("--allow-files", options->files_from, "Accept the files of a role, or a key")
         ->type_name("@ROLE");
+    verb.add_flag("--add", options->adds_grants,
+                  "Keep the senders that --allow-run and --allow-files have allowed before");
     CLI::Option* const enable = verb.add_option("--enable", options->components,
                                                 "Also start files, services, dns, web or hosts")
                                     ->type_name("COMPONENT");

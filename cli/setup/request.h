@@ -18,6 +18,7 @@ struct Options {
     std::string run_user = "nobody";
     std::vector<std::string> files_from;
     std::vector<std::string> components;
+    bool adds_grants = false;
     bool is_no_start = false;
     bool is_dry_run = false;
     bool is_json = false;

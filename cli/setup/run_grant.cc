@@ -3,6 +3,8 @@
 #include <pwd.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
 
 #include "config/handlers/handlers.h"
 #include "config/keys.h"
@@ -42,15 +44,12 @@ std::vector<std::string> compare_other_tables(const Request& request, const std:
     return missing;
 }
 
-}  // namespace
-
 std::optional<GeneratedFile> plan_run_grant(const Request& request, const std::string& folder,
-                                            Report& report) {
-    if (request.run_from.empty()) return std::nullopt;
+                                            const std::string& name, Report& report) {
     if (getpwnam(request.run_user.c_str()) == nullptr)
         throw Stop{kExitRefused,
                    "--run-as: there is no user " + config::in_quotes(request.run_user)};
-    DropIn file(folder + "/setup-run.toml");
+    DropIn file(folder + "/" + name);
     const std::string body = "[[run]]\nfrom = " + config::names_text(request.run_from) +
                              "\nuser = " + config::toml_string(request.run_user) + "\n";
     if (const auto mistakes = config::read_handlers(body, file.path()).mistakes();
@@ -72,6 +71,25 @@ std::optional<GeneratedFile> plan_run_grant(const Request& request, const std::s
         return std::nullopt;
     }
     return GeneratedFile(std::move(file), body, summary);
+}
+
+}  // namespace
+
+std::vector<GeneratedFile> plan_run_grants(const Request& request, bool adds,
+                                           const std::string& folder, Report& report) {
+    // The first table that has the sender counts, so added files sort behind the main one.
+    std::map<std::string, std::vector<std::string>> grantees_by_file;
+    for (const std::string& word : request.run_from)
+        grantees_by_file[adds ? "setup-run.with-" + word + ".toml" : "setup-run.toml"].push_back(
+            word);
+    std::vector<GeneratedFile> files;
+    for (const auto& [name, grantees] : grantees_by_file) {
+        Request part = request;
+        part.run_from = grantees;
+        if (auto file = plan_run_grant(part, folder, name, report))
+            files.push_back(std::move(*file));
+    }
+    return files;
 }
 
 }  // namespace hearsay::client::setup

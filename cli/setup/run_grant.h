@@ -1,17 +1,17 @@
 #pragma once
 
-#include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/setup/generated_file.h"
 #include "cli/setup/request.h"
 
 namespace hearsay::client::setup {
 
-// The table [[run]] that --allow-run asks for, in `folder`; nullopt if nothing has to be written.
-// Changes nothing. Throws Stop if the user does not exist, or another table gives the same hosts
-// another user.
-std::optional<GeneratedFile> plan_run_grant(const Request& request, const std::string& folder,
-                                            Report& report);
+// The tables [[run]] that --allow-run asks for and that `folder` lacks. `adds`: each sender gets a
+// file of its own, so the others keep their grant and their user. Changes nothing. Throws Stop if
+// the user does not exist, or another table gives the same hosts another user.
+std::vector<GeneratedFile> plan_run_grants(const Request& request, bool adds,
+                                           const std::string& folder, Report& report);
 
 }  // namespace hearsay::client::setup

@@ -124,6 +124,7 @@ class Setup(Case):
             refused = alpha.run(words)
             self.assertEqual(refused.returncode, 1, refused.stdout + refused.stderr)
             line, = re.findall(r"run on beta:\n  hearsay (setup .*)\n", refused.stderr)
+            self.assertIn("hearsay network role ROLE " + alpha.run("key show").stdout, refused.stderr)
             return line
 
         start(alpha, "files")
@@ -141,6 +142,13 @@ class Setup(Case):
             self.assertEqual(typed.returncode, 0, typed.stdout + typed.stderr)
             eventually(lambda words=words: alpha.run(words).returncode == 0, f"{words} to be allowed")
             self.assertNotIn("hearsay setup", alpha.run(words).stderr)
+        self.assertIn(f'from = ["@ops"]\nuser = "{ME}"', beta.files()["handlers.d/setup-run.toml"][0])
+        self.assertEqual(beta.ask("config show")["config"]["files"]["senders"].count("@ops"), 1)
+
+    def test_an_installed_handler_file_that_anyone_can_write_fails_the_check(self):
+        host = Home(self, "alpha")
+        host.start().write("handlers.d/run.toml", f'[[run]]\nfrom = ["@ops"]\nuser = "{ME}"\n').chmod(0o666)
+        self.assertEqual(host.run(f"config check {host.etc}/hearsay.toml").returncode, 1)
 
     def test_options_replace_their_own_part_and_leave_the_rest(self):
         host = Home(self, "alpha").start()
