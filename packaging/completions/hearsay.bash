@@ -9,7 +9,7 @@ _hearsay()
         groups kept withdraw share files run
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
-    local selection="--to --to-file --where --except"
+    local selection="--to --to-file --where --except --except-exactly"
     verbs+=" services duties once hold prepare-image setup"
 
     case $prev in
@@ -76,7 +76,7 @@ _hearsay()
         esac
     done
 
-    if [[ $prev == --to || $prev == --where || $prev == --except ]]; then
+    if [[ $prev == --to || $prev == --where || $prev == --except* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(hearsay complete recipients "${socket[@]}" 2>/dev/null)" -- "$cur")
         # The shell replaces only what stands behind the last =.
         COMPREPLY=("${COMPREPLY[@]#"${cur%"${cur##*=}"}"}")
@@ -179,7 +179,7 @@ _hearsay()
             esac
             ;;
         setup)
-            choices="--create --join --token-file --seed --tag --allow-run --run-as --allow-files --enable
+            choices="--create --join --token-file --seed --tag --allow-run --run-as --allow-files --add --enable
                 --no-start --dry-run --json"
             ;;
         prepare-image) choices="--dry-run --keep-token --delete-keeper-key --user --config" ;;

@@ -143,6 +143,7 @@ for verb in publish ask run share members
     complete -c hearsay -n "__hearsay_verb_is $verb" -l to-file -r -F -d 'Add the hosts in this file'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l where -x -a '(__hearsay_ask recipients)' -d 'Only those that also match'
     complete -c hearsay -n "__hearsay_verb_is $verb" -l except -x -a '(__hearsay_ask recipients)' -d 'Leave these out'
+    complete -c hearsay -n "__hearsay_verb_is $verb" -l except-exactly -x -a '(__hearsay_ask recipients)' -d 'Leave these out, and suspect no typo'
 end
 for verb in publish ask run share
     complete -c hearsay -n "__hearsay_verb_is $verb" -l dry-run -d 'Only list the selected hosts'
@@ -203,6 +204,7 @@ complete -c hearsay -n '__hearsay_verb_is setup' -l tag -x -d 'A persistent tag'
 complete -c hearsay -n '__hearsay_verb_is setup' -l allow-run -x -d 'Let a role run commands here'
 complete -c hearsay -n '__hearsay_verb_is setup' -l run-as -x -a '(__fish_complete_users)' -d 'The account that runs them'
 complete -c hearsay -n '__hearsay_verb_is setup' -l allow-files -x -d 'Accept the files of a role'
+complete -c hearsay -n '__hearsay_verb_is setup' -l add -d 'Keep the senders that are allowed already'
 complete -c hearsay -n '__hearsay_verb_is setup' -l enable -x -a 'files services dns web hosts' -d 'Also start this'
 complete -c hearsay -n '__hearsay_verb_is setup' -l no-start -d 'Start nothing'
 complete -c hearsay -n '__hearsay_verb_is setup' -l dry-run -d 'Only print what would change'
