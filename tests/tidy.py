@@ -27,7 +27,7 @@ def rooms(names):
 
 
 def connection_part(names):
-    return rooms("api/access api/answers api/lines node gossip/told " + names)
+    return rooms("api/access api/answers api/lines api/output node gossip/told " + names)
 
 
 def above(names):
@@ -61,7 +61,8 @@ MAY_INCLUDE = {
     "daemon/health": rooms("node"),
     "daemon/api/lines": rooms("gossip/told"),
     "daemon/api/access": rooms("api/lines loop gossip/told"),
-    "daemon/api/answers": rooms("api/access api/lines health node gossip/told"),
+    "daemon/api/output": rooms("api/access api/lines node gossip/told"),
+    "daemon/api/answers": rooms("api/access api/lines api/output health node gossip/told"),
     "daemon/api/questions": connection_part(""),
     "daemon/api/values": connection_part(""),
     "daemon/api/runs": connection_part("loop state"),

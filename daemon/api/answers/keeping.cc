@@ -7,7 +7,7 @@
 #include "config/validate.h"
 #include "daemon/api/answers/known_hosts.h"
 #include "daemon/api/answers/members.h"
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {

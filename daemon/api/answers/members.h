@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/gossip/told/snapshot.h"
 
 namespace hearsay::host {

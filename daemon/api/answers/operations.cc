@@ -9,8 +9,8 @@
 #include "daemon/api/answers/doctor.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/members.h"
-#include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/tags.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {

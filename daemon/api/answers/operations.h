@@ -4,10 +4,10 @@
 #include <string>
 
 #include "daemon/api/access/caller.h"
-#include "daemon/api/answers/reply.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/request.h"
 #include "daemon/api/lines/topics.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/health/components.h"
 #include "daemon/node/commands.h"
 

@@ -2,7 +2,7 @@
 
 #include <unordered_map>
 
-#include "daemon/api/answers/output.h"
+#include "daemon/api/output/output.h"
 
 namespace hearsay::host {
 

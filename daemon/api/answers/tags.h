@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "config/settings/config.h"
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/reply.h"
 
 // What tags become when somebody changes them at run time. The rules are those of [node] tags.
 namespace hearsay::host {

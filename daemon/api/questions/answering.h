@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "daemon/api/answers/output.h"
 #include "daemon/api/lines/glob.h"
+#include "daemon/api/output/output.h"
 #include "daemon/api/questions/unanswered.h"
 #include "daemon/gossip/told/outputs.h"
 #include "wire/limits.h"

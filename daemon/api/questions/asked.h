@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "daemon/api/answers/addressing.h"
-#include "daemon/api/answers/output.h"
+#include "daemon/api/output/output.h"
 
 namespace hearsay::host {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "api/runs.h"
-#include "daemon/api/answers/output.h"
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/output.h"
+#include "daemon/api/output/reply.h"
 #include "daemon/api/runs/history.h"
 
 namespace hearsay::host {

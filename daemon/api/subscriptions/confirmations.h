@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/output.h"
+#include "daemon/api/output/output.h"
 
 namespace hearsay::host {
 

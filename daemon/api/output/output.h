@@ -5,10 +5,10 @@
 #include <string>
 
 #include "daemon/api/access/caller.h"
-#include "daemon/api/answers/reply.h"
 #include "daemon/api/lines/backlog.h"
 #include "daemon/api/lines/message.h"
 #include "daemon/api/lines/request.h"
+#include "daemon/api/output/reply.h"
 
 namespace hearsay::host {
 

@@ -1,4 +1,4 @@
-#include "daemon/api/answers/reply.h"
+#include "daemon/api/output/reply.h"
 
 #include "api/json/reader.h"
 #include "api/json/writer.h"

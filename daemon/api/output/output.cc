@@ -1,4 +1,4 @@
-#include "daemon/api/answers/output.h"
+#include "daemon/api/output/output.h"
 
 #include <algorithm>
 #include <utility>
