@@ -14,10 +14,9 @@
 #include "daemon/api/access/user_names.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/conversation.h"
-#include "daemon/api/groups/groups_file.h"
+#include "daemon/api/messaging_file.h"
 #include "daemon/api/places.h"
 #include "daemon/api/runs/runs_file.h"
-#include "daemon/api/subscriptions/readers_file.h"
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 
@@ -27,7 +26,7 @@ namespace {
 constexpr std::size_t kReadSize = std::size_t{64} << 10;
 
 constexpr int kAcceptsPerTurn = 16;
-constexpr Duration kRatesInterval = std::chrono::seconds(10);
+constexpr Duration kRatesInterval = Messaging::kHousekeepingInterval;
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
 
@@ -157,8 +156,8 @@ struct Control::Parts {
     // Posted work may come after this has gone.
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     RunsFile runs_file;
-    ReadersFile readers_file;
-    GroupsFile groups_file;
+    MessagingFile readers_file;
+    MessagingFile groups_file;
     std::optional<Poll> listening;
     Timer file_timer;
     Timer rates_timer;
@@ -180,8 +179,8 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
                  SetupPlaces::of(config_file), [this] { return disk_problem(); }}),
       places(config.api.clients, geteuid()),
       runs_file(loop, hub.runs(), config.node.state_dir + "/runs", warn),
-      readers_file(loop, hub.feed(), config.node.state_dir + "/readers", warn),
-      groups_file(loop, hub.groups(), config.node.state_dir + "/groups", warn),
+      readers_file(loop, hub.feed(), config.node.state_dir, MessagingFile::kReaders, warn),
+      groups_file(loop, hub.groups(), config.node.state_dir, MessagingFile::kGroups, warn),
       file_timer(loop, [this] { keep_file(); }),
       rates_timer(loop,
                   [this] {
@@ -306,8 +305,7 @@ void Control::Parts::end_turn() {
     readers_file.save_if_due();
     groups_file.save_if_due();
     serve_letters_soon();
-    hub.tell_patterns();
-    hub.wake_followers();
+    hub.messaging().end_turn();
     if (dirty.empty()) return;
     const auto touched = std::exchange(dirty, {});
     for (Connection* const connection : touched) {

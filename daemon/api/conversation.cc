@@ -57,8 +57,8 @@ Conversation::Conversation(ApiHub& hub, Peer peer)
     : hub_(hub),
       caller_(hub.access(), std::move(peer)),
       output_(caller_, hub.config().subscriber_queue),
-      publisher_(hub.publishing(), reader_, caller_, output_),
-      subscriber_(hub.feed(), output_) {
+      publisher_(hub.publishing(), reader_, caller_, program_),
+      subscriber_(hub.feed(), program_) {
     hub_.add(subscriber_, [this] { check_rights(); });
 }
 
@@ -78,22 +78,22 @@ void Conversation::receive_end() {
 
 void Conversation::stop_listening() {
     subscriber_.stop();
-    hub_.questions().stop_listening(output_);
-    hub_.groups().stop_listening(output_);
+    hub_.questions().stop_listening(program_);
+    hub_.groups().stop_listening(program_);
     output_.wake();  // to see whether it is finished
 }
 
 void Conversation::check_rights() {
     publisher_.check_rights();
-    const WorkerConnection* const worker = hub_.groups().worker_of(output_);
+    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
     const api::Texts jobs = worker == nullptr ? api::Texts() : worker->topics.texts();
     const std::pair<ApiRight, std::vector<std::string>> awaited[] = {
         {ApiRight::read, jobs},
         {ApiRight::answer, jobs.empty() ? jobs : api::Texts{group_key(worker->group())}},
         {ApiRight::read, subscriber_.patterns()},
-        {ApiRight::answer, hub_.questions().answering().patterns_of(output_)},
+        {ApiRight::answer, hub_.questions().answering().patterns_of(program_)},
         {ApiRight::get, hub_.values().watched_by(output_)}};
-    const bool is_barred = hub_.groups().is_barred(output_);
+    const bool is_barred = hub_.groups().is_barred(program_);
     for (const auto& [right, subjects] : awaited)
         for (const std::string& subject : subjects) {
             if (caller_.may(right, subject) && !is_barred) continue;
@@ -114,7 +114,7 @@ void Conversation::resume() {
 }
 
 bool Conversation::is_blocked() const {
-    const WorkerConnection* const worker = hub_.groups().worker_of(output_);
+    const WorkerConnection* const worker = hub_.groups().worker_of(program_);
     return (worker != nullptr && worker->is_unsaved) || publisher_.is_blocked() ||
            is_out_of_turn_ || output_.is_full() || subscriber_.follower().is_unsaved() ||
            (parked_ && saving_count_ > 0);
@@ -126,7 +126,7 @@ bool Conversation::has_requests_to_serve() const {
 
 bool Conversation::is_finished() const {
     return is_closing_ || (is_ended_ && !output_.has_pending() && !has_stopped_ &&
-                           hub_.questions().asked().count_of(output_) == 0);
+                           hub_.questions().asked().count_of(program_) == 0);
 }
 
 void Conversation::advance() {

@@ -49,8 +49,9 @@ public:
     ApiHub& hub() { return hub_; }
     const Caller& caller() const { return caller_; }
     Output& output() { return output_; }
+    SocketProgram& program() { return program_; }
     Publisher& publisher() { return publisher_; }
-    Subscriber& subscriber() { return subscriber_; }
+    SubscriberConnection& subscriber() { return subscriber_; }
     Follower& follower() { return subscriber_.follower(); }
 
 private:
@@ -76,8 +77,9 @@ private:
     Caller caller_;
     ApiReader reader_{api_operations()};
     Output output_;
+    SocketProgram program_{hub_.lines(), output_};
     Publisher publisher_;
-    Subscriber subscriber_;
+    SubscriberConnection subscriber_;
     std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for
     std::size_t saving_count_ = 0;

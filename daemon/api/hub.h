@@ -5,15 +5,16 @@
 
 #include "daemon/api/answers/operations.h"
 #include "daemon/api/answers/pings.h"
-#include "daemon/api/groups/groups.h"
+#include "daemon/api/programs/group_operations.h"
+#include "daemon/api/programs/subscriber_connection.h"
 #include "daemon/api/publishing/publishing.h"
-#include "daemon/api/subscriptions/subscriber.h"
 #include "daemon/api/values/values.h"
+#include "daemon/messaging/messaging.h"
 
 namespace hearsay::host {
 
 // What the connections of the local API share. It hands them what the engine says, and knows no
-// more of each than its Subscriber. No sockets: control.h has them.
+// more of each than its SubscriberConnection. No sockets: control.h has them.
 class ApiHub {
 public:
     struct Environment {
@@ -42,36 +43,33 @@ public:
     void sample_rates();
 
     // `check_rights` is called when the configuration or the ACLs of the network have changed.
-    void add(Subscriber& subscriber, std::function<void()> check_rights);
-    void remove(Subscriber& subscriber);
+    void add(SubscriberConnection& subscriber, std::function<void()> check_rights);
+    void remove(SubscriberConnection& subscriber);
 
     NodeCommands& target() { return target_; }
     const config::Api& config() const { return target_.config().api; }
     LocalAccess& access() { return access_; }
-    Feed& feed() { return feed_; }
+    Messaging& messaging() { return messaging_; }
+    MessageLines& lines() { return lines_; }
+    Feed& feed() { return messaging_.feed(); }
     Publishing& publishing() { return publishing_; }
-    Questions& questions() { return questions_; }
+    Questions& questions() { return messaging_.questions(); }
     Values& values() { return values_; }
-    QueueGroups& groups() { return groups_; }
+    QueueGroups& groups() { return messaging_.groups(); }
+    GroupOperations& group_operations() { return group_operations_; }
     RunRecorder& runs() { return runs_; }
     MemberPings& pings() { return pings_; }
     ApiContext context();
 
     // Questions and answers that have come, values that have changed, and jobs: a turn of their own
     // serves them, as what is asked of the node then could not be asked while it delivers.
-    bool has_letters() const {
-        return questions_.has_work() || values_.has_work() || groups_.has_work();
-    }
+    bool has_letters() const { return messaging_.has_work() || values_.has_work(); }
     void serve_letters();
     std::optional<Instant> next_deadline() const;
-    // At the end of a turn: those for whom there is more get to it.
-    void wake_followers();
-    // Likewise: the node learns which topics are read here, if that may have changed.
-    void tell_patterns();
 
 private:
     struct Client {
-        Subscriber* subscriber;
+        SubscriberConnection* subscriber;
         std::function<void()> check_rights;
     };
 
@@ -81,16 +79,15 @@ private:
     Environment environment_;
     LocalAccess access_;
     Components components_;
-    MemberNames names_{target_, environment_.now};
+    Messaging messaging_{target_, environment_.now};
     MemberPings pings_{target_};
     SealedOrders sealed_;
     RunRecorder runs_{target_, environment_.now};
-    Questions questions_{target_, names_, environment_.now};
-    Values values_{target_, names_, environment_.now};
-    Feed feed_{target_, names_, sealed_, environment_.now};
-    QueueGroups groups_{target_, feed_, names_};
+    Values values_{target_, messaging_.names(), environment_.now};
+    MessageLines lines_{messaging_.names(), sealed_};
+    GroupOperations group_operations_{target_, groups(), environment_.now};
     Publishing publishing_{
-        {target_, questions_, runs_, sealed_, environment_.now, environment_.run_aside}};
+        {target_, questions(), runs_, sealed_, environment_.now, environment_.run_aside}};
     std::vector<Client> clients_;
     RecentTopics topics_;
     ApiRates rates_;

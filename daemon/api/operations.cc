@@ -1,7 +1,9 @@
 #include "daemon/api/operations.h"
 
+#include "api/names.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/keeping.h"
+#include "daemon/api/answers/selecting.h"
 #include "daemon/api/conversation.h"
 
 namespace hearsay::host {
@@ -24,16 +26,16 @@ void by_values(Conversation& from, const ApiRequest& request) {
 
 template <auto Method>
 void by_groups(Conversation& from, const ApiRequest& request) {
-    (from.hub().groups().*Method)(request, from.output());
+    (from.hub().group_operations().*Method)(request, from.program());
 }
 
 bool is_worker(Conversation& from) {
-    return from.hub().groups().worker_of(from.output()) != nullptr;
+    return from.hub().groups().worker_of(from.program()) != nullptr;
 }
 
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
 void subscribe(Conversation& from, const ApiRequest& request) {
-    from.hub().groups().remove_if_drained(from.output());
+    from.hub().groups().remove_if_drained(from.program());
     if (request.group ? !from.subscriber().patterns().empty() : is_worker(from))
         return from.output().reply_error(
             request, {"bad_request",
@@ -41,18 +43,18 @@ void subscribe(Conversation& from, const ApiRequest& request) {
     if (!request.group && (request.limit || request.attempts))
         return from.output().reply_error(
             request, {"bad_request", R"("limit" and "attempts" need a "group")"});
-    request.group ? by_groups<&QueueGroups::subscribe>(from, request)
+    request.group ? by_groups<&GroupOperations::subscribe>(from, request)
                   : from.subscriber().subscribe(request);
 }
 
 void unsubscribe(Conversation& from, const ApiRequest& request) {
-    is_worker(from) ? by_groups<&QueueGroups::unsubscribe>(from, request)
+    is_worker(from) ? by_groups<&GroupOperations::unsubscribe>(from, request)
                     : from.subscriber().unsubscribe(request);
 }
 
 void confirm(Conversation& from, const ApiRequest& request) {
-    is_worker(from) && !request.name ? by_groups<&QueueGroups::confirm>(from, request)
-                                     : from.follower().confirm(request);
+    is_worker(from) && !request.name ? by_groups<&GroupOperations::confirm>(from, request)
+                                     : from.subscriber().confirm(request);
 }
 
 void ping(Conversation& from, const ApiRequest& request) {
@@ -66,7 +68,18 @@ void ping(Conversation& from, const ApiRequest& request) {
 void list_groups(const ApiCall& to) { to.send(api::Groups{to.context.use.groups(false)}); }
 
 void answer_questions(Conversation& from, const ApiRequest& request) {
-    from.hub().questions().listen(request, from.output());
+    TopicPatterns topics;
+    if (const auto error = add_patterns(topics, *request.topics))
+        return from.output().reply_error(request, *error);
+    auto warnings = from.caller().warn_of_missed(ApiRight::answer, *request.topics);
+    const bool aims_inside = std::ranges::any_of(
+        *request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
+    for (const std::string_view topic : {api::kRunTopic, api::kOffersTopic})
+        if (aims_inside && topics.match(topic) && !topics.names(topic))
+            warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
+                               "services, and no wildcard matches it");
+    from.hub().questions().listen(std::move(topics), from.program());
+    from.output().reply_result(request, std::nullopt, warnings);
 }
 
 void record_run(Conversation& from, const ApiRequest& request) {
@@ -110,11 +123,11 @@ ApiOperations api_operations() {
         {"subscribe", read, {"topics"}, subscribe},
         {"unsubscribe", inspect, {}, unsubscribe},
         {"confirm", inspect, {}, confirm},
-        {"extend", inspect, {}, by_groups<&QueueGroups::extend>},
-        {"release", inspect, {}, by_groups<&QueueGroups::release>},
+        {"extend", inspect, {}, by_groups<&GroupOperations::extend>},
+        {"release", inspect, {}, by_groups<&GroupOperations::release>},
         {"groups", inspect, {}, list_groups},
-        {"group.leave", administer, {"group"}, by_groups<&QueueGroups::leave_group>},
-        {"events", inspect, {}, by_subscriber<&Subscriber::switch_events>},
+        {"group.leave", administer, {"group"}, by_groups<&GroupOperations::leave_group>},
+        {"events", inspect, {}, by_subscriber<&SubscriberConnection::switch_events>},
         {"set", set, {"value", "key"}, by_values<&Values::set>, "values"},
         {"unset", set, {"key"}, by_values<&Values::unset>, "values"},
         {"get", get, {}, by_values<&Values::get>},

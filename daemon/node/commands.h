@@ -10,19 +10,12 @@
 #include "base/result.h"
 #include "config/settings/config.h"
 #include "crypto/ids.h"
-#include "daemon/gossip/told/inputs.h"
-#include "daemon/gossip/told/keeping.h"
-#include "daemon/gossip/told/outputs.h"
-#include "daemon/gossip/told/replay.h"
-#include "daemon/gossip/told/value.h"
+#include "daemon/messaging/port/node_port.h"
 #include "daemon/node/facts.h"
 #include "daemon/node/roll.h"
 #include "daemon/state/state_writer.h"
 
 namespace hearsay::host {
-
-using gossip::Refusal;
-namespace refusals = gossip::refusals;
 
 // What a reload did.
 struct ReloadResult {
@@ -33,62 +26,27 @@ struct ReloadResult {
     std::vector<std::string> warnings = {};  // of on_reload
 };
 
-// What a node does for the local API, in four parts. Each of the last three includes the first.
-class NodeInspection {
+// What a node does for the local API beyond its port, in three parts. The last two include the
+// first.
+class NodeInspection : public NodePort {
 public:
-    NodeInspection() = default;
-    virtual ~NodeInspection() = default;
-    NodeInspection(const NodeInspection&) = delete;
-    NodeInspection& operator=(const NodeInspection&) = delete;
-
     virtual NodeStatus status() const = 0;
-    // Without a network: only self, no links.
-    virtual gossip::Snapshot snapshot() const = 0;
+    NodeIdentity identity() const final { return status(); }
     virtual NodeFacts facts() const = 0;
-    virtual const config::Config& config() const = 0;
-    // When all that has changed so far in this file of StateFolder is on disk, or has failed. Now
-    // or in a later turn, and in the order of the calls for one file.
-    virtual void when_saved(std::string_view file, OnSaved on_saved) = 0;
-    // Who keeps the network, who belongs to it and who may say what; empty without a network.
-    virtual gossip::KeepingSnapshot keeping() const = 0;
     // By name: the living members, and as failed or left those that are expected back.
     virtual gossip::Snapshot expected_hosts() const = 0;
-    // All that are on the roll, members or not.
-    virtual std::vector<RememberedHost> remembered_hosts() const = 0;
     // A pinged event with the ticket follows. nullopt: no link with it, or too many at once.
     virtual std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) = 0;
 };
 
 class NodeMessages : public virtual NodeInspection {
 public:
-    // The accepted event with the ticket follows.
-    virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
-                                           const gossip::PublishOptions& options,
-                                           gossip::PublishTicket& ticket) = 0;
-
     // Messages that live for more than an hour: see Engine.
     virtual std::vector<gossip::ListedKept> kept() const = 0;
     virtual gossip::KeptReceipt receipt_of(const crypto::NodeId& host) const = 0;
     virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
     // The text of a sealed one; nullopt: it is not for this host.
     virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
-
-    // The patterns of all that programs read here.
-    virtual void set_readers(std::set<std::string> patterns) = 0;
-
-    // What was delivered, read again: see Engine.
-    virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;
-    virtual gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
-                                      std::size_t& looks) const = 0;
-    virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
-};
-
-class NodeValues : public virtual NodeInspection {
-public:
-    // What this host says about a key, until it is unset, and what all say: see Engine.
-    virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
-    virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
-    virtual std::vector<const gossip::Value*> values() const = 0;
 };
 
 class NodeAdministration : public virtual NodeInspection {
@@ -154,7 +112,7 @@ public:
 };
 
 // All of it: Node in the daemon, a script in the API's tests.
-class NodeCommands : public NodeMessages, public NodeValues, public NodeAdministration {
+class NodeCommands : public NodeMessages, public NodeAdministration {
 public:
     // Called while the node acts on the engine's outputs: they may queue, and may call publish()
     // only from a later loop turn.

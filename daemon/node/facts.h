@@ -9,14 +9,14 @@
 #include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/keeping.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/messaging/port/node_port.h"
 #include "daemon/net/seeds.h"
 #include "daemon/net/udp/socket.h"
 #include "daemon/state/network_trust.h"
 
 namespace hearsay::host {
 
-struct NodeStatus {
-    crypto::NodeId id;
+struct NodeStatus : NodeIdentity {
     std::string name;
     std::string version;
     std::vector<Endpoint> bound;
@@ -27,8 +27,6 @@ struct NodeStatus {
     std::uint32_t network_secrets = 0;
     bool is_leaving = false;  // a network: saying goodbye, and not ready for another
     bool is_clock_skewed = false;
-    Instant started;
-    WallTime started_wall;
     std::uint64_t receive_buffer = 0;   // as the kernel granted it
     std::uint64_t receive_dropped = 0;  // by the kernel: SO_RXQ_OVFL
     Duration loop_lag_max{};            // in the last minute

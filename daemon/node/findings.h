@@ -35,8 +35,6 @@ void find_name_problems(const NodeFacts& facts, std::vector<Finding>& findings);
 
 // Those about who belongs to the network and who may say what.
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings);
-// Names, the first three of them: "a, b, c and 4 more".
-std::string some_of(const std::vector<std::string>& names);
 
 // In one sentence, with its commands.
 std::string sentence_of(const Finding& finding);

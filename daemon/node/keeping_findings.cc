@@ -4,6 +4,7 @@
 
 #include "config/text/hint.h"
 #include "daemon/node/findings.h"
+#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {

@@ -58,4 +58,13 @@ std::vector<SharedName> find_shared_names(const gossip::Snapshot& snapshot) {
     return shared;
 }
 
+std::string some_of(const std::vector<std::string>& names) {
+    constexpr std::size_t kNamed = 3;
+    std::string text;
+    for (std::size_t i = 0; i < std::min(names.size(), kNamed); ++i)
+        text += (i == 0 ? "" : ", ") + names[i];
+    return text +
+           (names.size() > kNamed ? " and " + std::to_string(names.size() - kNamed) + " more" : "");
+}
+
 }  // namespace hearsay::host

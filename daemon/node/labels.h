@@ -22,4 +22,7 @@ struct SharedName {
 // By name.
 std::vector<SharedName> find_shared_names(const gossip::Snapshot& snapshot);
 
+// Names, the first three of them: "a, b, c and 4 more".
+std::string some_of(const std::vector<std::string>& names);
+
 }  // namespace hearsay::host

@@ -57,14 +57,6 @@ std::string sharers_text(const SharedName& shared, const gossip::Snapshot& snaps
 
 }  // namespace
 
-std::string some_of(const std::vector<std::string>& names) {
-    std::string text;
-    for (std::size_t i = 0; i < std::min(names.size(), kNamed); ++i)
-        text += (i == 0 ? "" : ", ") + names[i];
-    return text +
-           (names.size() > kNamed ? " and " + std::to_string(names.size() - kNamed) + " more" : "");
-}
-
 void find_member_problems(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
     const Labels labels = labels_of(snapshot);
     const auto note = [&](const char* code, std::string text, std::vector<std::string> commands) {

@@ -6,15 +6,9 @@
 
 #include "base/bytes.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
-
-struct RememberedHost {
-    gossip::MemberSnapshot member;  // as failed or left
-    bool is_replaced = false;       // another host has taken its name while it was offline
-    bool is_secondhand = false;     // only a neighbour has seen it
-    bool is_inherited = false;      // from the roll of a release up to 0.3.0
-};
 
 // Every host that this one has seen, with name and tags, until a person forgets or bans it: those
 // that a selection names as offline and that a kept message waits for. The list of members drops an

@@ -3,10 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "api/selection.h"
-#include "config/validate.h"
-#include "daemon/node/sealing.h"
-
 namespace hearsay::host {
 namespace {
 
@@ -67,31 +63,6 @@ void add_names(const KnownHosts& known, const Selection& selection, gossip::Lett
                 letter.named.push_back({host->member.id, host->member.name});
 }
 
-std::string label_or_key(const KnownHosts::Host& host) {
-    return host.label.empty() ? crypto::short_text(host.member.id) : host.label;
-}
-
-api::SelectedHost selected_host(const KnownHosts::Host& host, bool is_too_old) {
-    const gossip::MemberSnapshot& member = host.member;
-    const bool can_be_named = config::is_valid_node_name(member.name);
-    return {.id = crypto::to_text(member.id),
-            .label = label_or_key(host),
-            .name = member.name,
-            .state = state_of(member),
-            .is_too_old = is_too_old,
-            .tags = entries_of(member.tags),
-            .word = (can_be_named ? member.name + "#" : "") + crypto::short_text(member.id),
-            .takes_lists = member.reads_more_hosts,
-            .is_secondhand = host.is_secondhand};
-}
-
-api::ReplacedHost replaced_host(const KnownHosts::Host& host, const KnownHosts& known) {
-    api::ReplacedHost replaced{crypto::to_text(host.member.id), label_or_key(host), std::nullopt};
-    if (const auto successors = known.namesakes_of(host); !successors.empty())
-        replaced.successor = crypto::to_text(successors.front()->member.id);
-    return replaced;
-}
-
 }  // namespace
 
 std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use use,
@@ -116,7 +87,7 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
     return std::nullopt;
 }
 
-std::optional<ApiError> address_live(const NodeInspection& target, const SelectionWords& words,
+std::optional<ApiError> address_live(const NodePort& target, const SelectionWords& words,
                                      gossip::Letter& letter, std::vector<MeantHost>& meant,
                                      std::vector<std::string>& warnings) {
     const KnownHosts known(target);
@@ -128,39 +99,21 @@ std::optional<ApiError> address_live(const NodeInspection& target, const Selecti
     return error;
 }
 
-void answer_select(const ApiCall& to) {
-    const KnownHosts known(to.context.target);
-    const auto use =
-        gossip::is_kept(to.request.lifetime) ? KnownHosts::Use::kept : KnownHosts::Use::live;
-    const auto selection = select_hosts(known, use, SelectionWords::of(to.request));
-    gossip::Letter letter;
-    std::vector<MeantHost> meant;
-    const auto error = address_letter(known, use, selection, letter, meant);
-    if (error && (selection.error || !selection.words.empty())) return to.refuse(*error);
-    api::Selection reply{{}, selection.unmatched, {}, selection.warnings, selection.mistake};
-    for (std::size_t i = 0; i < selection.hosts.size(); ++i)
-        reply.hosts.push_back(
-            selected_host(*selection.hosts[i], !error && !meant[i].reads_letters));
-    for (const KnownHosts::Host* host : selection.replaced)
-        reply.replaced.push_back(replaced_host(*host, known));
-    to.send(reply);
-}
-
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
                                         std::vector<std::string>& warnings, std::string* mistake) {
-    const ApiError too_many{
-        "bad_recipient",
-        "a sealed message has at most " + std::to_string(kSealedRecipientsMax) + " recipients"};
+    const ApiError too_many{"bad_recipient", "a sealed message has at most " +
+                                                 std::to_string(gossip::kSealedRecipientsMax) +
+                                                 " recipients"};
     if (words.to.empty())
         return ApiError{"bad_recipient", "a sealed message needs recipients: give \"to\""};
-    if (words.to.size() > kSealedRecipientsMax) return too_many;
+    if (words.to.size() > gossip::kSealedRecipientsMax) return too_many;
     auto selection = select_proved_hosts(known, words);
     if (selection.error) return selection.error;
     if (selection.hosts.empty())
         return ApiError{"bad_recipient", nobody_selected(selection).message +
                                              "; only names that were confirmed on a keeper count"};
-    if (selection.hosts.size() > kSealedRecipientsMax) return too_many;
+    if (selection.hosts.size() > gossip::kSealedRecipientsMax) return too_many;
     warnings = std::move(selection.warnings);
     if (mistake != nullptr) *mistake = selection.mistake;
     for (const KnownHosts::Host* host : selection.hosts) {
@@ -171,30 +124,6 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
         if (meant.label.empty()) meant.label = crypto::short_text(meant.id);
     }
     return std::nullopt;
-}
-
-void answer_recipients(const ApiCall& to) {
-    if (!to.context.target.status().network) return to.done(refusals::kNoNetwork);
-    std::vector<MeantHost> recipients;
-    api::Recipients reply;
-    if (const auto error =
-            find_recipients(KnownHosts(to.context.target), SelectionWords::of(to.request),
-                            recipients, reply.warnings, &reply.mistake))
-        return to.refuse(*error);
-    for (const MeantHost& host : recipients)
-        reply.hosts.push_back(
-            {crypto::to_text(host.id), host.label, !host.reads_letters, host.is_away()});
-    to.send(reply);
-}
-
-void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline) {
-    const auto able = std::ranges::count_if(
-        hosts, [](const MeantHost& host) { return host.reads_letters && !host.is_away(); });
-    json.key("hosts").number(static_cast<std::uint64_t>(able));
-    json.key("too_old").begin_array();
-    for (const MeantHost& host : hosts)
-        if (!host.reads_letters && (names_offline || !host.is_away())) json.text(host.label);
-    json.end_array();
 }
 
 }  // namespace hearsay::host

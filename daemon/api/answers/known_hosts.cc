@@ -7,7 +7,6 @@
 #include "config/text/host_selector.h"
 #include "config/text/typed.h"
 #include "daemon/api/answers/members.h"
-#include "daemon/node/findings.h"
 #include "daemon/node/labels.h"
 
 namespace hearsay::host {
@@ -109,7 +108,7 @@ bool KnownHosts::Host::has_key_prefix(std::string_view word) const {
     return crypto::to_text(member.id).starts_with(config::small_letters(word));
 }
 
-KnownHosts::KnownHosts(const NodeInspection& target) : keeping_(target.keeping()) {
+KnownHosts::KnownHosts(const NodePort& target) : keeping_(target.keeping()) {
     gossip::Snapshot named = target.snapshot();
     for (const gossip::MemberSnapshot& member : named.members) add(member, Host::Source::member);
     const std::vector<RememberedHost> roll = target.remembered_hosts();

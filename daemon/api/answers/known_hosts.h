@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/output/reply.h"
-#include "daemon/node/commands.h"
+#include "daemon/messaging/port/error.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
 
@@ -68,7 +68,7 @@ public:
         std::optional<ApiError> error = std::nullopt;
     };
 
-    explicit KnownHosts(const NodeInspection& target);
+    explicit KnownHosts(const NodePort& target);
     KnownHosts(const KnownHosts&) = delete;
     KnownHosts& operator=(const KnownHosts&) = delete;
 

@@ -4,11 +4,9 @@
 #include <map>
 #include <string>
 
-#include "daemon/node/commands.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
-
-using ApiClock = std::function<Now()>;
 
 // Names of members, copied from a snapshot when an event says they may have changed; when there are
 // many at most four times a second, as a snapshot costs time in its size.
@@ -19,7 +17,7 @@ public:
         std::string label;  // labels.h
     };
 
-    MemberNames(const NodeInspection& node, const ApiClock& now) : node_(node), now_(now) {}
+    MemberNames(const NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
 
     // Both are empty for a host that is no member. Valid until the next call.
     const Names& of(const crypto::NodeId& id);
@@ -28,7 +26,7 @@ public:
 private:
     void refresh();
 
-    const NodeInspection& node_;
+    const NodePort& node_;
     const ApiClock& now_;
     std::map<crypto::NodeId, Names> names_;
     bool are_names_stale_ = true;

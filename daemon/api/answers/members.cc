@@ -5,7 +5,6 @@
 #include "config/text/endpoint.h"
 #include "config/text/host_selector.h"
 #include "config/text/typed.h"
-#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {
@@ -77,27 +76,6 @@ std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std:
     id = found.front()->id;
     if (found.size() > 1) return ambiguous_member(found.size());
     return std::nullopt;
-}
-
-void write_ping(JsonWriter& json, const gossip::Snapshot& snapshot, const crypto::NodeId& id,
-                std::optional<Duration> round_trip) {
-    const auto found =
-        std::find_if(snapshot.members.begin(), snapshot.members.end(),
-                     [&](const gossip::MemberSnapshot& member) { return member.id == id; });
-    const gossip::MemberSnapshot member =
-        found == snapshot.members.end() ? gossip::MemberSnapshot{} : *found;
-    json.key("member").text(crypto::to_text(id)).key("short").text(crypto::short_text(id));
-    json.key("name").text(member.name).key("label").text(labels_of(snapshot)[id]);
-    json.key("self").flag(member.is_self).key("linked").flag(member.is_linked);
-    json.key("state").text(name_of(member.state));
-    json.key("address");
-    member.addresses.empty() ? json.null() : json.text(config::to_text(member.addresses.front()));
-    json.key("rtt");
-    round_trip ? json.seconds(*round_trip) : json.null();
-    json.key("hops");
-    member.presence_age ? json.number(member.presence_hops) : json.null();
-    json.key("presence_age");
-    member.presence_age ? json.seconds(*member.presence_age) : json.null();
 }
 
 }  // namespace hearsay::host

@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 
-#include "daemon/api/output/reply.h"
 #include "daemon/gossip/told/snapshot.h"
+#include "daemon/messaging/port/error.h"
 
 namespace hearsay::host {
 
@@ -21,10 +21,5 @@ ApiError ambiguous_member(std::size_t count);
 // subjects of decisions are found by KnownHosts. nullopt: found.
 std::optional<ApiError> find_member(const gossip::Snapshot& snapshot, const std::string& text,
                                     crypto::NodeId& id);
-
-// What is known of the way to a member, into an object that is open: of a member.ping reply.
-// `round_trip`: as just measured.
-void write_ping(JsonWriter& json, const gossip::Snapshot& snapshot, const crypto::NodeId& id,
-                std::optional<Duration> round_trip);
 
 }  // namespace hearsay::host

@@ -2,10 +2,35 @@
 
 #include <algorithm>
 
+#include "config/text/endpoint.h"
 #include "daemon/api/answers/members.h"
+#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {
+
+// What is known of the way to a member, into an object that is open: of a member.ping reply.
+// `round_trip`: as just measured.
+void write_ping(JsonWriter& json, const gossip::Snapshot& snapshot, const crypto::NodeId& id,
+                std::optional<Duration> round_trip) {
+    const auto found =
+        std::find_if(snapshot.members.begin(), snapshot.members.end(),
+                     [&](const gossip::MemberSnapshot& member) { return member.id == id; });
+    const gossip::MemberSnapshot member =
+        found == snapshot.members.end() ? gossip::MemberSnapshot{} : *found;
+    json.key("member").text(crypto::to_text(id)).key("short").text(crypto::short_text(id));
+    json.key("name").text(member.name).key("label").text(labels_of(snapshot)[id]);
+    json.key("self").flag(member.is_self).key("linked").flag(member.is_linked);
+    json.key("state").text(name_of(member.state));
+    json.key("address");
+    member.addresses.empty() ? json.null() : json.text(config::to_text(member.addresses.front()));
+    json.key("rtt");
+    round_trip ? json.seconds(*round_trip) : json.null();
+    json.key("hops");
+    member.presence_age ? json.number(member.presence_hops) : json.null();
+    json.key("presence_age");
+    member.presence_age ? json.seconds(*member.presence_age) : json.null();
+}
 
 std::string ping_reply(const std::string& id, const gossip::Snapshot& snapshot,
                        const crypto::NodeId& member, std::optional<Duration> round_trip) {

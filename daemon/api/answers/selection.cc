@@ -432,20 +432,6 @@ private:
 
 }  // namespace
 
-SelectionWords SelectionWords::of(const ApiRequest& request) {
-    const std::vector<std::string> none;
-    SelectionWords words{{}, request.where.value_or(none), request.except.value_or(none)};
-    for (const std::string& word : request.to ? *request.to : none) {
-        if (word.starts_with('&'))
-            words.where.push_back(word.substr(1));
-        else if (word.starts_with('!'))
-            words.except.push_back(word.substr(1));
-        else
-            words.to.push_back(word);
-    }
-    return words;
-}
-
 Selection select_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words) {
     return Selector(known, use, false).select(words);
 }

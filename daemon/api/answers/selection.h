@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "daemon/api/answers/known_hosts.h"
-#include "daemon/api/lines/request.h"
 
 // Which hosts the words of a request select. docs/MEMBERSHIP.md has the rules.
 namespace hearsay::host {
@@ -19,9 +18,6 @@ struct SelectionWords {
     std::vector<std::string> to;
     std::vector<std::string> where = {};
     std::vector<std::string> except = {};
-
-    // In "to", &WORD belongs to `where` and !WORD to `except`.
-    static SelectionWords of(const ApiRequest& request);
 };
 
 // Points into the KnownHosts that it was made from.

@@ -4,14 +4,9 @@
 #include <utility>
 
 #include "api/names.h"
-#include "daemon/api/subscriptions/subscriber.h"
 
 namespace hearsay::host {
 namespace {
-
-constexpr Duration kJobTimeMax = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
-
-ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
 
 std::string count_of_jobs(std::uint64_t count) {
     return std::to_string(count) + (count == 1 ? " job" : " jobs");
@@ -23,51 +18,31 @@ ApiError no_role_for(const std::string& group) {
                 " to other roles, so this host cannot join the group: see `hearsay network rules`"};
 }
 
-std::optional<ApiError> refuse_options(const ApiRequest& request) {
-    if (!NamedReaders::is_valid_name(*request.group))
-        return ApiError{"bad_name", "the name of a group has 1 to 64 letters, digits and . _ - @"};
-    if (request.topics->empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
-    if (request.name || request.keep || request.ordered || request.since_id)
-        return bad_request(
-            R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
-    if (request.since && *request.since < Duration::zero())
-        return bad_request(R"("since" must not be negative)");
-    if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))
-        return bad_request(R"("limit" is from 1 to 8192 jobs)");
-    if (request.timeout && (*request.timeout <= Duration::zero() || *request.timeout > kJobTimeMax))
-        return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
-    if (request.attempts == 0) return bad_request(R"("attempts" is at least 1)");
-    return std::nullopt;
-}
-
 }  // namespace
 
 // ---- joining and leaving ------------------------------------------------------------------------
 
-std::optional<ApiError> QueueGroups::refuse_request(const ApiRequest& request,
-                                                    const Output& client) const {
-    const std::string& name = *request.group;
-    if (auto error = refuse_options(request)) return error;
+std::optional<ApiError> QueueGroups::refuse_request(const WorkRequest& request,
+                                                    const Program& client) const {
+    const std::string& name = request.group;
     if (const WorkerConnection* const worker = worker_of(client);
         worker != nullptr && worker->group() != name)
-        return bad_request("this connection works in the group " + worker->group() +
-                           ": use one connection for each group");
-    if (auto why = client.caller().refuse(request, ApiRight::answer, group_key(name)))
-        return ApiError{"forbidden", std::move(*why)};
-    if (!may_join(node_.keeping(), node_.status().id, name)) return no_role_for(name);
+        return ApiError{"bad_request", "this connection works in the group " + worker->group() +
+                                           ": use one connection for each group"};
+    if (!may_join(node_.keeping(), node_.identity().id, name)) return no_role_for(name);
     const auto known = groups_.find(name);
     if (known == groups_.end() && groups_.size() >= kCountMax)
         return ApiError{
             "too_many_groups",
             "this host is already in 64 groups; leave one with `hearsay groups --leave NAME`"};
     if (known != groups_.end() &&
-        known->second.patterns().size() + request.topics->size() > kPatternsMax)
+        known->second.patterns().size() + request.topics.size() > kPatternsMax)
         return ApiError{"too_many_topics", "a group has at most 1024 patterns on one host"};
     return std::nullopt;
 }
 
-std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
-    const std::string& name = *request.group;
+std::optional<ApiError> QueueGroups::join(const WorkRequest& request) {
+    const std::string& name = request.group;
     const Rosters rosters = read_rosters(node_);
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
     WallTime began = now().wall;
@@ -76,7 +51,7 @@ std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
             std::min(began.ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
     LocalGroup& group = groups_.try_emplace(name, node_, name, began, left_, now()).first->second;
     group.reader().note_catching_up(others_known_at_ + kCatchUpTime, now());
-    group.add_patterns(*request.topics, now());
+    group.add_patterns(request.topics, now());
     group.follow(rosters, others_known_at_, now());
     are_rosters_stale_ = true;
     // Without a network the group waits for one, as a subscriber does.
@@ -86,33 +61,35 @@ std::optional<ApiError> QueueGroups::join(const ApiRequest& request) {
     return error_of(*refusal);
 }
 
-void QueueGroups::subscribe(const ApiRequest& request, Output& client) {
-    const std::string& name = *request.group;
+std::optional<ApiError> QueueGroups::subscribe(const WorkRequest& request, Program& client) {
+    const std::string& name = request.group;
     const bool is_new = !groups_.contains(name);
     TopicPatterns topics =
         worker_of(client) == nullptr ? TopicPatterns() : worker_of(client)->topics;
     auto error = refuse_request(request, client);
-    if (!error) error = add_patterns(topics, *request.topics);
+    if (!error) error = add_patterns(topics, request.topics);
     if (!error && is_new) error = join(request);
-    if (error) return client.reply_error(request, *error);
+    if (error) return error;
 
     LocalGroup& group = groups_.at(name);
     WorkerConnection& worker =
-        workers_.try_emplace(&client, feed_, client, name, group.reader()).first->second;
+        workers_.try_emplace(&client, client, name, group.reader()).first->second;
     worker.topics = std::move(topics);
     worker.options = {request.limit.value_or(worker.options.limit),
                       request.timeout.value_or(worker.options.timeout),
                       request.attempts.value_or(worker.options.attempts)};
-    worker.is_unsaved = group.add_patterns(*request.topics, now()) || is_new;
+    worker.is_unsaved = group.add_patterns(request.topics, now()) || is_new;
     enter(worker);
-    std::string line = subscribed_reply(request, feed_, client);
-    if (!worker.is_unsaved) return client.reply(line);
-    feed_.note_patterns_changed();
-    awaiting_disk_.add([this, &worker, alive = client.lifetime(), send = client.defer(),
-                        line = std::move(line)](const std::string& problem) mutable {
+    if (worker.is_unsaved) feed_.note_patterns_changed();
+    return std::nullopt;
+}
+
+void QueueGroups::when_saved(const Program& client, OnSaved on_saved) {
+    WorkerConnection& worker = workers_.at(&client);
+    confirmations().add([this, &worker, alive = worker.lifetime(),
+                         on_saved = std::move(on_saved)](const std::string& problem) {
+        on_saved(problem);
         if (alive.expired()) return;
-        if (!problem.empty()) add_warning(line, unsaved_error(problem).message);
-        send(line);
         worker.is_unsaved = false;
         enter(worker);
     });
@@ -123,28 +100,23 @@ void QueueGroups::enter(WorkerConnection& worker) {
     is_changed_ = true;
 }
 
-void QueueGroups::unsubscribe(const ApiRequest& request, Output& client) {
+void QueueGroups::unsubscribe(const std::optional<std::vector<std::string>>& patterns,
+                              const Program& client) {
     WorkerConnection& worker = workers_.at(&client);
-    if (!request.topics) worker.topics.clear();
-    for (const std::string& pattern : request.topics.value_or(std::vector<std::string>()))
+    if (!patterns) worker.topics.clear();
+    for (const std::string& pattern : patterns.value_or(std::vector<std::string>()))
         worker.topics.remove(pattern);
     enter(worker);
-    client.flush_batch();  // no job may follow the reply
-    client.reply_result(request);
 }
 
 // Jobs that wait stay in the stores, so the group's other hosts still do them.
-void QueueGroups::leave_group(const ApiRequest& request, Output& client) {
-    const std::string& name = *request.group;
+std::optional<ApiError> QueueGroups::leave_group(const std::string& name, std::string& warning) {
     const auto found = groups_.find(name);
     if (found == groups_.end())
-        return client.reply_error(request,
-                                  {"no_such_group", "this host is not in the group " + name});
+        return ApiError{"no_such_group", "this host is not in the group " + name};
     if (std::ranges::any_of(workers_, [&](const auto& one) { return one.second.group() == name; }))
-        return client.reply_error(
-            request,
-            {"group_in_use", "the group " + name + " has workers on this host; stop them first"});
-    std::string warning;
+        return ApiError{"group_in_use",
+                        "the group " + name + " has workers on this host; stop them first"};
     if (const std::uint64_t count = found->second.count_jobs_of_its_own(); count > 0)
         warning =
             "group " + name + ": " + count_of_jobs(count) +
@@ -152,13 +124,7 @@ void QueueGroups::leave_group(const ApiRequest& request, Output& client) {
     if (!warning.empty() && warn) warn(warning);
     found->second.leave(false, now());
     erase(name);
-    const auto send = client.defer();
-    awaiting_disk_.add([id = request.id, send, warning](const std::string& problem) {
-        std::string line;
-        problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
-        if (problem.empty() && !warning.empty()) add_warning(line, warning);
-        send(line);
-    });
+    return std::nullopt;
 }
 
 void QueueGroups::erase(const std::string& name) {
@@ -170,14 +136,14 @@ void QueueGroups::erase(const std::string& name) {
     feed_.note_patterns_changed();
 }
 
-void QueueGroups::stop_listening(const Output& client) {
+void QueueGroups::stop_listening(const Program& client) {
     const auto found = workers_.find(&client);
     if (found == workers_.end()) return;
     found->second.topics.clear();
     enter(found->second);
 }
 
-void QueueGroups::remove(const Output& client) {
+void QueueGroups::remove(const Program& client) {
     const auto found = workers_.find(&client);
     if (found == workers_.end()) return;
     groups_.at(found->second.group()).group().workers().remove(found->second, now());
@@ -185,67 +151,47 @@ void QueueGroups::remove(const Output& client) {
     is_changed_ = true;
 }
 
-void QueueGroups::remove_if_drained(const Output& client) {
+void QueueGroups::remove_if_drained(const Program& client) {
     const auto found = workers_.find(&client);
     if (found != workers_.end() && found->second.topics.empty() &&
         !groups_.at(found->second.group()).group().workers().holds_jobs(found->second))
         remove(client);
 }
 
-const WorkerConnection* QueueGroups::worker_of(const Output& client) const {
+const WorkerConnection* QueueGroups::worker_of(const Program& client) const {
     const auto found = workers_.find(&client);
     return found == workers_.end() ? nullptr : &found->second;
 }
 
-bool QueueGroups::is_barred(const Output& client) const {
+bool QueueGroups::is_barred(const Program& client) const {
     const WorkerConnection* const worker = worker_of(client);
     return worker != nullptr && !worker->topics.empty() &&
-           !may_join(node_.keeping(), node_.status().id, worker->group());
+           !may_join(node_.keeping(), node_.identity().id, worker->group());
 }
 
 // ---- what workers say about their jobs ----------------------------------------------------------
 
-// The request takes effect on all its jobs that are valid, even if the reply is an error.
 template <typename Act>
-void QueueGroups::for_each_job(const ApiRequest& request, Output& client, const Act& act) {
-    const auto found = workers_.find(&client);
-    if (found == workers_.end())
-        return client.reply_error(
-            request, bad_request(R"(this is no worker: send `subscribe` with a "group" first)"));
-    if (request.message.has_value() == request.messages.has_value() ||
-        (request.messages && request.messages->size() > kIdsMax))
-        return client.reply_error(
-            request, bad_request(std::string(request.op->name) +
-                                 R"( needs "message", or "messages" with at most 1024 ids)"));
-    Workers& workers = groups_.at(found->second.group()).group().workers();
-    const Now at = now();
-    const std::string* unknown = nullptr;
-    for (const std::string& text :
-         request.messages ? std::span(*request.messages) : std::span(&*request.message, 1)) {
-        const auto id = message_id_from(text);
-        if ((!id || !act(workers, found->second, *id, at)) && unknown == nullptr) unknown = &text;
-    }
+bool QueueGroups::act_on_job(const Program& client, const Act& act) {
+    WorkerConnection& worker = workers_.at(&client);
     is_changed_ = true;
-    if (unknown == nullptr) return client.reply_result(request);
-    client.reply_error(request,
-                       {"no_such_message", "this worker does not hold the job " + *unknown +
-                                               "; its time to confirm may be over"});
+    return act(groups_.at(worker.group()).group().workers(), worker);
 }
 
-void QueueGroups::confirm(const ApiRequest& request, Output& client) {
-    for_each_job(request, client, std::mem_fn(&Workers::confirm));
+bool QueueGroups::confirm(const JobId& job, const Program& client) {
+    return act_on_job(
+        client, [&](Workers& all, WorkerPort& worker) { return all.confirm(worker, job, now()); });
 }
 
-void QueueGroups::extend(const ApiRequest& request, Output& client) {
-    for_each_job(request, client, std::mem_fn(&Workers::extend));
+bool QueueGroups::extend(const JobId& job, const Program& client) {
+    return act_on_job(
+        client, [&](Workers& all, WorkerPort& worker) { return all.extend(worker, job, now()); });
 }
 
-void QueueGroups::release(const ApiRequest& request, Output& client) {
-    const Duration delay = request.delay.value_or(Duration{});
-    if (delay < Duration::zero() || delay > kJobTimeMax)
-        return client.reply_error(request, bad_request(R"("delay" is from 0 seconds to 30 days)"));
-    for_each_job(request, client, [&](Workers& workers, WorkerPort& port, const JobId& id, Now at) {
-        return workers.release(port, id, delay, request.failed, at);
+bool QueueGroups::release(const JobId& job, Duration delay, bool has_failed,
+                          const Program& client) {
+    return act_on_job(client, [&](Workers& all, WorkerPort& worker) {
+        return all.release(worker, job, delay, has_failed, now());
     });
 }
 
@@ -350,11 +296,11 @@ bool QueueGroups::has_work() const {
 
 void QueueGroups::follow_rosters() {
     const Rosters rosters = read_rosters(node_);
-    const bool expects_others =
-        !rosters.is_alone || !node_.config().discovery.seeds.empty() ||
-        std::ranges::any_of(node_.remembered_hosts(), [self = node_.status().id](const auto& host) {
-            return host.member.id != self;
-        });
+    const bool expects_others = !rosters.is_alone || !node_.config().discovery.seeds.empty() ||
+                                std::ranges::any_of(node_.remembered_hosts(),
+                                                    [self = node_.identity().id](const auto& host) {
+                                                        return host.member.id != self;
+                                                    });
     for (auto& [name, group] : groups_)
         group.follow(rosters, expects_others ? std::optional(others_known_at_) : std::nullopt,
                      now());
@@ -401,17 +347,17 @@ void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, JobReader
     for (auto& [client, worker] : workers_) {
         if (worker.group() != name || worker.is_unsaved) continue;
         if (gap.reason == gossip::ReplayGap::never_came)
-            worker.output().add_loss(gap.missed);
+            worker.program().add_loss(gap.missed);
         else
-            worker.output().add_gap(gap.reason, gap.missed);
-        worker.output().wake();
+            worker.program().add_gap(gap.reason, gap.missed);
+        worker.program().wake();
     }
 }
 
 void QueueGroups::report_losses(const std::string& name, LocalGroup& group) {
     JobTable& jobs = group.group().jobs();
-    report(name, "job_failed", std::exchange(jobs.failed, {}));
-    report(name, "job_expired", std::exchange(jobs.expired, {}));
+    if (!jobs.failed.empty()) on_report(name, "job_failed", std::exchange(jobs.failed, {}));
+    if (!jobs.expired.empty()) on_report(name, "job_expired", std::exchange(jobs.expired, {}));
     const auto tell = [&](std::uint64_t count, gossip::ReplayGap reason, const char* what) {
         if (count == 0) return;
         if (warn) warn("group " + name + ": " + count_of_jobs(count) + " " + what);
@@ -423,34 +369,15 @@ void QueueGroups::report_losses(const std::string& name, LocalGroup& group) {
          "expired while this daemon was stopped, and may not have been done");
 }
 
-void QueueGroups::report(const std::string& group, std::string_view kind,
-                         std::vector<JobTable::Lost> jobs) {
-    if (jobs.empty()) return;
-    for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
-        std::string line;
-        JsonWriter json(line);
-        json.begin_object().key("event").text(kind).key("at").time(now().wall);
-        // Programs expect these keys of every event.
-        json.key("member").null().key("name").text("").key("label").text("");
-        json.key("by").null().key("by_label").text("").key("address").null();
-        json.key("group").text(group).key("message").text(message_id_text(jobs[i].id));
-        if (i == kReportsMax && jobs.size() > i + 1)
-            json.key("count").number(std::uint64_t{jobs.size() - i});
-        json.key("text").text(jobs[i].topic).end_object();
-        on_report(group, line + '\n');
-    }
-    if (!warn) return;
-    const JobTable::Lost& first = jobs.front();
-    warn("group " + group + ": the job " + message_id_text(first.id) +
-         (first.topic.empty() ? "" : " on " + first.topic) +
-         (kind == "job_failed" ? " was given up after its last attempt"
-                               : " expired before it was done") +
-         (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : ""));
-}
-
 // ---- over a restart -----------------------------------------------------------------------------
 
-Bytes QueueGroups::encode() const {
+std::optional<Instant> QueueGroups::save_due() const {
+    if (!confirmations().empty()) return Instant{};
+    if (revision() != saved_revision_) return save_from_;
+    return has_saved_ ? std::optional(save_from_ + kSavePauseMax) : std::nullopt;
+}
+
+Bytes QueueGroups::begin_saving() {
     Bytes content;
     ByteWriter writer(content);
     for (const auto& [name, group] : groups_) {
@@ -458,6 +385,11 @@ Bytes QueueGroups::encode() const {
         writer.bytes(bytes_of(name));
         group.save(writer);
     }
+    saved_revision_ = revision();
+    save_from_ = now().monotonic + kSavePauseMin +
+                 std::chrono::seconds(content.size() / kSavedBytesPerSecond);
+    has_saved_ = !content.empty();
+    confirmations().begin_saving();
     return content;
 }
 

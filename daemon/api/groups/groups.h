@@ -1,57 +1,83 @@
 #pragma once
 
+#include "daemon/api/answers/member_names.h"
 #include "daemon/api/groups/local_group.h"
 #include "daemon/api/groups/worker_connection.h"
+#include "daemon/api/subscriptions/feed.h"
 
 namespace hearsay::host {
 
+// What a worker asks for. An option that is not given stays as it was.
+struct WorkRequest {
+    std::string group;
+    std::vector<std::string> topics;
+    std::optional<Duration> since{};  // of a new group
+    std::optional<std::uint64_t> limit{};
+    std::optional<Duration> timeout{};
+    std::optional<std::uint64_t> attempts{};
+};
+
 // The queue groups of this host and the connections that work in them. It serves their operations,
 // and passes on what the node says. A host that is in no group does nothing here.
-class QueueGroups {
+class QueueGroups final : public Persistent {
 public:
     // A new group replaces none, since that would drop its jobs without a report.
     static constexpr std::size_t kCountMax = 64;
     static constexpr std::size_t kPatternsMax = 1024;  // of one group
     static constexpr std::uint64_t kLimitMax = NamedReader::kUnconfirmedMax;
-    static constexpr std::size_t kIdsMax = 1024;  // of one request
-    // Of the jobs that are lost in one turn, so many are reported one by one, and the rest
-    // together.
-    static constexpr std::size_t kReportsMax = 16;
+    // Of `since`, a timeout and a delay: no job lives longer.
+    static constexpr Duration kJobTimeMax =
+        std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
     // After its first link a host needs a moment to learn who else is in its groups. After its
     // start it waits for that link, but not for ever.
     static constexpr Duration kLearnTime = std::chrono::milliseconds(500);
     static constexpr Duration kLinkWaitMax = std::chrono::seconds(3);
     // So long after that it may still be fetching older messages (docs/DELIVERY.md).
     static constexpr Duration kCatchUpTime = std::chrono::seconds(5);
+    // The file is written as a whole, so the pause grows with its size. What was confirmed since
+    // the last write may come again after a crash, flagged, unless another host knows better.
+    static constexpr Duration kSavePauseMin = std::chrono::seconds(1);
+    static constexpr std::size_t kSavedBytesPerSecond = std::size_t{256} << 10;
+    // An idle group is written too, as the file says when its patterns were last used.
+    static constexpr Duration kSavePauseMax = std::chrono::hours(12);
 
-    QueueGroups(NodeCommands& node, Feed& feed, MemberNames& names)
+    QueueGroups(NodePort& node, Feed& feed, MemberNames& names)
         : node_(node),
           feed_(feed),
           names_(names),
           others_known_at_(now().monotonic + kLinkWaitMax) {}
 
-    // A job was lost: the line for `events` and for the workers of that group.
-    std::function<void(const std::string& group, std::string_view line)> on_report;
+    // Jobs were lost. `kind` is the name of the event.
+    std::function<void(const std::string& group, std::string_view kind,
+                       const std::vector<JobTable::Lost>& jobs)>
+        on_report;
     std::function<void(std::string_view sentence)> warn;
 
-    void subscribe(const ApiRequest& request, Output& client);
-    void unsubscribe(const ApiRequest& request, Output& client);
-    void confirm(const ApiRequest& request, Output& client);
-    void extend(const ApiRequest& request, Output& client);
-    void release(const ApiRequest& request, Output& client);
-    void leave_group(const ApiRequest& request, Output& client);
+    // Precondition: the options are within their bounds.
+    std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);
+    // A new group or pattern is on disk before its worker gets a job. Precondition: is_unsaved.
+    void when_saved(const Program& client, OnSaved on_saved);
+    // Without patterns: from all. Precondition of these four: it is a worker.
+    void unsubscribe(const std::optional<std::vector<std::string>>& patterns,
+                     const Program& client);
+    // Each returns false if the worker does not hold the job.
+    bool confirm(const JobId& job, const Program& client);
+    bool extend(const JobId& job, const Program& client);
+    bool release(const JobId& job, Duration delay, bool has_failed, const Program& client);
+    // `warning` names jobs that may never be done. confirmations() tell when it is on disk.
+    std::optional<ApiError> leave_group(const std::string& name, std::string& warning);
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 
     // Null: it works in no group.
-    const WorkerConnection* worker_of(const Output& client) const;
+    const WorkerConnection* worker_of(const Program& client) const;
     // Whether it takes jobs although the ACLs of the network no longer let this host.
-    bool is_barred(const Output& client) const;
+    bool is_barred(const Program& client) const;
     // It gets no more jobs. Its requests that are still unread can confirm those that it has.
-    void stop_listening(const Output& client);
-    void remove(const Output& client);
+    void stop_listening(const Program& client);
+    void remove(const Program& client);
     // A worker that has unsubscribed and holds no job may become something else.
-    void remove_if_drained(const Output& client);
+    void remove_if_drained(const Program& client);
 
     // Returns true if the message is one between the hosts of a group, which no program gets.
     bool take(const gossip::Delivery& delivery);
@@ -68,37 +94,39 @@ public:
     // The daemon stops. Precondition: the node has not been told yet.
     void leave();
 
-    // For the file: what it holds, a number that rises when that changes, and who waits for it.
-    Bytes encode() const;
-    // Returns false if it is damaged.
-    bool decode(ByteView content);
-    std::uint64_t revision() const;
-    Confirmations& awaiting_disk() { return awaiting_disk_; }
+    // The file exists only once there has been a group.
+    bool decode(ByteView content) override;
+    std::optional<Instant> save_due() const override;
+    bool saves_at_end() const override { return has_saved_ || revision() != saved_revision_; }
+    Bytes begin_saving() override;
 
 private:
     Now now() const { return feed_.now(); }
-    std::optional<ApiError> refuse_request(const ApiRequest& request, const Output& client) const;
-    std::optional<ApiError> join(const ApiRequest& request);
+    std::optional<ApiError> refuse_request(const WorkRequest& request, const Program& client) const;
+    std::optional<ApiError> join(const WorkRequest& request);
     void enter(WorkerConnection& worker);
     template <typename Act>
-    void for_each_job(const ApiRequest& request, Output& client, const Act& act);
+    bool act_on_job(const Program& client, const Act& act);
+    // Rises when the content of the file changes.
+    std::uint64_t revision() const;
     void erase(const std::string& name);
     void follow_rosters();
     bool may_read() const;
     void tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap);
     void report_losses(const std::string& name, LocalGroup& group);
-    void report(const std::string& group, std::string_view kind, std::vector<JobTable::Lost> jobs);
 
-    NodeCommands& node_;
+    NodePort& node_;
     Feed& feed_;
     MemberNames& names_;
     std::map<std::string, LocalGroup> groups_;
-    std::map<const Output*, WorkerConnection> workers_;
-    Confirmations awaiting_disk_;
+    std::map<const Program*, WorkerConnection> workers_;
     std::set<crypto::NodeId> links_;
     Instant others_known_at_;
     std::uint64_t revision_ = 0;
     std::uint64_t left_ = 0;  // groups, since the daemon started
+    std::uint64_t saved_revision_ = 0;
+    Instant save_from_{};
+    bool has_saved_ = false;
     bool are_rosters_stale_ = true;
     bool is_changed_ = true;
     bool has_left_ = false;

@@ -47,7 +47,7 @@ void JobReader::rewind(WallTime began, Now now) {
     gaps_from_ = std::max(gaps_from_, place_.log == 0 ? node_.begin_replay({}).number : unread);
     read_before_ = 0;
     began_ = began;
-    const bool is_older = began < node_.status().started_wall;
+    const bool is_older = began < node_.identity().started_wall;
     if (is_older) note_catching_up(now.monotonic, now);
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
     const gossip::ReplayPlace before = std::exchange(

@@ -4,7 +4,7 @@
 
 #include "daemon/api/groups/group.h"
 #include "daemon/api/lines/glob.h"
-#include "daemon/node/commands.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
 
@@ -16,7 +16,7 @@ public:
         std::uint64_t missed = 0;
     };
 
-    JobReader(NodeMessages& node, JobTable& jobs) : node_(node), jobs_(jobs) {}
+    JobReader(NodePort& node, JobTable& jobs) : node_(node), jobs_(jobs) {}
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(WallTime began, Now now);
@@ -56,7 +56,7 @@ private:
     std::size_t add_jobs(std::span<const gossip::Delivery> messages, gossip::ReplayPlace& place,
                          const std::vector<std::string>& patterns, const Accepts& accepts, Now now);
 
-    NodeMessages& node_;
+    NodePort& node_;
     JobTable& jobs_;
     gossip::ReplayPlace place_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues

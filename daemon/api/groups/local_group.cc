@@ -4,7 +4,7 @@
 
 namespace hearsay::host {
 
-LocalGroup::LocalGroup(NodeCommands& node, std::string name, WallTime began, std::uint64_t left,
+LocalGroup::LocalGroup(NodePort& node, std::string name, WallTime began, std::uint64_t left,
                        Now now)
     : node_(node),
       name_(std::move(name)),

@@ -28,7 +28,7 @@ public:
     static constexpr Duration kFarewellLifetime = std::chrono::hours(1);
 
     // `left`: see api::GroupRecord.
-    LocalGroup(NodeCommands& node, std::string name, WallTime began, std::uint64_t left, Now now);
+    LocalGroup(NodePort& node, std::string name, WallTime began, std::uint64_t left, Now now);
 
     // Returns whether any is new here.
     bool add_patterns(const std::vector<std::string>& patterns, Now now);
@@ -68,7 +68,7 @@ private:
     void track_patterns(Now now);
     bool send(const std::vector<crypto::NodeId>& to, ByteView update);
 
-    NodeCommands& node_;
+    NodePort& node_;
     std::string name_;
     WallTime began_;
     std::uint64_t left_;

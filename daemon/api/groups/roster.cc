@@ -25,7 +25,7 @@ bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host
     });
 }
 
-Rosters read_rosters(const NodeValues& node) {
+Rosters read_rosters(const NodePort& node) {
     const gossip::Snapshot snapshot = node.snapshot();
     // A value that was set before its host lost a role still stands.
     const gossip::KeepingSnapshot keeping = node.keeping();

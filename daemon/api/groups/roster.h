@@ -2,7 +2,7 @@
 
 #include "api/groups.h"
 #include "daemon/api/groups/view.h"
-#include "daemon/node/commands.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
 
@@ -22,7 +22,7 @@ struct Rosters {
 
 MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left);
 // Takes time in the number of values and members.
-Rosters read_rosters(const NodeValues& node);
+Rosters read_rosters(const NodePort& node);
 // Whether the ACLs of the network let that host into that group.
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
               const std::string& group);

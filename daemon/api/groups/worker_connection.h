@@ -1,24 +1,28 @@
 #pragma once
 
+#include <memory>
+
 #include "daemon/api/groups/job_reader.h"
-#include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {
 
-// A connection that works in a group: what it has subscribed to, and how jobs are written to it.
+// A connection that works in a group: what it has subscribed to, and how jobs are handed to it.
 class WorkerConnection final : public WorkerPort {
 public:
-    WorkerConnection(Feed& feed, Output& output, std::string group, JobReader& reader)
-        : feed_(feed), output_(output), group_(std::move(group)), reader_(reader) {}
+    WorkerConnection(Program& program, std::string group, JobReader& reader)
+        : program_(program), group_(std::move(group)), reader_(reader) {}
 
-    bool has_room() const override;
+    bool has_room() const override { return program_.has_room(); }
     bool hand(const Job& job, bool is_repeat) override;
     // Tells `workers` what it accepts, by its patterns and by the rights of its user as they are
     // now.
     void enter(Workers& workers);
 
     const std::string& group() const { return group_; }
-    Output& output() const { return output_; }
+    Program& program() const { return program_; }
+    // Work that may finish after the connection has gone checks this.
+    std::weak_ptr<void> lifetime() const { return is_alive_; }
 
     TopicPatterns topics;
     WorkerOptions options;
@@ -26,12 +30,10 @@ public:
     bool had_room = true;     // when its group was last served
 
 private:
-    Feed& feed_;
-    Output& output_;
+    Program& program_;
     std::string group_;
     JobReader& reader_;
-    ApiMessage message_;  // reused
-    std::uint32_t last_attempt_ = 0;
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace hearsay::host

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
+#include "daemon/messaging/port/rights.h"
 
 // One request line of the local API as a plain struct. docs/API.md is the specification.
 namespace hearsay::host {
@@ -24,22 +25,6 @@ inline constexpr std::size_t kApiMessagesPerPublishMax = 1024;
 struct ApiCall;
 struct ApiRequest;
 class Conversation;
-
-// What a local account may be allowed; LocalRights decides.
-enum class ApiRight {
-    inspect,      // status and lists, without payloads or values
-    read,         // messages of a topic
-    read_sealed,  // also those that were sealed for this host
-    publish,      // messages and questions on a topic
-    answer,       // questions of a topic
-    get,          // a value
-    set,
-    administer,  // this daemon
-    keep,        // secrets and the keeper key, and in which network this host is
-    pin,         // bind the grants of this host to its network
-    trust,       // move them to another
-    report,      // the health of a component
-};
 
 // All there is to know of one operation: a row of api_operations().
 struct ApiOperation {

@@ -4,23 +4,13 @@
 #include <string_view>
 
 #include "api/json/writer.h"
-#include "daemon/api/lines/glob.h"
-#include "daemon/gossip/told/inputs.h"
+#include "daemon/messaging/port/error.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {
 
-// Why something was refused, for programs and for people; docs/API.md lists the codes.
-struct ApiError {
-    std::string_view code;  // a literal
-    std::string message;
-};
-ApiError error_of(Refusal refusal);
 // For a change that is in force, and that the disk has not taken.
 ApiError unsaved_error(const std::string& problem);
-
-// To those that are there; nullopt: done.
-std::optional<ApiError> add_patterns(TopicPatterns& topics, const std::vector<std::string>& more);
 
 // Writes one reply line: the constructor its beginning, end() its end. `id` as JSON; empty: none.
 class ApiReply {

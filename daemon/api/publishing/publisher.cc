@@ -30,14 +30,16 @@ void write_many(ApiReply& reply, const ApiPublish& publish) {
 
 }  // namespace
 
-Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, Output& output)
+Publisher::Publisher(Publishing& shared, const ApiReader& reader, Caller& caller,
+                     SocketProgram& client)
     : shared_(shared),
       node_(shared.uses().node),
       questions_(shared.uses().questions),
       now_(shared.uses().now),
       reader_(reader),
       caller_(caller),
-      output_(output),
+      client_(client),
+      output_(client.output()),
       program_(shared.enter()) {}
 
 Publisher::~Publisher() {
@@ -163,10 +165,9 @@ std::optional<ApiError> Publisher::begin_for_one(const ApiRequest& request) {
         return ApiError{"bad_request", topic + " belongs to hearsay, and is not for \"one\""};
     if (!wire::is_valid_topic(topic)) return error_of(refusals::kBadTopic);
     if (!node_.status().network) return error_of(refusals::kNoNetwork);
-    publish_->for_one = {.asker = &output_,
-                         .id = request.id,
+    publish_->for_one = {.asker = &client_,
                          .topic = topic,
-                         .words = SelectionWords::of(request),
+                         .words = selection_words(request),
                          .is_sealed = request.op->is_sealed,
                          .may_retry = request.retry,
                          .may_wait = request.wait};
@@ -202,6 +203,27 @@ void Publisher::ask_one() {
         if (!refusal) shared_.when_accepted(ticket, std::move(on_sent));
         return refusal;
     };
+    request.on_sent = [this, id = publish_->id, is_sealed = request.is_sealed](
+                          const gossip::MessageId& question, const MeantHost& host,
+                          const std::vector<std::string>& warnings) {
+        std::string line;
+        ApiReply reply(line, id, true);
+        reply.json().key("question").text(message_id_text(question));
+        write_meant(reply.json(), {host}, false);
+        if (is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
+        write_warnings(reply.json(), warnings);
+        reply.end();
+        output_.reply(line);
+    };
+    request.on_end = [this, id = publish_->id](const std::optional<ApiError>& error) {
+        if (error) {
+            std::string line;
+            append_error(line, id, *error);
+            output_.reply(line);
+        }
+        output_.end_pending();
+    };
+    output_.begin_pending();
     --publish_->unread;
     questions_.for_one().ask(std::move(request));
 }
@@ -255,7 +277,7 @@ void Publisher::answer_if_complete(const ApiPublish& publish) {
     }
     if (publish.kind != Kind::question || publish.refused > 0) return;
     const Instant now = now_().monotonic;
-    questions_.asked().begin(*publish.ids[0], publish.topic, output_, publish.meant, now,
+    questions_.asked().begin(*publish.ids[0], publish.topic, client_, publish.meant, now,
                              now + *publish.timeout);
 }
 
@@ -302,7 +324,7 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
 std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
     if (publish_->kind == Kind::answer) {
         const auto id = message_id_from(*request.question);
-        const auto answer = id ? questions_.answering().take(*id, output_) : std::nullopt;
+        const auto answer = id ? questions_.answering().take(*id, client_) : std::nullopt;
         if (!answer)
             return ApiError{"no_such_question", "it was already answered, or has timed out"};
         publish_->letter = answer->letter;
@@ -326,7 +348,7 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);
         if (timeout < kTimeoutMin || timeout > kTimeoutMax)
             return ApiError{"bad_timeout", "a timeout is from 0.1 seconds to 1 hour"};
-        if (questions_.asked().count_of(output_) + questions_.for_one().unsent_of(output_) >=
+        if (questions_.asked().count_of(client_) + questions_.for_one().unsent_of(client_) >=
             AskedQuestions::kOpenMax)
             return ApiError{"busy", "this connection already has 64 open requests"};
         letter.patience_ms = static_cast<std::uint32_t>(timeout / 1ms);
@@ -339,7 +361,7 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
 std::optional<ApiError> Publisher::address(const ApiRequest& request) {
     ApiPublish& publish = *publish_;
     if (publish.kind == Kind::message && gossip::is_kept(request.lifetime)) publish.kept.emplace();
-    const SelectionWords words = SelectionWords::of(request);
+    const SelectionWords words = selection_words(request);
     if (request.op->is_sealed || (request.to && shared_.uses().sealed.must_seal(publish.topic))) {
         if (!node_.status().network) return error_of(refusals::kNoNetwork);
         if (auto error = find_recipients(KnownHosts(node_), words, publish.meant, publish.warnings))

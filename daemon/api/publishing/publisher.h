@@ -4,9 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/kept.h"
+#include "daemon/api/answers/selecting.h"
 #include "daemon/api/lines/reader.h"
+#include "daemon/api/programs/socket_program.h"
 #include "daemon/api/publishing/publishing.h"
 #include "daemon/node/sealing.h"
 
@@ -48,7 +49,7 @@ public:
     static constexpr Duration kRoomWaitMax = std::chrono::seconds(10);
 
     // `reader` has the payload in hand for as long as this is_busy().
-    Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, Output& output);
+    Publisher(Publishing& shared, const ApiReader& reader, Caller& caller, SocketProgram& client);
     ~Publisher();
     Publisher(const Publisher&) = delete;
     Publisher& operator=(const Publisher&) = delete;
@@ -95,6 +96,7 @@ private:
     const ApiClock& now_;
     const ApiReader& reader_;
     Caller& caller_;
+    SocketProgram& client_;
     Output& output_;
     std::uint8_t program_;
     std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read

@@ -2,27 +2,10 @@
 
 #include <algorithm>
 
-#include "api/json/writer.h"
 #include "api/names.h"
-#include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
 namespace {
-
-std::string line_of(const Answering::Question& question, Instant now) {
-    std::string line;
-    JsonWriter json(line);
-    json.begin_object().key("event").text("question");
-    json.key("question").text(message_id_text(question.id)).key("topic").text(question.topic);
-    json.key("publisher").text(crypto::to_text(question.asker));
-    json.key("name").text(question.asker_name).key("label").text(question.asker_label);
-    json.key("created").time(question.created).key("timeout").seconds(question.until - now);
-    if (question.is_sealed) json.key("sealed").flag(true);
-    if (!question.user.empty()) json.key("user").text(question.user);
-    if (!question.headers.empty()) json.key("headers").raw(question.headers);
-    json.key("size").number(question.payload.size()).end_object();
-    return line + '\n';
-}
 
 gossip::Letter letter_for(const Answering::Question& question, gossip::Letter::Outcome outcome) {
     gossip::Letter letter;
@@ -35,20 +18,18 @@ gossip::Letter letter_for(const Answering::Question& question, gossip::Letter::O
 
 }  // namespace
 
-void Answering::listen(Output& program, TopicPatterns topics) {
-    if (topics.empty())
-        programs_.erase(&program);
-    else
-        programs_.insert_or_assign(&program, std::move(topics));
+void Answering::listen(Program& program, TopicPatterns topics) {
+    std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
+    if (!topics.empty()) programs_.emplace_back(&program, std::move(topics));
 }
 
-std::size_t Answering::waiting_for(const Output* program) const {
+std::size_t Answering::waiting_for(const Program* program) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         given_, [&](const auto& entry) { return entry.second.program == program; }));
 }
 
 // Each attempt has an id of its own, so a copy is known by its content.
-bool Answering::has_copy(const Output* program, const Question& question) const {
+bool Answering::has_copy(const Program* program, const Question& question) const {
     return std::ranges::any_of(given_, [&](const auto& entry) {
         const Question& other = entry.second.question;
         return entry.second.program == program && other.asker == question.asker &&
@@ -56,11 +37,11 @@ bool Answering::has_copy(const Output* program, const Question& question) const 
     });
 }
 
-Output* Answering::idlest_of(const std::vector<Output*>& programs, const std::string& topic,
-                             Instant now) {
-    Output* idlest = nullptr;
+Program* Answering::idlest_of(const std::vector<Program*>& programs, const std::string& topic,
+                              Instant now) {
+    Program* idlest = nullptr;
     ResponderLoad least;
-    for (Output* const program : programs) {
+    for (Program* const program : programs) {
         const std::size_t waiting = waiting_for(program);
         if (waiting >= kWaitingMax) continue;
         const ResponderLoad load = unanswered_.load_of(program, waiting, topic, now);
@@ -93,7 +74,7 @@ void Answering::refuse(gossip::Letter answer, std::string_view why, Instant now)
         {std::move(answer), Bytes(text.begin(), text.end()), now + std::chrono::seconds(1)});
 }
 
-std::vector<std::string> Answering::patterns_of(const Output& program) const {
+std::vector<std::string> Answering::patterns_of(const Program& program) const {
     for (const auto& [listener, topics] : programs_)
         if (listener == &program) return topics.texts();
     return {};
@@ -106,17 +87,15 @@ std::set<std::string> Answering::patterns() const {
     return all;
 }
 
-std::vector<Output*> Answering::listeners_for(const Question& question) const {
+std::vector<Program*> Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
     const bool is_internal = api::is_service_topic(topic);
-    std::vector<Output*> listeners;
+    std::vector<Program*> listeners;
     for (const auto& [program, topics] : programs_)
         if ((is_internal ? topics.names(topic) : topics.match(topic)) &&
-            program->caller().may(ApiRight::answer, topic))
+            program->may(ApiRight::answer, topic))
             listeners.push_back(program);
-    const auto is_service = [&](const Output* program) {
-        return program->caller().is_service(topic);
-    };
+    const auto is_service = [&](const Program* program) { return program->is_service(topic); };
     if (is_internal && std::ranges::any_of(listeners, is_service))
         std::erase_if(listeners, std::not_fn(is_service));
     return listeners;
@@ -124,12 +103,12 @@ std::vector<Output*> Answering::listeners_for(const Question& question) const {
 
 void Answering::ask(Question question, Instant now) {
     if (question.until <= now) return;
-    std::vector<Output*> listeners = listeners_for(question);
+    std::vector<Program*> listeners = listeners_for(question);
     if (listeners.empty())
         return say(question, gossip::Letter::Outcome::nobody,
                    why_nobody ? why_nobody(question.topic) : "");
-    std::erase_if(listeners, [&](const Output* program) {
-        return question.is_sealed && !program->caller().may(ApiRight::read_sealed, question.topic);
+    std::erase_if(listeners, [&](const Program* program) {
+        return question.is_sealed && !program->may(ApiRight::read_sealed, question.topic);
     });
     const auto untaken =
         question.is_for_one ? gossip::Letter::Outcome::nobody : gossip::Letter::Outcome::failed;
@@ -138,18 +117,17 @@ void Answering::ask(Question question, Instant now) {
                    "the program that answers may not read sealed questions: it has to run as "
                    "root, or be named in `read` of an [[api.topic]] table of that host");
     if (question.is_again)
-        std::erase_if(listeners, [&](const Output* one) { return has_copy(one, question); });
+        std::erase_if(listeners, [&](const Program* one) { return has_copy(one, question); });
     if (listeners.empty()) return say(question, untaken, "");
-    Output* const idlest = idlest_of(listeners, question.topic, now);
-    if (idlest == nullptr || !has_room_for(question) ||
-        !idlest->hand(line_of(question, now), question.payload))
+    Program* const idlest = idlest_of(listeners, question.topic, now);
+    if (idlest == nullptr || !has_room_for(question) || !idlest->hand_question(question, now))
         return say(question, untaken, "busy: too many questions wait for the program that answers");
     const gossip::MessageId id = question.id;
     given_.insert_or_assign(id, Given{idlest, std::move(question)});
 }
 
 std::optional<Answering::Answer> Answering::take(const gossip::MessageId& id,
-                                                 const Output& program) {
+                                                 const Program& program) {
     const auto found = given_.find(id);
     if (found == given_.end() || found->second.program != &program) return std::nullopt;
     const Question& question = found->second.question;
@@ -173,7 +151,7 @@ void Answering::say_again(const gossip::MessageId& question) {
     answers_.back().letter.is_again = true;
 }
 
-void Answering::remove(const Output& program, Instant now) {
+void Answering::remove(const Program& program, Instant now) {
     std::erase_if(programs_, [&](const auto& entry) { return entry.first == &program; });
     unanswered_.remove(&program);
     std::vector<Question> left;

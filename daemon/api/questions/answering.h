@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "daemon/api/lines/glob.h"
-#include "daemon/api/output/output.h"
 #include "daemon/api/questions/unanswered.h"
 #include "daemon/gossip/told/outputs.h"
+#include "daemon/messaging/port/program.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {
@@ -35,22 +35,7 @@ public:
     // Askers of other hosts compare it.
     static constexpr std::string_view kEnded = "the program that answers has ended";
 
-    struct Question {
-        gossip::MessageId id;
-        crypto::NodeId asker;
-        std::string asker_name;
-        std::string asker_label;
-        std::string topic;
-        Bytes payload;
-        WallTime created;
-        Instant until;
-        std::string user = {};
-        bool is_sealed = false;  // then so is a program's answer
-        // Its asker decides whether a second program gets it, and needs to know if none has.
-        bool is_for_one = false;
-        std::string headers = {};  // as JSON; empty: none
-        bool is_again = false;     // its asker wants a second program to get it
-    };
+    using Question = IncomingQuestion;
     // What this host has to say to a question.
     struct Answer {
         gossip::Letter letter;
@@ -62,8 +47,8 @@ public:
     std::function<std::string_view(std::string_view topic)> why_nobody;
 
     // Without patterns it answers nothing any more.
-    void listen(Output& program, TopicPatterns topics);
-    std::vector<std::string> patterns_of(const Output& program) const;
+    void listen(Program& program, TopicPatterns topics);
+    std::vector<std::string> patterns_of(const Program& program) const;
     std::set<std::string> patterns() const;
     void ask(Question question, Instant now);
     // By this host itself.
@@ -71,14 +56,14 @@ public:
         say(question, gossip::Letter::Outcome::answered, text);
     }
     // By the program that was given it; nullopt: it is too late, or has been answered.
-    std::optional<Answer> take(const gossip::MessageId& id, const Output& program);
+    std::optional<Answer> take(const gossip::MessageId& id, const Program& program);
     // The program's own answer could not be sent.
     void refuse(gossip::Letter answer, std::string_view why, Instant now);
     void note_said(const gossip::Letter& answer, ByteView payload, Instant until);
     // Whoever asked has not heard it.
     void say_again(const gossip::MessageId& question);
     // Its questions go to others, but for those for one reply.
-    void remove(const Output& program, Instant now);
+    void remove(const Program& program, Instant now);
     // What was not given to a program.
     std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }
     // There was no room for it yet.
@@ -90,21 +75,22 @@ public:
 
 private:
     struct Given {
-        Output* program = nullptr;
+        Program* program = nullptr;
         Question question;
     };
     // Those that listen for it and may answer its topic.
-    std::vector<Output*> listeners_for(const Question& question) const;
-    std::size_t waiting_for(const Output* program) const;
-    bool has_copy(const Output* program, const Question& question) const;
+    std::vector<Program*> listeners_for(const Question& question) const;
+    std::size_t waiting_for(const Program* program) const;
+    bool has_copy(const Program* program, const Question& question) const;
     // nullptr: all are full.
-    Output* idlest_of(const std::vector<Output*>& programs, const std::string& topic, Instant now);
+    Program* idlest_of(const std::vector<Program*>& programs, const std::string& topic,
+                       Instant now);
     bool has_room_for(const Question& question) const;
     void say(const Question& question, gossip::Letter::Outcome outcome, std::string_view text);
 
-    std::map<Output*, TopicPatterns> programs_;
+    std::vector<std::pair<Program*, TopicPatterns>> programs_;  // oldest first
     std::map<gossip::MessageId, Given> given_;
-    Unanswered<const Output*> unanswered_;
+    Unanswered<const Program*> unanswered_;
     std::vector<Answer> answers_;
     std::map<gossip::MessageId, Answer> said_;
 };

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "api/names.h"
-#include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
 namespace {
@@ -22,12 +21,12 @@ std::string_view status_of(gossip::Letter::Outcome outcome) {
 
 }  // namespace
 
-std::size_t AskedQuestions::count_of(const Output& asker) const {
+std::size_t AskedQuestions::count_of(const Program& asker) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         questions_, [&](const auto& entry) { return entry.second.asker == &asker; }));
 }
 
-void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
+void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
                            std::vector<MeantHost> hosts, Instant now, Instant until,
                            Attempt attempt) {
     Question question;
@@ -37,7 +36,7 @@ void AskedQuestions::begin(const gossip::MessageId& id, std::string_view topic, 
     question.attempt = std::move(attempt);
     for (MeantHost& host : hosts) {
         if (host.state == gossip::MemberState::left && !api::is_service_topic(topic))
-            question.left.push_back(std::move(host.label));
+            question.summary.left.push_back(std::move(host.label));
         else if (host.is_away())
             question.away.push_back(std::move(host));
         else if (host.reads_letters)
@@ -53,27 +52,15 @@ void AskedQuestions::tell(const gossip::MessageId& id, Question& question, const
     const Attempt& attempt = question.attempt;
     question.is_withheld = attempt.is_final && !attempt.is_final(status, payload);
     if (question.is_withheld) return;
-    const auto write = [&](std::string_view what, std::size_t size,
-                           const std::string& as_json = "") {
-        std::string line;
-        JsonWriter json(line);
-        json.begin_object().key("event").text("answer");
-        json.key("question").text(message_id_text(attempt.is_final ? attempt.id : id));
-        json.key("status").text(what).key("host").text(crypto::to_text(host.id));
-        json.key("short").text(crypto::short_text(host.id));
-        json.key("name").text(host.name).key("label").text(host.label);
-        if (host.is_away()) json.key("state").text(name_of(host.state));
-        json.key("took").seconds(now - (attempt.is_final ? attempt.asked : question.asked));
-        if (!as_json.empty()) json.key("headers").raw(as_json);
-        json.key("size").number(size).end_object();
-        return line + '\n';
-    };
+    const gossip::MessageId& known_as = attempt.is_final ? attempt.id : id;
+    const Duration took = now - (attempt.is_final ? attempt.asked : question.asked);
     constexpr std::string_view kNoRoom = "the answer came, and you have not read those before it";
     const bool has_room =
-        question.asker->hand(write(status, payload.size(), headers_json(headers)), payload);
-    if (!has_room) question.asker->hand(write("error", kNoRoom.size()), bytes_of(kNoRoom));
-    if (has_room && status == "ok") ++question.answered;
-    if (!has_room || (status != "ok" && status != "nobody")) question.missing.push_back(host.label);
+        question.asker->hand_answer({known_as, host, status, took, payload, headers});
+    if (!has_room) question.asker->hand_answer({known_as, host, "error", took, bytes_of(kNoRoom)});
+    if (has_room && status == "ok") ++question.summary.answered;
+    if (!has_room || (status != "ok" && status != "nobody"))
+        question.summary.missing.push_back(host.label);
 }
 
 AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator question,
@@ -81,30 +68,19 @@ AskedQuestions::Questions::iterator AskedQuestions::finish(Questions::iterator q
     auto& [id, asked] = *question;
     if (!asked.awaited.empty()) return std::next(question);
     for (const MeantHost& host : asked.away) tell(id, asked, host, "gone", {}, now);
-    if (!asked.is_withheld) tell_end(asked.attempt.is_final ? asked.attempt.id : id, asked);
+    if (!asked.is_withheld)
+        asked.asker->end_question(asked.attempt.is_final ? asked.attempt.id : id, asked.summary);
     return questions_.erase(question);
 }
 
-void AskedQuestions::conclude(const gossip::MessageId& id, Output& asker, const MeantHost& host,
+void AskedQuestions::conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
                               std::string_view status, ByteView payload, Instant asked,
                               Instant now) {
     Question question;
     question.asker = &asker;
     question.asked = asked;
     tell(id, question, host, status, payload, now);
-    tell_end(id, question);
-}
-
-void AskedQuestions::tell_end(const gossip::MessageId& id, const Question& asked) {
-    std::string line;
-    JsonWriter json(line);
-    json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
-    json.key("ok").number(asked.answered).key("missing").begin_array();
-    for (const std::string& label : asked.missing) json.text(label);
-    json.end_array().key("left").begin_array();
-    for (const std::string& label : asked.left) json.text(label);
-    json.end_array().end_object();
-    asked.asker->hand(line + '\n', {});
+    asker.end_question(id, question.summary);
 }
 
 // One that comes late, twice or unasked is nobody's.
@@ -126,7 +102,7 @@ void AskedQuestions::handle_gone(const crypto::NodeId& gone, Instant now) {
     }
 }
 
-void AskedQuestions::remove(const Output& asker) {
+void AskedQuestions::remove(const Program& asker) {
     std::erase_if(questions_, [&](const auto& entry) { return entry.second.asker == &asker; });
 }
 

@@ -4,8 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "daemon/api/answers/addressing.h"
-#include "daemon/api/output/output.h"
+#include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {
 
@@ -27,21 +26,21 @@ public:
         std::function<bool(std::string_view status, ByteView payload)> is_final;
     };
 
-    std::size_t count_of(const Output& asker) const;
+    std::size_t count_of(const Program& asker) const;
     // The hosts that are too old are left out. Those that are away are not waited for: they are
     // told last, behind one answer for each who lives. Those that have left are only named at the
     // end, because programs take a "gone" answer or a missing host for a failure.
-    void begin(const gossip::MessageId& id, std::string_view topic, Output& asker,
+    void begin(const gossip::MessageId& id, std::string_view topic, Program& asker,
                std::vector<MeantHost> hosts, Instant now, Instant until, Attempt attempt = {});
     // The asker hears no more of it. It may be called from Attempt::is_final of another one.
     void cancel(const gossip::MessageId& id) { questions_.erase(id); }
     // Tells the outcome of an attempt that was not thought final when it came.
-    static void conclude(const gossip::MessageId& id, Output& asker, const MeantHost& host,
+    static void conclude(const gossip::MessageId& id, Program& asker, const MeantHost& host,
                          std::string_view status, ByteView payload, Instant asked, Instant now);
     void handle_answer(const gossip::Delivery& answer, Instant now);
     // It has failed, left or been banned.
     void handle_gone(const crypto::NodeId& host, Instant now);
-    void remove(const Output& asker);
+    void remove(const Program& asker);
 
     void handle_timeout(Instant now);
     std::vector<gossip::Letter> take_reminders() { return std::exchange(reminders_, {}); }
@@ -49,15 +48,13 @@ public:
 
 private:
     struct Question {
-        Output* asker = nullptr;
+        Program* asker = nullptr;
         Instant asked;
         Instant until;
         Instant remind_at;
         std::map<crypto::NodeId, MeantHost> awaited;
         std::vector<MeantHost> away;
-        std::size_t answered = 0;
-        std::vector<std::string> missing;  // labels
-        std::vector<std::string> left;     // labels
+        QuestionSummary summary;
         Attempt attempt = {};
         bool is_withheld = false;  // its outcome was not final
     };
@@ -66,7 +63,6 @@ private:
     // The host is awaited no more.
     static void tell(const gossip::MessageId& id, Question& question, const MeantHost& host,
                      std::string_view status, ByteView payload, Instant now, ByteView headers = {});
-    static void tell_end(const gossip::MessageId& id, const Question& question);
     // Once nobody is awaited.
     Questions::iterator finish(Questions::iterator question, Instant now);
 

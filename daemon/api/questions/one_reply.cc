@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "daemon/api/lines/message.h"
 #include "daemon/api/questions/answering.h"
 
 namespace hearsay::host {
@@ -22,7 +21,6 @@ void OneReplyQuestions::ask(Request request) {
     const Instant until = now + request.timeout;
     const Open question = std::make_shared<Question>(Question{std::move(request), now, until});
     questions_.push_back(question);
-    question->request.asker->begin_pending();
     if (bytes > kBytesMax)
         return give_up(question, {"busy", "64 MiB of questions wait for an answer already"});
     try_next(question);
@@ -94,14 +92,7 @@ void OneReplyQuestions::handle_sent(const Open& question, const MeantHost& host,
     })->id = id;
     if (!question->id) {
         question->id = id;
-        std::string line;
-        ApiReply reply(line, request.id, true);
-        reply.json().key("question").text(message_id_text(id));
-        write_meant(reply.json(), {host}, false);
-        if (request.is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
-        write_warnings(reply.json(), question->warnings);
-        reply.end();
-        request.asker->reply(line);
+        request.on_sent(id, host, question->warnings);
     }
     // Silence for half of the time that is left brings in a second responder. The first answer
     // counts.
@@ -146,15 +137,11 @@ bool OneReplyQuestions::is_final(const Open& question, const MeantHost& host,
 // An attempt that is still open will end the question.
 void OneReplyQuestions::give_up(const Open& question, const ApiError& error) {
     if (!question->open.empty()) return;
-    Output& asker = *question->request.asker;
-    if (const std::optional<Failure>& failure = question->failure) {
-        AskedQuestions::conclude(*question->id, asker, failure->host, failure->status,
-                                 bytes_of(failure->text), question->asked, now_().monotonic);
-    } else {
-        std::string line;
-        append_error(line, question->request.id, error);
-        asker.reply(line);
-    }
+    const std::optional<Failure>& failure = question->failure;
+    if (!failure) return end(question, error);
+    AskedQuestions::conclude(*question->id, *question->request.asker, failure->host,
+                             failure->status, bytes_of(failure->text), question->asked,
+                             now_().monotonic);
     end(question);
 }
 
@@ -164,23 +151,23 @@ void OneReplyQuestions::note_abandoned(const Question& question) {
         unanswered_.add(attempt.host, question.request.topic, now_().monotonic);
 }
 
-void OneReplyQuestions::end(const Open& question) {
+void OneReplyQuestions::end(const Open& question, const std::optional<ApiError>& error) {
     note_abandoned(*question);
     for (const Attempt& attempt : question->open)
         if (attempt.id) asked_.cancel(*attempt.id);
     question->try_at.reset();
-    question->request.asker->end_pending();
+    question->request.on_end(error);
     questions_.remove(question);
 }
 
-std::size_t OneReplyQuestions::unsent_of(const Output& asker) const {
+std::size_t OneReplyQuestions::unsent_of(const Program& asker) const {
     return static_cast<std::size_t>(std::ranges::count_if(questions_, [&](const Open& question) {
         return question->request.asker == &asker &&
                (question->open.empty() || !question->open.front().id);
     }));
 }
 
-void OneReplyQuestions::remove(const Output& asker) {
+void OneReplyQuestions::remove(const Program& asker) {
     questions_.remove_if([&](const Open& question) {
         if (question->request.asker == &asker) note_abandoned(*question);
         return question->request.asker == &asker;

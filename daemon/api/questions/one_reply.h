@@ -1,6 +1,7 @@
 #pragma once
 
 #include <list>
+#include <memory>
 
 #include "daemon/api/questions/asked.h"
 #include "daemon/api/questions/responders.h"
@@ -20,8 +21,7 @@ public:
 
     using OnSent = std::function<void(const gossip::MessageId&)>;
     struct Request {
-        Output* asker = nullptr;
-        std::string id;  // of the request, as JSON
+        Program* asker = nullptr;
         std::string topic;
         SelectionWords words;
         std::size_t size = 0;  // of the payload
@@ -32,16 +32,21 @@ public:
         // Publishes the question for this host, which has so long to answer.
         std::function<std::optional<Refusal>(const MeantHost&, Duration, bool is_again, OnSent)>
             send = nullptr;
+        // The first attempt has been sent, and the asker knows the question by its id.
+        std::function<void(const gossip::MessageId&, const MeantHost&,
+                           const std::vector<std::string>& warnings)>
+            on_sent = nullptr;
+        // It is over. With an error, no attempt has been sent. Not called after remove().
+        std::function<void(const std::optional<ApiError>&)> on_end = nullptr;
     };
 
     OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
         : asked_(asked), responders_(responders), now_(now) {}
 
-    // It gives the reply, now or later, and then the events.
     void ask(Request request);
     // Those that have no attempt among the AskedQuestions just now.
-    std::size_t unsent_of(const Output& asker) const;
-    void remove(const Output& asker);
+    std::size_t unsent_of(const Program& asker) const;
+    void remove(const Program& asker);
     void serve();
     std::optional<Instant> next_deadline() const;
 
@@ -77,7 +82,7 @@ private:
     bool is_final(const Open& question, const MeantHost& host, const gossip::MessageId& id,
                   std::string_view status, ByteView payload);
     void give_up(const Open& question, const ApiError& error);
-    void end(const Open& question);
+    void end(const Open& question, const std::optional<ApiError>& error = std::nullopt);
     void note_abandoned(const Question& question);
 
     AskedQuestions& asked_;

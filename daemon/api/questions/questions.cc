@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "api/names.h"
-#include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
 namespace {
@@ -39,7 +38,7 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.is_sealed = delivery.letter->is_sealed;
     question.is_for_one = delivery.letter->is_for_one;
     question.is_again = delivery.letter->is_again;
-    question.headers = headers_json(delivery.headers());
+    question.headers.assign(delivery.headers().begin(), delivery.headers().end());
     questions_.push_back(std::move(question));
 }
 
@@ -51,30 +50,19 @@ void Questions::answer_here(const gossip::Letter& answer, ByteView payload) {
     asked_.handle_answer(delivery, now_().monotonic);
 }
 
-void Questions::listen(const ApiRequest& request, Output& program) {
-    TopicPatterns topics;
-    if (const auto error = add_patterns(topics, *request.topics))
-        return program.reply_error(request, *error);
-    auto warnings = program.caller().warn_of_missed(ApiRight::answer, *request.topics);
-    const bool aims_inside = std::ranges::any_of(
-        *request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
-    for (const std::string_view topic : {api::kRunTopic, api::kOffersTopic})
-        if (aims_inside && topics.match(topic) && !topics.names(topic))
-            warnings.push_back(std::string(topic) + " is left out: it belongs to hearsay's own " +
-                               "services, and no wildcard matches it");
+void Questions::listen(TopicPatterns topics, Program& program) {
     answering_.listen(program, std::move(topics));
     responders_.announce(answering_.patterns());
     responders_.serve();
-    program.reply_result(request, std::nullopt, warnings);
 }
 
-void Questions::stop_listening(const Output& program) {
+void Questions::stop_listening(const Program& program) {
     const bool has_listened = !answering_.patterns_of(program).empty();
     answering_.remove(program, now_().monotonic);
     if (has_listened) responders_.announce(answering_.patterns());
 }
 
-void Questions::remove(const Output& program) {
+void Questions::remove(const Program& program) {
     for_one_.remove(program);
     asked_.remove(program);
     stop_listening(program);
@@ -116,7 +104,7 @@ std::string Questions::own_links() const {
 
 void Questions::send_answers() {
     answer_again_at_.reset();
-    const crypto::NodeId self = answering_.has_answers() ? node_.status().id : crypto::NodeId{};
+    const crypto::NodeId self = answering_.has_answers() ? node_.identity().id : crypto::NodeId{};
     for (Answering::Answer& answer : answering_.take_answers()) {
         if (answer.letter.asker == self) {
             answer_here(answer.letter, answer.payload);

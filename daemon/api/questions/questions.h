@@ -10,7 +10,7 @@ namespace hearsay::host {
 // in a turn of its own: the node cannot be asked for anything while it delivers.
 class Questions {
 public:
-    Questions(NodeCommands& node, MemberNames& names, const ApiClock& now)
+    Questions(NodePort& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now), responders_(node, now) {}
 
     AskedQuestions& asked() { return asked_; }
@@ -22,10 +22,10 @@ public:
     // An answer to a question that was asked here.
     void answer_here(const gossip::Letter& answer, ByteView payload);
 
-    // The operation `answer`.
-    void listen(const ApiRequest& request, Output& program);
-    void stop_listening(const Output& program);
-    void remove(const Output& program);
+    // From now on the program answers these topics, and no others.
+    void listen(TopicPatterns topics, Program& program);
+    void stop_listening(const Program& program);
+    void remove(const Program& program);
 
     bool has_work() const;
     void serve();
@@ -37,7 +37,7 @@ private:
     void send_answers();
     void send_reminders();
 
-    NodeMessages& node_;
+    NodePort& node_;
     MemberNames& names_;
     const ApiClock& now_;
     AskedQuestions asked_;

@@ -76,7 +76,7 @@ void Responders::serve() {
     if (!due_ || *due_ > now) return;
     read_again_at_ = {};
     read_announcements();
-    const auto stated = announced_.find(node_.status().id);
+    const auto stated = announced_.find(node_.identity().id);
     if (own_.empty() && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
     if (!own_.empty() && (stated == announced_.end() || stated->second != own_))
         node_.set_value({api::kRespondersKey, own_, 0, true, true});
@@ -152,7 +152,7 @@ Responders::Candidates Responders::find(const std::string& topic, const Selectio
     const bool expects_others = known.all().size() > 1 || (keeping.keeper && !keeping.is_keeper);
     if (found.hosts.empty() && !keeping.has_compared && expects_others)
         found.doubt =
-            std::max(found.doubt, node_.status().started + kDoubtOfStart - now_().monotonic);
+            std::max(found.doubt, node_.identity().started + kDoubtOfStart - now_().monotonic);
     return found;
 }
 

@@ -28,7 +28,7 @@ public:
         std::set<crypto::NodeId> exhausted;  // those of them that have no further program for it
     };
 
-    Responders(NodeValues& node, const ApiClock& now) : node_(node), now_(now) {}
+    Responders(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
 
     // The patterns of all programs of this host.
     void announce(const std::set<std::string>& patterns);
@@ -48,7 +48,7 @@ private:
     Knowledge knowledge_of(const KnownHosts::Host& host, const std::string& topic,
                            const gossip::KeepingSnapshot& keeping) const;
 
-    NodeValues& node_;
+    NodePort& node_;
     const ApiClock& now_;
     std::string own_;  // the text of this host's value; empty: it has none
     std::optional<Instant> due_;

@@ -6,7 +6,7 @@ namespace hearsay::host {
 
 void Confirmations::add(OnSaved on_saved) {
     waiting_.push_back(std::move(on_saved));
-    if (waiting_.size() >= Output::kPendingMax / 2) urge_saving();
+    if (waiting_.size() >= kUrgentCount) urge_saving();
 }
 
 void Confirmations::begin_saving() {

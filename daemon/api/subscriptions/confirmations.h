@@ -3,13 +3,16 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/output/output.h"
+#include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
 
-// Who waits for the places of named readers to be on disk: confirmations, and new readers.
+// Who waits for a file to be on disk: confirmations, and new readers and groups.
 class Confirmations {
 public:
+    // Half of the replies that may be pending on one connection.
+    static constexpr std::size_t kUrgentCount = 512;
+
     void add(OnSaved on_saved);
     bool empty() const { return waiting_.empty(); }
     // A new reader has no place on disk yet, somebody has connected only to confirm, or so many

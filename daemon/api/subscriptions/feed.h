@@ -1,28 +1,25 @@
 #pragma once
 
-#include "daemon/api/answers/member_names.h"
-#include "daemon/api/runs/sealed_orders.h"
-#include "daemon/api/subscriptions/confirmations.h"
 #include "daemon/api/subscriptions/readers.h"
+#include "daemon/messaging/port/persistent.h"
 
 namespace hearsay::host {
 
-// What subscribers and followers share: where messages come from, and the one written line of each.
-class Feed {
-public:
-    Feed(NodeMessages& node, MemberNames& names, SealedOrders& sealed, const ApiClock& now)
-        : node_(node), names_(names), sealed_(sealed), now_(now) {}
+class Subscriber;
 
-    NodeMessages& node() const { return node_; }
+// What subscribers and followers share: where messages come from, and the places of named readers.
+class Feed final : public Persistent {
+public:
+    // While somebody is held up by it: room for 100,000 confirmations a second.
+    static constexpr Duration kUrgentSaveInterval = std::chrono::milliseconds(10);
+
+    Feed(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
+
+    NodePort& node() const { return node_; }
     Now now() const { return now_(); }
     NamedReaders& readers() { return readers_; }
-    Confirmations& confirmations() { return confirmations_; }
-
-    // Whether the payload may be shown. A sealed one that may not leaves a gap.
-    bool admits(const gossip::Delivery& delivery, Output& output);
-    // The delivery as it is written, once for all who want it, until begin_delivery().
-    const ApiMessage& written(const gossip::Delivery& delivery);
-    void begin_delivery() { is_written_ = false; }
+    // Each adds and removes itself.
+    std::vector<Subscriber*>& subscribers() { return subscribers_; }
 
     // Somebody may read other topics now.
     void note_patterns_changed() { have_patterns_changed_ = true; }
@@ -33,15 +30,22 @@ public:
     void remove_follower() { --follower_count_; }
     std::size_t follower_count() const { return follower_count_; }
 
+    bool decode(ByteView content) override { return readers_.decode(content, now().wall); }
+    void note_loss() override { readers_.note_loss(now().wall); }
+    void decode_patterns(ByteView content) override { readers_.decode_patterns(content); }
+    // If somebody waits for it, and not too often.
+    std::optional<Instant> save_due() const override;
+    bool saves_at_end() const override { return readers_.size() > 0; }
+    Bytes begin_saving() override;
+    std::optional<Bytes> take_patterns() override;
+
 private:
-    NodeMessages& node_;
-    MemberNames& names_;
-    SealedOrders& sealed_;
+    NodePort& node_;
     const ApiClock& now_;
     NamedReaders readers_;
-    Confirmations confirmations_;
-    ApiMessage message_;  // reused
-    bool is_written_ = false;
+    std::vector<Subscriber*> subscribers_;
+    Bytes saved_patterns_;
+    Instant saved_at_{};
     bool have_patterns_changed_ = true;
     std::size_t follower_count_ = 0;
 };

@@ -7,9 +7,6 @@
 namespace hearsay::host {
 namespace {
 
-// What waits for one reader, at most, and one message more: enough to keep it busy, while the rest
-// stays in the store.
-constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
 // Of one turn, shared by all who read: about a quarter of a millisecond each.
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
@@ -17,57 +14,50 @@ constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::
 
 }  // namespace
 
-std::optional<ApiError> Follower::begin(const ApiRequest& request) {
-    if (!request.since && !request.since_id && !request.ordered && !request.name)
-        return std::nullopt;
-    gossip::ReplayStart start{std::nullopt, request.since, request.ordered};
-    if (request.since_id) start.after = message_id_from(*request.since_id);
+std::optional<ApiError> Follower::begin(const FollowOptions& options) {
+    const gossip::ReplayStart& start = options.start;
+    if (!start.since && !start.after && !start.in_order && !options.name) return std::nullopt;
     ApiError problem{"bad_request", ""};
-    if (request.since_id && !start.after)
-        problem.message = "\"since\" is a number of seconds, or the id of a message: \"UID/INDEX\"";
     if (start.since && *start.since < Duration::zero())
         problem.message = "\"since\" must not be negative";
     if (!topics_.empty())
         problem.message =
             "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
-    if (problem.message.empty() && request.name)
-        named_ = feed_.readers().enter(output_.caller().peer().uid, *request.name, feed_.now().wall,
-                                       problem);
+    if (problem.message.empty() && options.name)
+        named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem);
     if (!problem.message.empty()) return problem;
     is_unsaved_ = named_ != nullptr && named_->is_new();
-    replay_end_ = feed_.node().begin_replay({std::nullopt, std::nullopt, request.ordered});
-    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(request, start);
+    replay_end_ = feed_.node().begin_replay({std::nullopt, std::nullopt, start.in_order});
+    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
     feed_.add_follower();
     return std::nullopt;
 }
 
-void Follower::reply_when_placed(std::string reply) {
-    if (!is_unsaved_) return output_.reply(reply);
+void Follower::when_placed(OnSaved on_placed) {
     feed_.confirmations().urge_saving();
-    feed_.confirmations().add([this, alive = output_.lifetime(), send = output_.defer(),
-                               reply = std::move(reply)](const std::string& problem) mutable {
+    feed_.confirmations().add([this, alive = std::weak_ptr(is_alive_),
+                               on_placed = std::move(on_placed)](const std::string& problem) {
         if (alive.expired()) return;
         is_unsaved_ = false;
-        if (!problem.empty()) add_warning(reply, unsaved_error(problem).message);
-        send(reply);
+        on_placed(problem);
     });
 }
 
 // Of a reader with a name: where it was, or as the request says if it is new.
-gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
-                                         const gossip::ReplayStart& start) {
+gossip::ReplayPlace Follower::find_place(const FollowOptions& options) {
+    const gossip::ReplayStart& start = options.start;
     const Now now = feed_.now();
     NamedReader::Saved& saved = named_->saved();
-    if (request.keep) saved.keep = std::clamp(*request.keep, Duration::zero(), NamedReaders::kKeep);
+    if (options.keep) saved.keep = std::clamp(*options.keep, Duration::zero(), NamedReaders::kKeep);
     const bool is_new = named_->is_new();
-    const auto place = named_->resume(request.ordered, now.monotonic);
+    const auto place = named_->resume(start.in_order, now.monotonic);
     if (place) return *place;
     if (is_new && feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.
         saved.began.ms -=
             std::min<std::uint64_t>(saved.began.ms, kAllThereIs / std::chrono::milliseconds(1));
         gossip::ReplayPlace first =
-            feed_.node().begin_replay({std::nullopt, kAllThereIs, request.ordered});
+            feed_.node().begin_replay({std::nullopt, kAllThereIs, start.in_order});
         first.gap = gossip::ReplayGap::restarted;
         return first;
     }
@@ -78,7 +68,7 @@ gossip::ReplayPlace Follower::find_place(const ApiRequest& request,
         if (named_->was_evicted()) first.gap = gossip::ReplayGap::dropped;
         return first;
     }
-    gossip::ReplayStart again{saved.last, std::nullopt, request.ordered};
+    gossip::ReplayStart again{saved.last, std::nullopt, start.in_order};
     again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
     gossip::ReplayPlace found = feed_.node().begin_replay(again);
     // Its own id it cannot have made up.
@@ -100,46 +90,33 @@ void Follower::stop() {
     feed_.remove_follower();
 }
 
-// Also for one whose connection has ended: then it says its name.
-void Follower::confirm(const ApiRequest& request) {
-    if (!request.message || request.messages)
-        return output_.reply_error(
-            request, {"bad_request", request.messages ? "\"messages\" is for the workers of a group"
-                                                      : "confirm needs \"message\""});
-    const auto message = message_id_from(*request.message);
-    NamedReader* const reader =
-        request.name ? feed_.readers().find(output_.caller().peer().uid, *request.name) : named_;
-    if (message && reader != nullptr && reader->confirm(*message, request.alone)) {
-        if (reader != named_) feed_.confirmations().urge_saving();
-        const OnSaved reply = [id = request.id,
-                               send = output_.defer()](const std::string& problem) {
-            std::string line;
-            problem.empty() ? append_ok(line, id)
-                            : append_error(line, id, error_of(refusals::kCannotWriteState));
-            send(line);
-        };
-        if (!reader->take_confirmed_kept()) return feed_.confirmations().add(reply);
-        // The place names a kept message by the number of its delivery, which is in that file. If
-        // only that fails it is retried, and the worst that can come is a flagged repeat.
-        return feed_.confirmations().add([&node = feed_.node(), reply](const std::string& problem) {
+std::optional<ApiError> Follower::confirm(const std::optional<gossip::MessageId>& message,
+                                          const std::optional<std::string>& name, bool alone,
+                                          OnSaved on_saved) {
+    NamedReader* const reader = name ? feed_.readers().find(program_.user(), *name) : named_;
+    if (reader == nullptr)
+        return ApiError{
+            "bad_request",
+            "this is not a durable subscription: send `subscribe` with a \"name\" first"};
+    if (!message || !reader->confirm(*message, alone))
+        return ApiError{"no_such_message",
+                        "no such message is waiting for this subscriber's confirmation"};
+    if (reader != named_) feed_.confirmations().urge_saving();
+    // The place names a kept message by the number of its delivery, which is in that file. If
+    // only that fails it is retried, and the worst that can come is a flagged repeat.
+    if (reader->take_confirmed_kept())
+        on_saved = [&node = feed_.node(), reply = std::move(on_saved)](const std::string& problem) {
             node.when_saved("kept", [reply, problem](const std::string&) { reply(problem); });
-        });
-    }
-    output_.reply_error(
-        request,
-        reader == nullptr
-            ? ApiError{"bad_request",
-                       "this is not a durable subscription: send `subscribe` with a \"name\" first"}
-            : ApiError{"no_such_message",
-                       "no such message is waiting for this subscriber's confirmation"});
+        };
+    feed_.confirmations().add(std::move(on_saved));
+    return std::nullopt;
 }
 
 // A notice that this reader has missed events comes first.
 bool Follower::has_room_to_follow() const {
     const bool may_send =
         named_ == nullptr || (!is_unsaved_ && !is_named_over_ && !named_->is_full());
-    return may_send && !output_.backlog().is_lagging() &&
-           output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
+    return may_send && !program_.is_lagging() && program_.has_room();
 }
 
 bool Follower::is_replaying() const {
@@ -152,11 +129,11 @@ bool Follower::can_follow() const {
 
 void Follower::follow() {
     if (!place_) return;
-    const std::size_t enough = output_.queued() + kBytesPerTurn / feed_.follower_count();
+    const std::size_t enough = program_.queued() + kBytesPerTurn / feed_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
     const auto reads = [this](std::string_view topic) {
         return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
-               output_.caller().may(ApiRight::read, topic);
+               program_.may(ApiRight::read, topic);
     };
     const auto is_finished = [this](const gossip::Delivery& delivery) {
         return named_ != nullptr && named_->has_finished(delivery);
@@ -167,7 +144,7 @@ void Follower::follow() {
                                          : std::ranges::any_of(batch.topics, reads);
         return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
     };
-    while (has_room_to_follow() && output_.queued() < enough) {
+    while (has_room_to_follow() && program_.queued() < enough) {
         const gossip::ReplayStep step = feed_.node().replay(*place_, wants, looks);
         if (step.gap != gossip::ReplayGap::none) {
             tell_gap(step);
@@ -182,16 +159,14 @@ void Follower::follow() {
         for (const gossip::Delivery& delivery : messages) {
             if (delivery.changes_topic || &delivery == &messages.front())
                 is_read = reads(delivery.topic);
-            if (is_read && !is_finished(delivery) && feed_.admits(delivery, output_)) {
+            if (is_read && !is_finished(delivery) && program_.admits(delivery)) {
                 if (named_ != nullptr) {
                     place_->index = delivery.id.index;
                     named_->note_sent(delivery, *place_, &delivery == &messages.back());
                     if (&delivery == &messages.back() && messages.size() < step.messages.size())
                         named_->skip_rest_of(delivery.id.uid);
                 }
-                feed_.begin_delivery();
-                output_.add_message(
-                    delivery, output_.continues_run(delivery) ? nullptr : &feed_.written(delivery));
+                program_.add_message(delivery);
             }
             place_->index = delivery.id.index + 1;
             if (!has_room_to_follow()) return;
@@ -203,7 +178,7 @@ void Follower::follow() {
 void Follower::tell_gap(const gossip::ReplayStep& step) {
     if (step.gap != gossip::ReplayGap::never_came) missed_ += step.missed;
     if (named_ != nullptr) named_->note_gap(step);
-    output_.add_gap(step.gap, step.missed);
+    program_.add_gap(step.gap, step.missed);
 }
 
 }  // namespace hearsay::host

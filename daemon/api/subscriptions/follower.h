@@ -1,9 +1,19 @@
 #pragma once
 
+#include <memory>
+
 #include "daemon/api/lines/glob.h"
 #include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {
+
+// What a subscriber asks for beyond its topics. With any of it, it reads from the store.
+struct FollowOptions {
+    gossip::ReplayStart start{};
+    std::optional<std::string> name{};
+    std::optional<Duration> keep{};  // how long the place of that name outlasts its reader
+};
 
 // A subscriber that asked for what came before, or for order, reads messages from the node's chunk
 // store, at its own pace and for good: so there is no seam between old and new, and the store is
@@ -11,22 +21,27 @@ namespace hearsay::host {
 class Follower {
 public:
     // `topics` are those of the subscriber, and outlive this.
-    Follower(Feed& feed, Output& output, const TopicPatterns& topics)
-        : feed_(feed), output_(output), topics_(topics) {}
+    Follower(Feed& feed, Program& program, const TopicPatterns& topics)
+        : feed_(feed), program_(program), topics_(topics) {}
     ~Follower() { stop(); }
     Follower(const Follower&) = delete;
     Follower& operator=(const Follower&) = delete;
 
     // If the request asks for it, and before its topics are added.
-    std::optional<ApiError> begin(const ApiRequest& request);
+    std::optional<ApiError> begin(const FollowOptions& options);
     // A new name has its place on disk before the reply, and reads nothing until then.
-    void reply_when_placed(std::string reply);
     bool is_unsaved() const { return is_unsaved_; }
+    // Precondition: is_unsaved().
+    void when_placed(OnSaved on_placed);
     // A name goes on wanting them while nobody reads under it.
     void remember_patterns();
     void stop();
     bool is_on() const { return place_.has_value(); }
-    void confirm(const ApiRequest& request);
+    // With a `name` also for a reader whose connection has ended. Unless it returns an error,
+    // `on_saved` follows. `message` is nullopt if the program has given no valid id.
+    std::optional<ApiError> confirm(const std::optional<gossip::MessageId>& message,
+                                    const std::optional<std::string>& name, bool alone,
+                                    OnSaved on_saved);
 
     // Whether some of what was delivered before begin() has yet to be sent. Silence does not tell:
     // after a restart a reader waits for batches that the neighbours are bringing back.
@@ -41,12 +56,12 @@ public:
     std::uint64_t missed() const { return missed_; }
 
 private:
-    gossip::ReplayPlace find_place(const ApiRequest& request, const gossip::ReplayStart& start);
+    gossip::ReplayPlace find_place(const FollowOptions& options);
     bool has_room_to_follow() const;
     void tell_gap(const gossip::ReplayStep& step);
 
     Feed& feed_;
-    Output& output_;
+    Program& program_;
     const TopicPatterns& topics_;
     std::optional<gossip::ReplayPlace> place_;
     gossip::ReplayPlace replay_end_;
@@ -54,6 +69,7 @@ private:
     std::uint64_t missed_ = 0;
     bool is_unsaved_ = false;
     bool is_named_over_ = false;
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace hearsay::host

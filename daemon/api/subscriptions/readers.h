@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "daemon/api/output/reply.h"
+#include "daemon/messaging/port/error.h"
 #include "daemon/api/subscriptions/reader.h"
 
 namespace hearsay::host {

@@ -11,7 +11,7 @@ namespace hearsay::host {
 // Serves `set`, `unset` and `get`, and knows which connection holds or watches which value.
 class Values {
 public:
-    Values(NodeValues& node, MemberNames& names, const ApiClock& now)
+    Values(NodeInspection& node, MemberNames& names, const ApiClock& now)
         : node_(node), names_(names), now_(now) {}
 
     void set(const ApiRequest& request, Output& client);
@@ -36,7 +36,7 @@ private:
     // The connection of the program of hearsay that maintains this key; null: none does.
     const Output* maintainer_of(const std::string& key) const;
 
-    NodeValues& node_;
+    NodeInspection& node_;
     MemberNames& names_;
     const ApiClock& now_;
     std::map<std::string, const Output*> holders_;  // of values that end with their connection

@@ -7,7 +7,7 @@
 
 namespace hearsay::host {
 
-std::vector<const gossip::Value*> find_values(const NodeValues& target, const TopicPatterns& wanted,
+std::vector<const gossip::Value*> find_values(const NodePort& target, const TopicPatterns& wanted,
                                               const Caller& caller) {
     std::vector<const gossip::Value*> values = target.values();
     std::erase_if(values, [&](const gossip::Value* value) {
@@ -48,7 +48,7 @@ std::vector<std::string> WatchedValues::subjects() const {
     return subjects;
 }
 
-bool WatchedValues::tell(const NodeValues& target, MemberNames& names, Output& reader) {
+bool WatchedValues::tell(const NodePort& target, MemberNames& names, Output& reader) {
     const auto hand = [&](const gossip::Value& value) {
         std::string line;
         JsonWriter json(line);

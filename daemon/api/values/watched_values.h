@@ -11,7 +11,7 @@
 namespace hearsay::host {
 
 // What a `get` asks for, and may have; without patterns all. By key, the newest first.
-std::vector<const gossip::Value*> find_values(const NodeValues& target, const TopicPatterns& wanted,
+std::vector<const gossip::Value*> find_values(const NodePort& target, const TopicPatterns& wanted,
                                               const Caller& caller);
 api::Value listed_value(const gossip::Value& value, MemberNames& names);
 
@@ -22,7 +22,7 @@ public:
     // Its patterns, and the keys of the values that it has been told of.
     std::vector<std::string> subjects() const;
     // Tells what has changed since. False: not all of it, for want of room.
-    bool tell(const NodeValues& target, MemberNames& names, Output& reader);
+    bool tell(const NodePort& target, MemberNames& names, Output& reader);
 
 private:
     using Place = std::pair<crypto::NodeId, std::string>;

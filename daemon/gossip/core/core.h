@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "base/deadline.h"
 #include "crypto/network.h"
 #include "crypto/random.h"
 #include "crypto/session.h"
@@ -102,10 +103,5 @@ struct KeyedHash {
     }
     std::size_t operator()(const Endpoint& at) const;
 };
-
-inline Instant earliest(Instant a, std::optional<Instant> b) { return b ? std::min(a, *b) : a; }
-inline std::optional<Instant> earliest(std::optional<Instant> a, std::optional<Instant> b) {
-    return a ? earliest(*a, b) : b;
-}
 
 }  // namespace hearsay::gossip

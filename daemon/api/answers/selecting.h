@@ -1,0 +1,19 @@
+#pragma once
+
+#include "daemon/api/answers/addressing.h"
+#include "daemon/api/answers/operations.h"
+
+// The selection of hosts in requests and replies.
+namespace hearsay::host {
+
+// In "to", &WORD belongs to `where` and !WORD to `except`.
+SelectionWords selection_words(const ApiRequest& request);
+
+void answer_select(const ApiCall& to);
+void answer_recipients(const ApiCall& to);
+
+// "hosts" and "too_old" of those who live, into an object that is open. `names_offline`: "too_old"
+// has offline hosts too.
+void write_meant(JsonWriter& json, const std::vector<MeantHost>& hosts, bool names_offline);
+
+}  // namespace hearsay::host

@@ -1,0 +1,139 @@
+#include "daemon/api/programs/group_operations.h"
+
+#include <algorithm>
+
+#include "daemon/api/programs/subscriber_connection.h"
+
+namespace hearsay::host {
+namespace {
+
+ApiError bad_request(std::string message) { return {"bad_request", std::move(message)}; }
+
+std::optional<ApiError> refuse_options(const ApiRequest& request) {
+    if (!NamedReaders::is_valid_name(*request.group))
+        return ApiError{"bad_name", "the name of a group has 1 to 64 letters, digits and . _ - @"};
+    if (request.topics->empty()) return ApiError{"bad_topic", "a topic pattern is needed"};
+    if (request.name || request.keep || request.ordered || request.since_id)
+        return bad_request(
+            R"("group" does not go with "name", "keep", "ordered" or an id as "since")");
+    if (request.since && *request.since < Duration::zero())
+        return bad_request(R"("since" must not be negative)");
+    if (request.limit && (*request.limit == 0 || *request.limit > QueueGroups::kLimitMax))
+        return bad_request(R"("limit" is from 1 to 8192 jobs)");
+    if (request.timeout &&
+        (*request.timeout <= Duration::zero() || *request.timeout > QueueGroups::kJobTimeMax))
+        return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
+    if (request.attempts == 0) return bad_request(R"("attempts" is at least 1)");
+    return std::nullopt;
+}
+
+}  // namespace
+
+GroupOperations::GroupOperations(const NodePort& node, QueueGroups& groups, const ApiClock& now)
+    : node_(node), groups_(groups), now_(now) {
+    groups_.on_report = [this](const std::string& group, std::string_view kind, const auto& jobs) {
+        report(group, kind, jobs);
+    };
+}
+
+void GroupOperations::subscribe(const ApiRequest& request, SocketProgram& client) {
+    Output& output = client.output();
+    if (const auto error = refuse_options(request)) return output.reply_error(request, *error);
+    if (auto why = output.caller().refuse(request, ApiRight::answer, group_key(*request.group)))
+        return output.reply_error(request, {"forbidden", std::move(*why)});
+    const WorkRequest wanted{*request.group, *request.topics, request.since,
+                             request.limit,  request.timeout, request.attempts};
+    if (const auto error = groups_.subscribe(wanted, client))
+        return output.reply_error(request, *error);
+    std::string reply = subscribed_reply(request, node_, output);
+    if (!groups_.worker_of(client)->is_unsaved) return output.reply(reply);
+    groups_.when_saved(client, reply_when_subscribed(std::move(reply), output));
+}
+
+void GroupOperations::unsubscribe(const ApiRequest& request, SocketProgram& client) {
+    groups_.unsubscribe(request.topics, client);
+    client.output().flush_batch();  // no job may follow the reply
+    client.output().reply_result(request);
+}
+
+void GroupOperations::leave_group(const ApiRequest& request, SocketProgram& client) {
+    std::string warning;
+    if (const auto error = groups_.leave_group(*request.group, warning))
+        return client.output().reply_error(request, *error);
+    groups_.confirmations().add(
+        [id = request.id, send = client.output().defer(), warning](const std::string& problem) {
+            std::string line;
+            problem.empty() ? append_ok(line, id) : append_error(line, id, unsaved_error(problem));
+            if (problem.empty() && !warning.empty()) add_warning(line, warning);
+            send(line);
+        });
+}
+
+// The request takes effect on all its jobs that are valid, even if the reply is an error.
+template <typename Act>
+void GroupOperations::for_each_job(const ApiRequest& request, SocketProgram& client,
+                                   const Act& act) {
+    Output& output = client.output();
+    if (groups_.worker_of(client) == nullptr)
+        return output.reply_error(
+            request, bad_request(R"(this is no worker: send `subscribe` with a "group" first)"));
+    if (request.message.has_value() == request.messages.has_value() ||
+        (request.messages && request.messages->size() > kIdsMax))
+        return output.reply_error(
+            request, bad_request(std::string(request.op->name) +
+                                 R"( needs "message", or "messages" with at most 1024 ids)"));
+    const std::string* unknown = nullptr;
+    for (const std::string& text :
+         request.messages ? std::span(*request.messages) : std::span(&*request.message, 1)) {
+        const auto id = message_id_from(text);
+        if ((!id || !act(*id)) && unknown == nullptr) unknown = &text;
+    }
+    if (unknown == nullptr) return output.reply_result(request);
+    output.reply_error(request,
+                       {"no_such_message", "this worker does not hold the job " + *unknown +
+                                               "; its time to confirm may be over"});
+}
+
+void GroupOperations::confirm(const ApiRequest& request, SocketProgram& client) {
+    for_each_job(request, client, [&](const JobId& id) { return groups_.confirm(id, client); });
+}
+
+void GroupOperations::extend(const ApiRequest& request, SocketProgram& client) {
+    for_each_job(request, client, [&](const JobId& id) { return groups_.extend(id, client); });
+}
+
+void GroupOperations::release(const ApiRequest& request, SocketProgram& client) {
+    const Duration delay = request.delay.value_or(Duration{});
+    if (delay < Duration::zero() || delay > QueueGroups::kJobTimeMax)
+        return client.output().reply_error(request,
+                                           bad_request(R"("delay" is from 0 seconds to 30 days)"));
+    for_each_job(request, client, [&](const JobId& id) {
+        return groups_.release(id, delay, request.failed, client);
+    });
+}
+
+void GroupOperations::report(const std::string& group, std::string_view kind,
+                             const std::vector<JobTable::Lost>& jobs) {
+    for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
+        std::string line;
+        JsonWriter json(line);
+        json.begin_object().key("event").text(kind).key("at").time(now_().wall);
+        // Programs expect these keys of every event.
+        json.key("member").null().key("name").text("").key("label").text("");
+        json.key("by").null().key("by_label").text("").key("address").null();
+        json.key("group").text(group).key("message").text(message_id_text(jobs[i].id));
+        if (i == kReportsMax && jobs.size() > i + 1)
+            json.key("count").number(std::uint64_t{jobs.size() - i});
+        json.key("text").text(jobs[i].topic).end_object();
+        on_report(group, line + '\n');
+    }
+    if (!groups_.warn) return;
+    const JobTable::Lost& first = jobs.front();
+    groups_.warn("group " + group + ": the job " + message_id_text(first.id) +
+                 (first.topic.empty() ? "" : " on " + first.topic) +
+                 (kind == "job_failed" ? " was given up after its last attempt"
+                                       : " expired before it was done") +
+                 (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : ""));
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,41 @@
+#pragma once
+
+#include "daemon/api/groups/groups.h"
+#include "daemon/api/programs/socket_program.h"
+
+namespace hearsay::host {
+
+// The operations on queue groups, and what programs and the log are told of lost jobs.
+class GroupOperations {
+public:
+    static constexpr std::size_t kIdsMax = 1024;  // of one request
+    // Of the jobs that are lost in one turn, so many are reported one by one, and the rest
+    // together.
+    static constexpr std::size_t kReportsMax = 16;
+
+    GroupOperations(const NodePort& node, QueueGroups& groups, const ApiClock& now);
+    GroupOperations(const GroupOperations&) = delete;
+    GroupOperations& operator=(const GroupOperations&) = delete;
+
+    // A job was lost: the line for `events` and for the workers of that group.
+    std::function<void(const std::string& group, std::string_view line)> on_report;
+
+    void subscribe(const ApiRequest& request, SocketProgram& client);
+    void unsubscribe(const ApiRequest& request, SocketProgram& client);
+    void confirm(const ApiRequest& request, SocketProgram& client);
+    void extend(const ApiRequest& request, SocketProgram& client);
+    void release(const ApiRequest& request, SocketProgram& client);
+    void leave_group(const ApiRequest& request, SocketProgram& client);
+
+private:
+    template <typename Act>
+    void for_each_job(const ApiRequest& request, SocketProgram& client, const Act& act);
+    void report(const std::string& group, std::string_view kind,
+                const std::vector<JobTable::Lost>& jobs);
+
+    const NodePort& node_;
+    QueueGroups& groups_;
+    const ApiClock& now_;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,115 @@
+#include "daemon/api/programs/socket_program.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/names.h"
+
+namespace hearsay::host {
+namespace {
+
+// The last keys of a question and of an answer.
+void end_with_size(JsonWriter& json, ByteView headers, std::size_t size) {
+    if (const std::string text = headers_json(headers); !text.empty())
+        json.key("headers").raw(text);
+    json.key("size").number(size).end_object();
+}
+
+}  // namespace
+
+const ApiMessage& MessageLines::written(const gossip::Delivery& delivery) {
+    if (std::exchange(is_written_, true)) return message_;
+    if (delivery.letter != nullptr && delivery.letter->is_sealed &&
+        delivery.topic == api::kRunTopic)
+        sealed_.note(delivery.id);
+    const MemberNames::Names& publisher = names_.of(delivery.publisher);
+    if (publisher.name.empty())
+        write_message(delivery, delivery.publisher_name, delivery.publisher_name, message_);
+    else
+        write_message(delivery, publisher.name, publisher.label, message_);
+    return message_;
+}
+
+ProgramAccount SocketProgram::account() const {
+    const Peer& peer = output_.caller().peer();
+    std::string key = std::to_string(peer.uid) + ' ' + std::to_string(peer.gid);
+    for (const gid_t group : peer.groups) key += ' ' + std::to_string(group);
+    return {std::move(key), [caller = output_.caller()](ApiRight right, std::string_view topic) {
+                return caller.may(right, topic);
+            }};
+}
+
+bool SocketProgram::has_room() const {
+    return output_.queued() < std::min<std::uint64_t>(kQueuedMax, output_.backlog().limit() / 2);
+}
+
+void SocketProgram::offer_message(const gossip::Delivery& delivery) {
+    output_.offer_message(delivery,
+                          output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
+}
+
+void SocketProgram::add_message(const gossip::Delivery& delivery) {
+    lines_.begin_delivery();
+    output_.add_message(delivery,
+                        output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
+}
+
+void SocketProgram::add_job(const gossip::Delivery& delivery, const std::string& group,
+                            std::uint32_t attempt) {
+    const bool is_same_attempt = std::exchange(last_attempt_, attempt) == attempt;
+    if (is_same_attempt && output_.continues_run(delivery)) {
+        output_.add_message(delivery, nullptr);
+    } else {
+        lines_.begin_delivery();
+        job_ = lines_.written(delivery);
+        // A group's name needs no escapes.
+        const std::string keys =
+            R"(,"group":")" + group + R"(","attempt":)" + std::to_string(attempt);
+        job_.line.insert(job_.entry_end, keys);
+        job_.entry_end += keys.size();
+        output_.add_message(delivery, &job_);
+    }
+    output_.wake();
+}
+
+bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now) {
+    std::string line;
+    JsonWriter json(line);
+    json.begin_object().key("event").text("question");
+    json.key("question").text(message_id_text(question.id)).key("topic").text(question.topic);
+    json.key("publisher").text(crypto::to_text(question.asker));
+    json.key("name").text(question.asker_name).key("label").text(question.asker_label);
+    json.key("created").time(question.created).key("timeout").seconds(question.until - now);
+    if (question.is_sealed) json.key("sealed").flag(true);
+    if (!question.user.empty()) json.key("user").text(question.user);
+    end_with_size(json, question.headers, question.payload.size());
+    return output_.hand(line + '\n', question.payload);
+}
+
+bool SocketProgram::hand_answer(const HostAnswer& answer) {
+    const MeantHost& host = answer.host;
+    std::string line;
+    JsonWriter json(line);
+    json.begin_object().key("event").text("answer");
+    json.key("question").text(message_id_text(answer.question));
+    json.key("status").text(answer.status).key("host").text(crypto::to_text(host.id));
+    json.key("short").text(crypto::short_text(host.id));
+    json.key("name").text(host.name).key("label").text(host.label);
+    if (host.is_away()) json.key("state").text(name_of(host.state));
+    json.key("took").seconds(answer.took);
+    end_with_size(json, answer.headers, answer.payload.size());
+    return output_.hand(line + '\n', answer.payload);
+}
+
+void SocketProgram::end_question(const gossip::MessageId& id, const QuestionSummary& summary) {
+    std::string line;
+    JsonWriter json(line);
+    json.begin_object().key("event").text("asked").key("question").text(message_id_text(id));
+    json.key("ok").number(summary.answered);
+    write_texts(json, "missing", summary.missing);
+    write_texts(json, "left", summary.left);
+    json.end_object();
+    output_.hand(line + '\n', {});
+}
+
+}  // namespace hearsay::host

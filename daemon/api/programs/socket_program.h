@@ -1,0 +1,68 @@
+#pragma once
+
+#include "daemon/api/answers/member_names.h"
+#include "daemon/api/output/output.h"
+#include "daemon/api/runs/sealed_orders.h"
+#include "daemon/messaging/port/program.h"
+
+namespace hearsay::host {
+
+// Writes a delivery as a line of JSON, once for all connections that want it.
+class MessageLines {
+public:
+    MessageLines(MemberNames& names, SealedOrders& sealed) : names_(names), sealed_(sealed) {}
+
+    // The result is reused until begin_delivery().
+    const ApiMessage& written(const gossip::Delivery& delivery);
+    void begin_delivery() { is_written_ = false; }
+
+private:
+    MemberNames& names_;
+    SealedOrders& sealed_;
+    ApiMessage message_;  // reused
+    bool is_written_ = false;
+};
+
+// A connection as daemon/messaging sees it. What it is given becomes lines of the local API.
+class SocketProgram final : public Program {
+public:
+    SocketProgram(MessageLines& lines, Output& output) : lines_(lines), output_(output) {}
+
+    uid_t user() const override { return output_.caller().peer().uid; }
+    bool may(ApiRight right, std::string_view topic) const override {
+        return output_.caller().may(right, topic);
+    }
+    bool is_service(std::string_view topic) const override {
+        return output_.caller().is_service(topic);
+    }
+    ProgramAccount account() const override;
+
+    std::size_t queued() const override { return output_.queued(); }
+    bool has_room() const override;
+    bool is_lagging() const override { return output_.backlog().is_lagging(); }
+    void wake() override { output_.wake(); }
+
+    void offer_message(const gossip::Delivery& delivery) override;
+    void add_message(const gossip::Delivery& delivery) override;
+    void add_job(const gossip::Delivery& delivery, const std::string& group,
+                 std::uint32_t attempt) override;
+    void add_gap(gossip::ReplayGap reason, std::uint64_t messages) override {
+        output_.add_gap(reason, messages);
+    }
+    void add_loss(std::uint64_t messages) override { output_.add_loss(messages); }
+    void add_sealed_gap() override { output_.add_sealed_gap(); }
+
+    bool hand_question(const IncomingQuestion& question, Instant now) override;
+    bool hand_answer(const HostAnswer& answer) override;
+    void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
+
+    Output& output() const { return output_; }
+
+private:
+    MessageLines& lines_;
+    Output& output_;
+    ApiMessage job_;  // reused
+    std::uint32_t last_attempt_ = 0;
+};
+
+}  // namespace hearsay::host

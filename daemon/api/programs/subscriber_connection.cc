@@ -1,0 +1,90 @@
+#include "daemon/api/programs/subscriber_connection.h"
+
+#include "daemon/node/delivery_findings.h"
+
+namespace hearsay::host {
+
+static_assert(Confirmations::kUrgentCount == Output::kPendingMax / 2);
+
+std::string subscribed_reply(const ApiRequest& request, const NodePort& node, Output& output) {
+    output.set_batching(request.batch, request.runs);
+    std::string line;
+    ApiReply reply(line, request.id, true);
+    const auto outside = uncovered_patterns(node.config().flood, *request.topics);
+    if (!outside.empty()) write_texts(reply.json(), "uncovered", outside);
+    write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, *request.topics));
+    reply.end();
+    return line;
+}
+
+OnSaved reply_when_subscribed(std::string reply, Output& output) {
+    return [send = output.defer(), reply = std::move(reply)](const std::string& problem) mutable {
+        if (!problem.empty()) add_warning(reply, unsaved_error(problem).message);
+        send(reply);
+    };
+}
+
+void SubscriberConnection::subscribe(const ApiRequest& request) {
+    const auto after = request.since_id ? message_id_from(*request.since_id) : std::nullopt;
+    if (request.since_id && !after)
+        return output().reply_error(
+            request, {"bad_request",
+                      R"("since" is a number of seconds, or the id of a message: "UID/INDEX")"});
+    if (const auto error = subscriber_.subscribe(
+            *request.topics, {{after, request.since, request.ordered}, request.name, request.keep}))
+        return output().reply_error(request, *error);
+    uncovered_by_.reset();
+    std::string reply = subscribed_reply(request, node_, output());
+    if (!follower().is_unsaved()) return output().reply(reply);
+    follower().when_placed(reply_when_subscribed(std::move(reply), output()));
+}
+
+const std::vector<std::string>& SubscriberConnection::uncovered() {
+    const config::Flood& flood = node_.config().flood;
+    if (uncovered_by_ != flood.topics) {
+        uncovered_by_ = flood.topics;
+        uncovered_ = uncovered_patterns(flood, patterns());
+    }
+    return uncovered_;
+}
+
+void SubscriberConnection::unsubscribe(const ApiRequest& request) {
+    subscriber_.unsubscribe(request.topics);
+    uncovered_by_.reset();
+    output().reply_result(request);
+}
+
+void SubscriberConnection::confirm(const ApiRequest& request) {
+    if (!request.message || request.messages)
+        return output().reply_error(
+            request, {"bad_request", request.messages ? "\"messages\" is for the workers of a group"
+                                                      : "confirm needs \"message\""});
+    const auto reply = [id = request.id,
+                        send = output().defer()](const std::optional<ApiError>& error) {
+        std::string line;
+        error ? append_error(line, id, *error) : append_ok(line, id);
+        send(line);
+    };
+    const auto on_saved = [reply](const std::string& problem) {
+        problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));
+    };
+    if (const auto error = follower().confirm(message_id_from(*request.message), request.name,
+                                              request.alone, on_saved))
+        reply(error);
+}
+
+void SubscriberConnection::switch_events(const ApiRequest& request) {
+    has_events_ = request.on;
+    output().reply_result(request);
+}
+
+void SubscriberConnection::stop() {
+    subscriber_.stop();
+    has_events_ = false;
+}
+
+void SubscriberConnection::tell(std::string_view line) {
+    if (has_events_) output().add_event(line);
+}
+
+}  // namespace hearsay::host

@@ -1,0 +1,64 @@
+#include "daemon/messaging/messaging.h"
+
+#include "base/deadline.h"
+
+namespace hearsay::host {
+
+bool is_end_of_member(gossip::EventKind kind) {
+    return kind == gossip::EventKind::member_failed || kind == gossip::EventKind::member_left ||
+           kind == gossip::EventKind::banned;
+}
+
+bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
+    if (groups_.take(delivery)) return false;
+    if (delivery.letter != nullptr && questions_.take(delivery)) return false;
+    for (Subscriber* const subscriber : feed_.subscribers()) subscriber->deliver(delivery);
+    return true;
+}
+
+void Messaging::handle_event(const gossip::Event& event) {
+    groups_.handle_event(event);
+    if (is_end_of_member(event.kind))
+        questions_.asked().handle_gone(event.member, now_().monotonic);
+    names_.handle_event(event);
+    if (event.kind != gossip::EventKind::messages_missed) return;
+    for (Subscriber* const subscriber : feed_.subscribers())
+        subscriber->tell_loss(event.missed.messages);
+}
+
+void Messaging::remove(const Program& program) {
+    questions_.remove(program);
+    groups_.remove(program);
+}
+
+void Messaging::serve() {
+    questions_.serve();
+    groups_.serve();
+}
+
+std::optional<Instant> Messaging::next_deadline() const {
+    return earliest(questions_.next_deadline(), groups_.next_deadline());
+}
+
+void Messaging::end_turn() {
+    if (feed_.take_patterns_changed()) tell_patterns();
+    if (feed_.follower_count() == 0) return;
+    for (Subscriber* const subscriber : feed_.subscribers())
+        if (subscriber->follower().can_follow()) subscriber->program().wake();
+}
+
+void Messaging::tell_patterns() {
+    std::set<std::string> patterns = feed_.readers().patterns(now_().wall);
+    for (const Subscriber* const subscriber : feed_.subscribers())
+        for (std::string& pattern : subscriber->topics().texts())
+            patterns.insert(std::move(pattern));
+    groups_.add_patterns_to(patterns);
+    node_.set_readers(std::move(patterns));
+}
+
+void Messaging::keep_house() {
+    feed_.note_patterns_changed();  // the place of a named reader may have expired
+    groups_.forget_unused();
+}
+
+}  // namespace hearsay::host

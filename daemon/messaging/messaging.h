@@ -1,0 +1,58 @@
+#pragma once
+
+#include "daemon/api/groups/groups.h"
+#include "daemon/api/questions/questions.h"
+#include "daemon/api/subscriptions/subscriber.h"
+
+namespace hearsay::host {
+
+// What lies between one host's engine and its programs: subscriptions, queue groups and requests.
+// Like the engine it has no socket, clock or file, so the simulator runs it as it is.
+//
+// How to drive it: pass on the engine's deliveries and events, which are only queued. At the end of
+// each turn call end_turn(), and save what the two Persistent parts say is due. Call serve() in a
+// turn of its own when has_work() or at next_deadline(), as the node cannot be asked for anything
+// while it delivers.
+class Messaging {
+public:
+    static constexpr Duration kHousekeepingInterval = std::chrono::seconds(10);
+
+    // `now` outlives this.
+    Messaging(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
+    Messaging(const Messaging&) = delete;
+    Messaging& operator=(const Messaging&) = delete;
+
+    // Returns whether it is a message for subscribers, and no request, reply or update of a group.
+    bool handle_delivery(const gossip::Delivery& delivery);
+    void handle_event(const gossip::Event& event);
+    // The program has gone. Its Subscriber removes itself.
+    void remove(const Program& program);
+
+    bool has_work() const { return questions_.has_work() || groups_.has_work(); }
+    void serve();
+    std::optional<Instant> next_deadline() const;
+    // Wakes the programs for which there is more, and tells the node which topics are read here.
+    void end_turn();
+    // To be called every kHousekeepingInterval.
+    void keep_house();
+
+    MemberNames& names() { return names_; }
+    Feed& feed() { return feed_; }
+    QueueGroups& groups() { return groups_; }
+    Questions& questions() { return questions_; }
+
+private:
+    void tell_patterns();
+
+    NodePort& node_;
+    const ApiClock& now_;
+    MemberNames names_{node_, now_};
+    Feed feed_{node_, now_};
+    QueueGroups groups_{node_, feed_, names_};
+    Questions questions_{node_, names_, now_};
+};
+
+// Whether the event says that its member has failed, left or been banned.
+bool is_end_of_member(gossip::EventKind kind);
+
+}  // namespace hearsay::host

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/settings/config.h"
+#include "crypto/ids.h"
+#include "daemon/gossip/told/inputs.h"
+#include "daemon/gossip/told/keeping.h"
+#include "daemon/gossip/told/outputs.h"
+#include "daemon/gossip/told/replay.h"
+#include "daemon/gossip/told/snapshot.h"
+#include "daemon/gossip/told/value.h"
+
+namespace hearsay::host {
+
+using gossip::Refusal;
+namespace refusals = gossip::refusals;
+
+using ApiClock = std::function<Now()>;
+// Told why something is not on disk; empty: it is.
+using OnSaved = std::function<void(const std::string& problem)>;
+
+struct RememberedHost {
+    gossip::MemberSnapshot member;  // as failed or left
+    bool is_replaced = false;       // another host has taken its name while it was offline
+    bool is_secondhand = false;     // only a neighbour has seen it
+    bool is_inherited = false;      // from the roll of a release up to 0.3.0
+};
+
+struct NodeIdentity {
+    crypto::NodeId id;
+    Instant started;
+    WallTime started_wall;
+};
+
+// All that daemon/messaging needs of the host that it runs on. The daemon's Node implements it, and
+// so does a host of the simulator.
+class NodePort {
+public:
+    NodePort() = default;
+    virtual ~NodePort() = default;
+    NodePort(const NodePort&) = delete;
+    NodePort& operator=(const NodePort&) = delete;
+
+    virtual NodeIdentity identity() const = 0;
+    virtual const config::Config& config() const = 0;
+    // Without a network: only self, no links.
+    virtual gossip::Snapshot snapshot() const = 0;
+    // Who keeps the network, who belongs to it and who may say what; empty without a network.
+    virtual gossip::KeepingSnapshot keeping() const = 0;
+    // All that are on the roll, members or not.
+    virtual std::vector<RememberedHost> remembered_hosts() const = 0;
+    // When all that has changed so far in this file of StateFolder is on disk, or has failed. Now
+    // or in a later turn, and in the order of the calls for one file.
+    virtual void when_saved(std::string_view file, OnSaved on_saved) = 0;
+
+    // The accepted event with the ticket follows.
+    virtual std::optional<Refusal> publish(std::string_view topic, ByteView payload,
+                                           const gossip::PublishOptions& options,
+                                           gossip::PublishTicket& ticket) = 0;
+    // The patterns of all that programs read here.
+    virtual void set_readers(std::set<std::string> patterns) = 0;
+
+    // What was delivered, read again: see Engine.
+    virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;
+    virtual gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
+                                      std::size_t& looks) const = 0;
+    virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
+
+    // What this host says about a key, until it is unset, and what all say: see Engine.
+    virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
+    virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
+    virtual std::vector<const gossip::Value*> values() const = 0;
+};
+
+}  // namespace hearsay::host

@@ -1,0 +1,116 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include "daemon/messaging/port/node_port.h"
+#include "daemon/messaging/port/rights.h"
+
+namespace hearsay::host {
+
+// A listed host that somebody speaks to.
+struct MeantHost {
+    crypto::NodeId id;
+    std::string name;
+    std::string label;          // labels.h
+    bool reads_letters = true;  // else its hearsayd is too old to be spoken to
+    gossip::MemberState state = gossip::MemberState::alive;
+    bool has_place = true;  // else the letter had no room for it in a form that it reads
+
+    bool is_away() const {
+        return state == gossip::MemberState::failed || state == gossip::MemberState::left;
+    }
+};
+
+// A request, as the program that answers it is told.
+struct IncomingQuestion {
+    gossip::MessageId id;
+    crypto::NodeId asker;
+    std::string asker_name;
+    std::string asker_label;
+    std::string topic;
+    Bytes payload;
+    WallTime created;
+    Instant until;
+    std::string user = {};
+    bool is_sealed = false;  // then so is a program's answer
+    // Its asker decides whether a second program gets it, and needs to know if none has.
+    bool is_for_one = false;
+    Bytes headers = {};     // encoded
+    bool is_again = false;  // its asker wants a second program to get it
+};
+
+// What has become of a request at one host, as the program that asked is told.
+struct HostAnswer {
+    gossip::MessageId question;
+    const MeantHost& host;
+    std::string_view status;
+    Duration took;
+    ByteView payload;
+    ByteView headers = {};  // encoded
+};
+
+// The last that the program that asked hears of a request.
+struct QuestionSummary {
+    std::size_t answered = 0;
+    std::vector<std::string> missing;  // labels
+    std::vector<std::string> left;     // labels
+};
+
+// The rights of a program's user. It stays valid after the program has gone.
+struct ProgramAccount {
+    std::string key;  // equal for programs that have the same rights
+    std::function<bool(ApiRight, std::string_view topic)> may;
+};
+
+// A local program: a connection to the socket, or a program of the simulator. All that is given to
+// it is only queued, so no method calls back into daemon/messaging.
+class Program {
+public:
+    // So much may wait for a reader of the store or a worker, and one message more. That keeps it
+    // busy, while the rest stays in the store.
+    static constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
+
+    virtual uid_t user() const = 0;
+    virtual bool may(ApiRight right, std::string_view topic) const = 0;
+    // Whether it is hearsay's own service for this topic.
+    virtual bool is_service(std::string_view topic) const = 0;
+    virtual ProgramAccount account() const = 0;
+
+    // Bytes that it has yet to read.
+    virtual std::size_t queued() const = 0;
+    virtual bool has_room() const = 0;
+    // It has lost messages or events for lack of room, and has not been told yet.
+    virtual bool is_lagging() const = 0;
+    // There is more for it to read from the store.
+    virtual void wake() = 0;
+
+    // A message that is just being delivered. It is dropped and counted if there is no room.
+    virtual void offer_message(const gossip::Delivery& delivery) = 0;
+    // A message or a job from the store. The caller has seen to the room.
+    virtual void add_message(const gossip::Delivery& delivery) = 0;
+    virtual void add_job(const gossip::Delivery& delivery, const std::string& group,
+                         std::uint32_t attempt) = 0;
+    // Each stands behind the messages so far. Losses are added up while there is no room.
+    virtual void add_gap(gossip::ReplayGap reason, std::uint64_t messages) = 0;
+    virtual void add_loss(std::uint64_t messages) = 0;
+    virtual void add_sealed_gap() = 0;
+
+    // The first two return false if there is no room.
+    virtual bool hand_question(const IncomingQuestion& question, Instant now) = 0;
+    virtual bool hand_answer(const HostAnswer& answer) = 0;
+    virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
+
+    // Whether the payload may be shown. A sealed one that may not leaves a gap.
+    bool admits(const gossip::Delivery& delivery) {
+        if (!may(ApiRight::read, delivery.topic)) return false;
+        if (delivery.letter == nullptr || !delivery.letter->is_sealed) return true;
+        if (may(ApiRight::read_sealed, delivery.topic)) return true;
+        add_sealed_gap();
+        return false;
+    }
+
+protected:
+    ~Program() = default;
+};
+
+}  // namespace hearsay::host

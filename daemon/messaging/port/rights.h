@@ -1,0 +1,21 @@
+#pragma once
+
+namespace hearsay::host {
+
+// What a local account may be allowed; LocalRights decides.
+enum class ApiRight {
+    inspect,      // status and lists, without payloads or values
+    read,         // messages of a topic
+    read_sealed,  // also those that were sealed for this host
+    publish,      // messages and questions on a topic
+    answer,       // questions of a topic
+    get,          // a value
+    set,
+    administer,  // this daemon
+    keep,        // secrets and the keeper key, and in which network this host is
+    pin,         // bind the grants of this host to its network
+    trust,       // move them to another
+    report,      // the health of a component
+};
+
+}  // namespace hearsay::host
