@@ -5,7 +5,7 @@
 #include "base/byte_io.h"
 #include "config/text/escape.h"
 #include "config/validate.h"
-#include "daemon/loop/unset_clock.h"
+#include "daemon/messaging/port/unset_clock.h"
 
 // As bytes, each text with its size u8 in front:
 //   (id[32] | day u64 | flags u8 | name | tag_count u8 | (key | value)...)...

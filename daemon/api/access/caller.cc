@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "crypto/hash.h"
-#include "daemon/api/lines/glob.h"
+#include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
 namespace {

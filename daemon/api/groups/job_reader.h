@@ -3,7 +3,7 @@
 #include <span>
 
 #include "daemon/api/groups/group.h"
-#include "daemon/api/lines/glob.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {

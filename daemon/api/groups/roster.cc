@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
-#include "daemon/api/lines/glob.h"
+#include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
 

@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "daemon/api/lines/glob.h"
 #include "daemon/api/questions/unanswered.h"
 #include "daemon/gossip/told/outputs.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
 #include "wire/limits.h"
 

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "daemon/api/lines/glob.h"
 #include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {

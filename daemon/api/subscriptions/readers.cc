@@ -4,7 +4,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
-#include "daemon/loop/unset_clock.h"
+#include "daemon/messaging/port/unset_clock.h"
 
 // As bytes:
 //   reader_count u16 | reader...

@@ -4,8 +4,8 @@
 
 #include "api/values.h"
 #include "daemon/api/answers/member_names.h"
-#include "daemon/api/lines/glob.h"
 #include "daemon/api/output/output.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/api/lines/glob.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {

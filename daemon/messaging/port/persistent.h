@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "daemon/api/subscriptions/confirmations.h"
+#include "daemon/messaging/port/confirmations.h"
 
 namespace hearsay::host {
 

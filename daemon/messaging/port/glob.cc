@@ -1,4 +1,4 @@
-#include "daemon/api/lines/glob.h"
+#include "daemon/messaging/port/glob.h"
 
 #include <algorithm>
 

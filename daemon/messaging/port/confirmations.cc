@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/confirmations.h"
+#include "daemon/messaging/port/confirmations.h"
 
 #include <utility>
 
