@@ -5,7 +5,7 @@
 
 #include "config/text/glob.h"
 #include "config/text/hint.h"
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
 
 namespace hearsay::host {
 namespace {

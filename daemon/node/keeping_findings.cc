@@ -3,8 +3,8 @@
 #include <ctime>
 
 #include "config/text/hint.h"
+#include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/findings.h"
-#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "config/text/endpoint.h"
 #include "config/text/hint.h"
+#include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/findings.h"
-#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {

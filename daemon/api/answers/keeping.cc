@@ -5,9 +5,9 @@
 #include "api/rules.h"
 #include "config/text/hint.h"
 #include "config/validate.h"
-#include "daemon/api/answers/known_hosts.h"
-#include "daemon/api/answers/members.h"
 #include "daemon/api/output/reply.h"
+#include "daemon/messaging/hosts/known_hosts.h"
+#include "daemon/messaging/hosts/members.h"
 #include "daemon/node/findings.h"
 
 namespace hearsay::host {

@@ -5,11 +5,11 @@
 
 #include "api/kept.h"
 #include "config/text/typed.h"
-#include "daemon/api/answers/addressing.h"
-#include "daemon/api/answers/members.h"
 #include "daemon/api/lines/message.h"
 #include "daemon/gossip/told/headers.h"
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/addressing.h"
+#include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/hosts/members.h"
 
 namespace hearsay::host {
 namespace {

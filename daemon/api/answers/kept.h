@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/operations.h"
+#include "daemon/messaging/hosts/addressing.h"
 
 // Kept messages as the local API tells of them.
 namespace hearsay::host {

@@ -8,9 +8,9 @@
 #include "config/text/endpoint.h"
 #include "daemon/api/answers/doctor.h"
 #include "daemon/api/answers/health.h"
-#include "daemon/api/answers/members.h"
 #include "daemon/api/answers/tags.h"
 #include "daemon/api/output/reply.h"
+#include "daemon/messaging/hosts/members.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {

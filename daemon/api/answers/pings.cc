@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "config/text/endpoint.h"
-#include "daemon/api/answers/members.h"
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/hosts/members.h"
 
 namespace hearsay::host {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/api/answers/addressing.h"
 #include "daemon/api/answers/operations.h"
+#include "daemon/messaging/hosts/addressing.h"
 
 // The selection of hosts in requests and replies.
 namespace hearsay::host {

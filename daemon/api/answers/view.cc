@@ -5,8 +5,8 @@
 
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
+#include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/delivery_findings.h"
-#include "daemon/node/labels.h"
 
 namespace hearsay::host {
 namespace {

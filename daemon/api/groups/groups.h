@@ -1,9 +1,9 @@
 #pragma once
 
-#include "daemon/api/answers/member_names.h"
 #include "daemon/api/groups/local_group.h"
 #include "daemon/api/groups/worker_connection.h"
 #include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/api/answers/member_names.h"
 #include "daemon/api/output/output.h"
 #include "daemon/api/runs/sealed_orders.h"
+#include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {

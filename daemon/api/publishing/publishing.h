@@ -4,11 +4,11 @@
 #include <map>
 #include <memory>
 
-#include "daemon/api/answers/member_names.h"
 #include "daemon/api/questions/questions.h"
 #include "daemon/api/runs/recorder.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/loop/background.h"
+#include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <set>
 
-#include "daemon/api/answers/addressing.h"
-#include "daemon/api/answers/member_names.h"
+#include "daemon/messaging/hosts/addressing.h"
+#include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "daemon/api/answers/member_names.h"
+#include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {
 

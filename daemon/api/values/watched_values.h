@@ -3,8 +3,8 @@
 #include <map>
 
 #include "api/values.h"
-#include "daemon/api/answers/member_names.h"
 #include "daemon/api/output/output.h"
+#include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/node/commands.h"
 

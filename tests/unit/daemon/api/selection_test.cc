@@ -1,4 +1,4 @@
-#include "daemon/api/answers/selection.h"
+#include "daemon/messaging/hosts/selection.h"
 
 #include "config/text/host_pattern.h"
 #include "tests/catch.h"

@@ -1,6 +1,6 @@
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
 
-#include "daemon/api/answers/members.h"
+#include "daemon/messaging/hosts/members.h"
 #include "tests/catch.h"
 
 namespace hearsay::host {

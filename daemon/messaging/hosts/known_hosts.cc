@@ -1,4 +1,4 @@
-#include "daemon/api/answers/known_hosts.h"
+#include "daemon/messaging/hosts/known_hosts.h"
 
 #include <algorithm>
 
@@ -6,8 +6,8 @@
 #include "config/text/hint.h"
 #include "config/text/host_selector.h"
 #include "config/text/typed.h"
-#include "daemon/api/answers/members.h"
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/hosts/members.h"
 
 namespace hearsay::host {
 namespace {

@@ -1,6 +1,6 @@
-#include "daemon/api/answers/member_names.h"
+#include "daemon/messaging/hosts/member_names.h"
 
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
 
 namespace hearsay::host {
 namespace {

@@ -1,4 +1,4 @@
-#include "daemon/api/answers/selection.h"
+#include "daemon/messaging/hosts/selection.h"
 
 #include <algorithm>
 
@@ -9,8 +9,8 @@
 #include "config/text/near_miss.h"
 #include "config/text/typed.h"
 #include "config/validate.h"
-#include "daemon/api/answers/members.h"
 #include "daemon/gossip/told/letter.h"
+#include "daemon/messaging/hosts/members.h"
 
 namespace hearsay::host {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/selection.h"
 #include "daemon/gossip/told/letter.h"
+#include "daemon/messaging/hosts/selection.h"
 #include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {

@@ -1,4 +1,4 @@
-#include "daemon/node/labels.h"
+#include "daemon/messaging/hosts/labels.h"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "daemon/api/answers/members.h"
+#include "daemon/messaging/hosts/members.h"
 
 #include <algorithm>
 

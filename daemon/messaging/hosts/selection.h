@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api/answers/known_hosts.h"
+#include "daemon/messaging/hosts/known_hosts.h"
 
 // Which hosts the words of a request select. docs/MEMBERSHIP.md has the rules.
 namespace hearsay::host {

@@ -1,4 +1,4 @@
-#include "daemon/api/answers/addressing.h"
+#include "daemon/messaging/hosts/addressing.h"
 
 #include <algorithm>
 #include <set>
