@@ -5,7 +5,7 @@
 
 #include "api/names.h"
 #include "base/deadline.h"
-#include "daemon/api/subscriptions/events.h"
+#include "daemon/api/programs/events.h"
 
 namespace hearsay::host {
 namespace {

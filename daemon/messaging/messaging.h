@@ -2,7 +2,7 @@
 
 #include "daemon/api/groups/groups.h"
 #include "daemon/api/questions/questions.h"
-#include "daemon/api/subscriptions/subscriber.h"
+#include "daemon/messaging/durable/subscriber.h"
 
 namespace hearsay::host {
 

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "daemon/api/groups/update.h"
-#include "daemon/api/subscriptions/reader.h"
+#include "daemon/messaging/durable/reader.h"
 
 namespace hearsay::host {
 

@@ -2,7 +2,7 @@
 
 #include "daemon/api/groups/local_group.h"
 #include "daemon/api/groups/worker_connection.h"
-#include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/durable/feed.h"
 #include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {

@@ -2,7 +2,7 @@
 
 #include "daemon/api/groups/job_reader.h"
 #include "daemon/api/groups/roster.h"
-#include "daemon/api/subscriptions/readers.h"
+#include "daemon/messaging/durable/readers.h"
 
 namespace hearsay::host {
 

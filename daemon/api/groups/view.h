@@ -5,7 +5,7 @@
 
 #include "base/time.h"
 #include "daemon/api/groups/update.h"
-#include "daemon/api/subscriptions/reader.h"
+#include "daemon/messaging/durable/reader.h"
 
 namespace hearsay::host {
 

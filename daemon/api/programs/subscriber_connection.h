@@ -1,7 +1,7 @@
 #pragma once
 
 #include "daemon/api/programs/socket_program.h"
-#include "daemon/api/subscriptions/subscriber.h"
+#include "daemon/messaging/durable/subscriber.h"
 
 namespace hearsay::host {
 

@@ -1,5 +1,5 @@
 // Readers with a name: what they confirmed comes no more, whatever happens to the daemon.
-#include "daemon/api/subscriptions/readers.h"
+#include "daemon/messaging/durable/readers.h"
 
 #include <cstring>
 #include <set>

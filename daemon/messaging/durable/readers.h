@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "daemon/messaging/durable/reader.h"
 #include "daemon/messaging/port/error.h"
-#include "daemon/api/subscriptions/reader.h"
 
 namespace hearsay::host {
 

@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/subscriber.h"
+#include "daemon/messaging/durable/subscriber.h"
 
 namespace hearsay::host {
 

@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/durable/feed.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/follower.h"
+#include "daemon/messaging/durable/follower.h"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "daemon/api/subscriptions/feed.h"
+#include "daemon/messaging/durable/feed.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
 

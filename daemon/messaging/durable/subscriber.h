@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/api/subscriptions/follower.h"
+#include "daemon/messaging/durable/follower.h"
 
 namespace hearsay::host {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/api/subscriptions/readers.h"
+#include "daemon/messaging/durable/readers.h"
 #include "daemon/messaging/port/persistent.h"
 
 namespace hearsay::host {

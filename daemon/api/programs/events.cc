@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/events.h"
+#include "daemon/api/programs/events.h"
 
 #include "api/json/writer.h"
 #include "config/text/endpoint.h"

@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/readers.h"
+#include "daemon/messaging/durable/readers.h"
 
 #include <algorithm>
 

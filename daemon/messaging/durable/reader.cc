@@ -1,4 +1,4 @@
-#include "daemon/api/subscriptions/reader.h"
+#include "daemon/messaging/durable/reader.h"
 
 #include <algorithm>
 #include <utility>
