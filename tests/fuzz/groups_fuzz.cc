@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "base/insist.h"
-#include "daemon/api/groups/group.h"
+#include "daemon/messaging/groups/group.h"
 #include "tests/fuzz/program.h"
 
 // One host of a queue group, whose other members say anything while its worker does anything.

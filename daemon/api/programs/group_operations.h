@@ -1,7 +1,7 @@
 #pragma once
 
-#include "daemon/api/groups/groups.h"
 #include "daemon/api/programs/socket_program.h"
+#include "daemon/messaging/groups/groups.h"
 
 namespace hearsay::host {
 

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "base/insist.h"
-#include "daemon/api/groups/group.h"
+#include "daemon/messaging/groups/group.h"
 
 // Hosts of one queue group and their workers, on a simulated clock. The network below them is a
 // model of what the engine gives: messages and values arrive late and in any order, are repaired

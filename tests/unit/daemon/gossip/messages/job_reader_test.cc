@@ -1,5 +1,5 @@
 // A queue group's reader on the store of a whole engine.
-#include "daemon/api/groups/job_reader.h"
+#include "daemon/messaging/groups/job_reader.h"
 
 #include "daemon/gossip/messages/deliveries.h"
 #include "tests/catch.h"

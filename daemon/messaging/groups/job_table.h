@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/time.h"
-#include "daemon/api/groups/finished_jobs.h"
+#include "daemon/messaging/groups/finished_jobs.h"
 
 namespace hearsay::host {
 

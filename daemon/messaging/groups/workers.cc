@@ -1,4 +1,4 @@
-#include "daemon/api/groups/workers.h"
+#include "daemon/messaging/groups/workers.h"
 
 #include <algorithm>
 #include <tuple>

@@ -2,7 +2,7 @@
 
 #include <span>
 
-#include "daemon/api/groups/group.h"
+#include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/node_port.h"
 

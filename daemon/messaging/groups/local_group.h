@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/api/groups/job_reader.h"
-#include "daemon/api/groups/roster.h"
 #include "daemon/messaging/durable/readers.h"
+#include "daemon/messaging/groups/job_reader.h"
+#include "daemon/messaging/groups/roster.h"
 
 namespace hearsay::host {
 

@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "daemon/api/groups/update.h"
 #include "daemon/messaging/durable/reader.h"
+#include "daemon/messaging/groups/update.h"
 
 namespace hearsay::host {
 

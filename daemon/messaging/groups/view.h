@@ -4,8 +4,8 @@
 #include <set>
 
 #include "base/time.h"
-#include "daemon/api/groups/update.h"
 #include "daemon/messaging/durable/reader.h"
+#include "daemon/messaging/groups/update.h"
 
 namespace hearsay::host {
 

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/update.h"
+#include "daemon/messaging/groups/update.h"
 
 namespace hearsay::host {
 namespace {

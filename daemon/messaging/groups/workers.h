@@ -1,6 +1,6 @@
 #pragma once
 
-#include "daemon/api/groups/job_table.h"
+#include "daemon/messaging/groups/job_table.h"
 
 namespace hearsay::host {
 

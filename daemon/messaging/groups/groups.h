@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/api/groups/local_group.h"
-#include "daemon/api/groups/worker_connection.h"
 #include "daemon/messaging/durable/feed.h"
+#include "daemon/messaging/groups/local_group.h"
+#include "daemon/messaging/groups/worker_connection.h"
 #include "daemon/messaging/hosts/member_names.h"
 
 namespace hearsay::host {

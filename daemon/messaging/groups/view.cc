@@ -1,4 +1,4 @@
-#include "daemon/api/groups/view.h"
+#include "daemon/messaging/groups/view.h"
 
 #include <algorithm>
 #include <tuple>

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "daemon/api/groups/job_reader.h"
+#include "daemon/messaging/groups/job_reader.h"
 #include "daemon/messaging/port/program.h"
 
 namespace hearsay::host {

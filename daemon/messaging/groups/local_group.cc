@@ -1,4 +1,4 @@
-#include "daemon/api/groups/local_group.h"
+#include "daemon/messaging/groups/local_group.h"
 
 #include <algorithm>
 

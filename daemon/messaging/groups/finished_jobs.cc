@@ -1,4 +1,4 @@
-#include "daemon/api/groups/finished_jobs.h"
+#include "daemon/messaging/groups/finished_jobs.h"
 
 #include <algorithm>
 

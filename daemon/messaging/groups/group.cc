@@ -1,4 +1,4 @@
-#include "daemon/api/groups/group.h"
+#include "daemon/messaging/groups/group.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/job_table.h"
+#include "daemon/messaging/groups/job_table.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/groups.h"
+#include "daemon/messaging/groups/groups.h"
 
 #include <algorithm>
 #include <utility>

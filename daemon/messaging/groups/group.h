@@ -2,8 +2,8 @@
 
 #include <deque>
 
-#include "daemon/api/groups/view.h"
-#include "daemon/api/groups/workers.h"
+#include "daemon/messaging/groups/view.h"
+#include "daemon/messaging/groups/workers.h"
 
 namespace hearsay::host {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "api/groups.h"
-#include "daemon/api/groups/view.h"
+#include "daemon/messaging/groups/view.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/job_reader.h"
+#include "daemon/messaging/groups/job_reader.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/roster.h"
+#include "daemon/messaging/groups/roster.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "daemon/api/groups/worker_connection.h"
+#include "daemon/messaging/groups/worker_connection.h"
 
 namespace hearsay::host {
 
