@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/api/questions/questions.h"
 #include "daemon/messaging/durable/subscriber.h"
 #include "daemon/messaging/groups/groups.h"
+#include "daemon/messaging/requests/questions.h"
 
 namespace hearsay::host {
 

@@ -4,11 +4,11 @@
 #include <map>
 #include <memory>
 
-#include "daemon/api/questions/questions.h"
 #include "daemon/api/runs/recorder.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/loop/background.h"
 #include "daemon/messaging/hosts/member_names.h"
+#include "daemon/messaging/requests/questions.h"
 
 namespace hearsay::host {
 

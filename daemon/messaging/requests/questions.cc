@@ -1,4 +1,4 @@
-#include "daemon/api/questions/questions.h"
+#include "daemon/messaging/requests/questions.h"
 
 #include <algorithm>
 

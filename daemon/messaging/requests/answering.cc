@@ -1,4 +1,4 @@
-#include "daemon/api/questions/answering.h"
+#include "daemon/messaging/requests/answering.h"
 
 #include <algorithm>
 

@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "daemon/api/questions/unanswered.h"
 #include "daemon/gossip/told/outputs.h"
 #include "daemon/messaging/port/glob.h"
 #include "daemon/messaging/port/program.h"
+#include "daemon/messaging/requests/unanswered.h"
 #include "wire/limits.h"
 
 namespace hearsay::host {

@@ -1,4 +1,4 @@
-#include "daemon/api/questions/asked.h"
+#include "daemon/messaging/requests/asked.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
-#include "daemon/api/questions/one_reply.h"
+#include "daemon/messaging/requests/one_reply.h"
 
 #include <algorithm>
 
-#include "daemon/api/questions/answering.h"
+#include "daemon/messaging/requests/answering.h"
 
 namespace hearsay::host {
 namespace {

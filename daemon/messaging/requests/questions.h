@@ -1,8 +1,8 @@
 #pragma once
 
-#include "daemon/api/questions/answering.h"
-#include "daemon/api/questions/one_reply.h"
 #include "daemon/messaging/hosts/member_names.h"
+#include "daemon/messaging/requests/answering.h"
+#include "daemon/messaging/requests/one_reply.h"
 
 namespace hearsay::host {
 

@@ -3,9 +3,9 @@
 #include <list>
 #include <memory>
 
-#include "daemon/api/questions/asked.h"
-#include "daemon/api/questions/responders.h"
-#include "daemon/api/questions/unanswered.h"
+#include "daemon/messaging/requests/asked.h"
+#include "daemon/messaging/requests/responders.h"
+#include "daemon/messaging/requests/unanswered.h"
 
 namespace hearsay::host {
 

@@ -1,4 +1,4 @@
-#include "daemon/api/questions/responders.h"
+#include "daemon/messaging/requests/responders.h"
 
 #include <algorithm>
 #include <tuple>
