@@ -3,15 +3,20 @@ add_library(hearsay_gossip STATIC ${GOSSIP_SOURCES})
 hearsay_unite(hearsay_gossip)
 target_link_libraries(hearsay_gossip PUBLIC hearsay_base hearsay_crypto hearsay_wire hearsay_config)
 
+file(GLOB_RECURSE MESSAGING_SOURCES CONFIGURE_DEPENDS messaging/*.cc)
+add_library(hearsay_messaging STATIC ${MESSAGING_SOURCES})
+hearsay_unite(hearsay_messaging AS_ONE)
+target_link_libraries(hearsay_messaging PUBLIC hearsay_api hearsay_gossip)
+
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 find_package(nlohmann_json REQUIRED)
 
 file(GLOB_RECURSE HOST_SOURCES CONFIGURE_DEPENDS *.cc)
-list(FILTER HOST_SOURCES EXCLUDE REGEX "/daemon/(gossip/.*|main|codec_check)\\.cc$")
+list(FILTER HOST_SOURCES EXCLUDE REGEX "/daemon/(gossip/.*|messaging/.*|main|codec_check)\\.cc$")
 add_library(hearsay_host STATIC ${HOST_SOURCES})
 hearsay_unite(hearsay_host)
 target_link_libraries(hearsay_host
-  PUBLIC hearsay_api hearsay_gossip hearsay_os
+  PUBLIC hearsay_messaging hearsay_os
   PRIVATE hearsay_commit PkgConfig::UV Threads::Threads nlohmann_json::nlohmann_json)
 
 add_executable(hearsayd main.cc)

@@ -118,10 +118,12 @@ endfunction()
 add_test(NAME tidy COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tidy.py" WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME core_is_pure
   COMMAND "${CMAKE_SOURCE_DIR}/tests/core_is_pure.sh" "$<TARGET_FILE:hearsay_gossip>" "${CMAKE_CXX_COMPILER}")
+add_test(NAME messaging_is_pure
+  COMMAND "${CMAKE_SOURCE_DIR}/tests/core_is_pure.sh" "$<TARGET_FILE:hearsay_messaging>" "${CMAKE_CXX_COMPILER}")
 add_test(NAME docs COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/docs_test.py")
 add_test(NAME lint COMMAND python3 tests/tools/lint_new.py WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 add_test(NAME tools COMMAND python3 "${CMAKE_SOURCE_DIR}/tests/tools/tools_test.py")
-set_tests_properties(tidy core_is_pure docs lint tools PROPERTIES LABELS source SKIP_RETURN_CODE 77)
+set_tests_properties(tidy core_is_pure messaging_is_pure docs lint tools PROPERTIES LABELS source SKIP_RETURN_CODE 77)
 set_property(TEST lint APPEND PROPERTY LABELS later)  # ./dev lint
 
 add_subdirectory(plugins)

@@ -16,6 +16,7 @@ import sys
 LIBRARIES = {"base", "crypto", "wire", "config", "config/text", "config/settings"}
 SHARED = {"base", "api", "config", "config/text", "config/settings", "os", "client", "platform"}
 GOSSIP = "daemon/gossip/"
+MESSAGING = "daemon/messaging/"
 
 
 def parts(names):
@@ -26,8 +27,16 @@ def rooms(names):
     return LIBRARIES | {"api", "os"} | {"daemon/" + name for name in names.split()}
 
 
+def messaging(names):
+    return parts("told") | {"api"} | {MESSAGING + name for name in names.split()}
+
+
+def with_messaging(names):
+    return rooms(names) | messaging("port hosts durable groups requests") | {"daemon/messaging"}
+
+
 def connection_part(names):
-    return rooms("api/access api/answers api/lines api/output node gossip/told " + names)
+    return with_messaging("api/access api/answers api/lines api/output node " + names)
 
 
 def above(names):
@@ -57,20 +66,23 @@ MAY_INCLUDE = {
     "daemon/state": rooms("loop"),
     "daemon/net/udp": rooms("loop"),
     "daemon/net": rooms("net/udp loop gossip/told"),
-    "daemon/node": rooms("net net/udp state loop gossip/engine gossip/told"),
+    "daemon/messaging/port": messaging(""),
+    "daemon/messaging/hosts": messaging("port"),
+    "daemon/messaging/durable": messaging("port"),
+    "daemon/messaging/groups": messaging("port hosts durable"),
+    "daemon/messaging/requests": messaging("port hosts"),
+    "daemon/messaging": messaging("port hosts durable groups requests"),
+    "daemon/node": rooms("net net/udp state loop gossip/engine") | messaging("port hosts"),
     "daemon/health": rooms("node"),
-    "daemon/api/lines": rooms("gossip/told"),
-    "daemon/api/access": rooms("api/lines loop gossip/told"),
-    "daemon/api/output": rooms("api/access api/lines node gossip/told"),
-    "daemon/api/answers": rooms("api/access api/lines api/output health node gossip/told"),
-    "daemon/api/questions": connection_part(""),
+    "daemon/api/lines": rooms("") | messaging("port"),
+    "daemon/api/access": rooms("api/lines loop") | messaging("port"),
+    "daemon/api/output": with_messaging("api/access api/lines node"),
+    "daemon/api/answers": with_messaging("api/access api/lines api/output health node"),
     "daemon/api/values": connection_part(""),
     "daemon/api/runs": connection_part("loop state"),
-    "daemon/api/subscriptions": connection_part("api/runs loop state"),
-    "daemon/api/publishing": connection_part("api/questions api/runs loop"),
-    "daemon/api/groups": connection_part("api/subscriptions loop state"),
-    "daemon/api": connection_part("api/questions api/values api/runs api/subscriptions api/publishing api/groups "
-                                  "loop state"),
+    "daemon/api/programs": connection_part("api/runs"),
+    "daemon/api/publishing": connection_part("api/programs api/runs loop"),
+    "daemon/api": connection_part("api/values api/runs api/programs api/publishing loop state"),
     "daemon": rooms("api node loop"),
     "client": {"base", "api", "config"},  # of config the version alone
     "platform": SHARED - {"platform"} | {"os/process"},
@@ -119,6 +131,7 @@ BANNED_IN_CORE = re.compile(
     # One owner each, but for records, which never change (docs/decisions/0014).
     r"|std::shared_ptr\b(?!<const (gossip::)?Record>)"
 )
+BANNED_IN_MESSAGING = re.compile(r'::now\(\)|#include <(thread|mutex|fstream|random)>|#include "api/json/')
 # What api/ alone spells: reserved topics and keys, and requests for the replies that it has structs for.
 # The topic of a summary of withdrawals belongs to the wire format, and no program sees it.
 RESERVED_NAME = re.compile(r'"(hearsay/(?!v1/|withdrawn")|duty/|service[/*])[a-z/*]*"')
@@ -155,6 +168,8 @@ def problems_in(home, line):
         yield f"api/ has a name or a struct for this: {line.strip()}"
     if home and home.startswith(GOSSIP) and BANNED_IN_CORE.search(line.split("//")[0]):
         yield f"not in the core: {line.strip()}"
+    if home and (home + "/").startswith(MESSAGING) and BANNED_IN_MESSAGING.search(line.split("//")[0]):
+        yield f"not in daemon/messaging: {line.strip()}"
 
 
 def classes_in_pieces(paths: list[pathlib.Path]) -> list[str]:
