@@ -1,15 +1,26 @@
 """When hearsay-files checks files.senders, and what counts there in a network that is not trusted."""
+import subprocess
 import unittest
 
 from support.harness import alive
-from support.sharing import MIB, PIECE, SharingCase, noise
-from support.sharing_accounts import Host, start_hosts, use_private_accounts
+from support.sharing import MIB, PIECE, FileHost, SharingCase, noise
+from support.sharing_accounts import Host, as_user, start_hosts, use_private_accounts
 from support.waiting import eventually
 
 setUpModule = use_private_accounts
 
 
 class Permission(SharingCase):
+    def test_the_service_works_under_an_account_that_a_table_names(self):
+        alpha, beta = start_hosts(self, "alpha", "beta")
+        beta.kill()
+        beta.configure_api('[[api.topic]]\nmatch = "hearsay/files"\nread = ["ann"]\nwrite = ["ann"]\n')
+        subprocess.run(["chown", "-R", "ann", beta.folder], check=True)
+        FileHost.start(beta, *as_user("ann"))
+        alpha.do("share", self.original("a", b"for ann"), "--to", "beta")
+        self.assertEqual((beta.folder / "a").read_bytes(), b"for ann")
+        eventually(lambda: beta.record("a")["notice"], "handlers to be told")
+
     def test_a_file_does_not_land_after_its_sender_has_lost_the_role(self):
         alpha, beta = start_hosts(self, "alpha", "beta")
         beta.configure(senders=["@ops"], rate="256KiB")

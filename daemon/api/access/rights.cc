@@ -179,8 +179,13 @@ Denial LocalRights::deny_keeping(const Peer& peer) const {
 }
 
 bool LocalRights::runs_service(const Peer& peer, std::string_view topic) const {
-    return user_of_unit_ &&
-           user_of_unit_(is_about_runs(topic) ? "hearsay-handlers" : "hearsay-files") == peer.uid;
+    const auto is_user_of = [&](const char* unit) {
+        return user_of_unit_ && user_of_unit_(unit) == peer.uid;
+    };
+    if (is_about_runs(topic)) return is_user_of("hearsay-handlers");
+    // An account that a table lets set the service's key can take the service's place anyway.
+    return is_user_of("hearsay-files") ||
+           by_topics(peer, &Topic::write, api::kFilesKey) == Verdict::named;
 }
 
 bool LocalRights::is_named(const Peer& peer, const List& list) const {

@@ -381,6 +381,25 @@ TEST_CASE("a service that root runs under another user keeps its reserved names"
     CHECK(f.as("ann").refusal(request) == "forbidden");
 }
 
+TEST_CASE("an account that a table names for hearsay/files can run hearsay-files", "[rights]") {
+    const std::string match = GENERATE("hearsay/files", "hearsay/files*", "hearsay/*", "*");
+    const std::string writer = GENERATE("bob", "@hearsay");
+    CAPTURE(match, writer);
+    for (const char* const request : {R"({"op":"answer","topics":["hearsay/files"]})",
+                                      R"({"op":"publish","topic":"hearsay/files/whole","size":0})",
+                                      R"({"op":"set","key":"hearsay/files","value":"v"})"}) {
+        CAPTURE(request);
+        AccountsFixture f;
+        f.api().topics = {{match, {writer}, {}}};
+        CHECK(f.as("bob").refusal(request) == "forbidden");
+        f.api().topics = {{match, {writer}, {writer}}};
+        CHECK(f.as("bob").refusal(request).empty());
+        CHECK(f.as("ann").refusal(request) == (writer == "bob" ? "forbidden" : ""));
+        CHECK(f.as(kWebUser).refusal(request) == "forbidden");
+        CHECK(f.as("bob").refusal(R"({"op":"answer","topics":["hearsay/run"]})") == "forbidden");
+    }
+}
+
 TEST_CASE("who may not publish asks for links without a payload", "[rights]") {
     AccountsFixture f;
     f.api().publishers = {"bob"};
