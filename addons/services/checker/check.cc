@@ -45,7 +45,7 @@ void Check::configure(const config::Service& service) {
     if (host_texts_) host_addresses_ = parse_addresses(*host_texts_, service_.port);
     end_probe();
     due_at_ = reason_stands_until_ = {};
-    passes_needed_ = 0;
+    damping_.forgive();
 }
 
 void Check::set_host_addresses(const std::vector<std::string>& texts) {
@@ -169,14 +169,10 @@ std::string Check::failure_for(int exit_code) const {
 }
 
 void Check::judge(std::string failure, Moment now) {
-    passes_ = failure.empty() ? std::min(passes_ + 1, 2 * kPassesMax) : 0;
-    if (passes_ == 2 * kPassesMax) passes_needed_ = 0;
-    if (passes_ == 0 && why_not_.empty())
-        passes_needed_ = std::clamp(2 * passes_needed_, 1U, kPassesMax);
-    if (passes_needed_ > 1 && passes_ < passes_needed_)
+    if (!damping_.note(failure.empty()) && damping_.is_flapping())
         failure += (failure.empty() ? "" : "; ") +
                    ("it is flapping, and counts as healthy again after " +
-                    std::to_string(passes_needed_)) +
+                    std::to_string(damping_.passes_needed())) +
                    " passes in a row";
     if (since_ms_ == 0 || failure.empty() != why_not_.empty())
         since_ms_ = wall_ms();

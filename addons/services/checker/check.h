@@ -2,6 +2,7 @@
 
 #include <poll.h>
 
+#include "addons/services/checker/flap_damping.h"
 #include "addons/services/checker/listeners.h"
 #include "addons/services/view/offers.h"
 #include "config/services/services.h"
@@ -15,11 +16,9 @@ using namespace platform;
 // Whether one service is well: probes it in its interval, one probe at a time, and never waits.
 // One that passes where no other host can reach it is not well.
 //
-// One failure takes it out. One pass brings it back, but each further fall doubles the passes that
-// are needed in a row, up to kPassesMax, until it has been well for twice as many.
+// One failure takes it out. One pass brings it back, unless it is flapping.
 class Check {
 public:
-    static constexpr unsigned kPassesMax = 8;
     static constexpr std::size_t kOutputMax = 200;  // escaped, and with the rest, it fits a value
     // A reason may have the time of day in it, and each new one is told to every host.
     static constexpr Span kReasonPause = 10s;
@@ -73,8 +72,7 @@ private:
     std::string why_not_ = kNotChecked;
     std::int64_t since_ms_ = 0;
     Moment reason_stands_until_;
-    unsigned passes_ = 0;
-    unsigned passes_needed_ = 0;
+    FlapDamping damping_;
 };
 
 }  // namespace hearsay::services
