@@ -11,7 +11,6 @@
 #include <system_error>
 
 #include "os/clock.h"
-#include "os/process/descendants.h"
 #include "os/process/program.h"
 #include "os/process/supervisor.h"
 #include "os/signals.h"
@@ -92,15 +91,15 @@ void Child::kill_unsupervised() const {
     while (kill_session(supervisor_) && monotonic_now() < until) poll(nullptr, 0, 10);
 }
 
-CommandLines Child::command_lines() const {
+std::vector<Descendant> Child::processes() const {
     std::set<pid_t> family{supervisor_};
-    CommandLines lines;
+    std::vector<Descendant> found;
     for (const Descendant& each : find_descendants(nullptr).value_or(std::vector<Descendant>()))
         if (family.contains(each.parent)) {
             family.insert(each.pid);
-            lines.push_back(each.words());
+            found.push_back(each);
         }
-    return lines;
+    return found;
 }
 
 std::optional<ChildExit> Child::exit() {

@@ -5,12 +5,11 @@
 
 #include "os/file_descriptor.h"
 #include "os/process/child_options.h"
+#include "os/process/descendants.h"
 
 // The only place that starts processes. It runs code after fork(), so it is not for programs with
 // threads.
 namespace hearsay::os {
-
-using CommandLines = std::vector<std::vector<std::string>>;
 
 struct ChildExit {
     int code = 0;                   // as a shell gives it
@@ -34,8 +33,8 @@ public:
     void terminate() const { order(SIGTERM); }
     void kill() const { order(SIGKILL); }
 
-    // The command lines of the processes below its supervisor, parents first.
-    CommandLines command_lines() const;
+    // The processes below its supervisor, parents first.
+    std::vector<Descendant> processes() const;
 
     // Readable when exit() or is_over() have news.
     int fd() const { return socket_.get(); }

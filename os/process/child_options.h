@@ -21,6 +21,9 @@ enum class Scope {
     job,
 };
 
+// Far above those that scripts choose for themselves.
+inline constexpr int kPassedDescriptor = 63;
+
 struct ChildOptions {
     Scope scope;
     std::vector<std::string> words = {};
@@ -35,6 +38,7 @@ struct ChildOptions {
     bool has_shell_fallback = false;          // see exec_program()
     bool explains_exec_error = true;          // on `errors`; else the caller does
     std::string directory = {};               // entered last, with the rights of `user`
+    int passed = -1;                          // it gets this as kPassedDescriptor; -1: none
 };
 
 }  // namespace hearsay::os

@@ -85,9 +85,9 @@ void JobPool::stop(const std::string& about) {
         if (running.about == about && !running.is_stopped) escalate(running);
 }
 
-CommandLines JobPool::command_lines_of(const std::string& about) const {
+std::vector<Descendant> JobPool::processes_of(const std::string& about) const {
     const auto found = std::ranges::find(running_, about, &Running::about);
-    return found == running_.end() ? CommandLines() : found->child->command_lines();
+    return found == running_.end() ? std::vector<Descendant>() : found->child->processes();
 }
 
 void JobPool::stop_all() {

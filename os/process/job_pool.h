@@ -60,7 +60,7 @@ public:
     // The caller checks has_room().
     void start(Job job, ChildOptions options, Clock::duration timeout);
     void stop(const std::string& about);
-    CommandLines command_lines_of(const std::string& about) const;
+    std::vector<Descendant> processes_of(const std::string& about) const;
     // A second call kills them.
     void stop_all();
     void advance();

@@ -61,10 +61,16 @@ void redirect(const ChildOptions& options, int& socket) {
 }
 
 // A copy of the owner's connection to the daemon would keep its held values alive.
-void close_all_but(int& socket) {
+void close_all_but(int& socket, int passed = -1) {
+    constexpr int kAside = kFirstFreeDescriptor + 1;
+    if (passed >= 0) passed = checked(fcntl(passed, F_DUPFD, kAside));  // out of the socket's way
     if (socket != kFirstFreeDescriptor)
         socket = checked(dup3(socket, kFirstFreeDescriptor, O_CLOEXEC));
-    closefrom(kFirstFreeDescriptor + 1);
+    if (passed < 0) return closefrom(kAside);
+    checked(dup2(passed, kAside));
+    closefrom(kAside + 1);
+    checked(dup2(kAside, kPassedDescriptor));
+    close(kAside);
 }
 
 void enter(const std::string& directory) {
@@ -232,7 +238,7 @@ void supervise(const ChildOptions& options, int socket, pid_t owner) noexcept {
         prctl(PR_SET_CHILD_SUBREAPER, 1);
         prctl(PR_SET_NAME, "(supervisor)");  // `killall -9 hearsay` must leave it to clean up
         redirect(options, socket);
-        if (!options.inherits_descriptors) close_all_but(socket);
+        if (!options.inherits_descriptors) close_all_but(socket, options.passed);
         const pid_t program = checked(fork());
         if (program == 0) _exit(run_program(options, socket));
         setpgid(program, program);  // whoever of the two is first

@@ -1,7 +1,6 @@
 #include "addons/handlers/run/order_command.h"
 
 #include <algorithm>
-#include <span>
 #include <stdexcept>
 
 #include "addons/handlers/rule.h"
@@ -46,18 +45,19 @@ std::string_view program_name(std::string_view path) { return path.substr(path.r
 }  // namespace
 
 os::ChildOptions child_for_order(const api::RunOrder& order, const config::Handler& handler,
-                                 const std::string& scripts_folder,
+                                 const ScriptFile::Folders& folders,
                                  std::unique_ptr<ScriptFile>& script) {
     std::vector<std::string> words = order.words;
     if (!order.script.empty()) {
         const std::string text = script_as_unix_text(order.script);
-        script = std::make_unique<ScriptFile>(scripts_folder, words.at(0), text, handler.user);
+        script = std::make_unique<ScriptFile>(folders, words.at(0), text, handler.user);
         words[0] = script->path();
         const std::vector<std::string> interpreter = interpreter_of(text);
         words.insert(words.begin(), interpreter.begin(), interpreter.end());
     }
     os::ChildOptions options = child_for(handler, words);
     options.directory = order.directory;
+    if (!order.script.empty()) options.passed = script->descriptor();
     return options;
 }
 
@@ -84,28 +84,6 @@ bool asks_for_reboot(const api::RunOrder& order) {
          !has([](const std::string& word) { return word == "now" || word == "+0"; }));
     return order.script.empty() && !is_later &&
            api::power_action_of(order.words) != api::PowerAction::none;
-}
-
-bool ends_by_sleeping_after_reboot(const api::RunOrder& order) {
-    std::string text = api::shell_text_of(order);
-    text.resize(text.find_last_not_of(" \t\r\n;") + 1);
-    const std::size_t sleep = text.find("sleep");
-    return sleep != text.npos && text.find_first_of(";&|\n", sleep) == text.npos &&
-           api::mentions_power(text.substr(0, sleep));
-}
-
-bool is_asking_for_shutdown(const os::CommandLines& processes, bool sleeps_after_reboot) {
-    const auto takes_host_down = [](std::span<const std::string> words) {
-        // A wrapper such as molly-guard's is a script, and shows as its shell.
-        if (words.size() > 1 && program_name(words[0]).ends_with("sh") &&
-            !program_name(words[0]).ends_with("ssh"))
-            words = words.subspan(1);
-        return api::power_action_of(words) != api::PowerAction::none;
-    };
-    if (std::ranges::any_of(processes, takes_host_down)) return true;
-    // The shell and its own sleep, and not one inside an upgrade that it has started.
-    return sleeps_after_reboot && !processes.empty() && processes.size() <= 2 &&
-           !processes.back().empty() && program_name(processes.back()[0]) == "sleep";
 }
 
 }  // namespace hearsay::handlers

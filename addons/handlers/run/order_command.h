@@ -15,7 +15,7 @@ namespace hearsay::handlers {
 // ends. Throws std::runtime_error with the cause if it is no text that could run. `script` has
 // to outlive the process.
 os::ChildOptions child_for_order(const api::RunOrder& order, const config::Handler& handler,
-                                 const std::string& scripts_folder,
+                                 const ScriptFile::Folders& folders,
                                  std::unique_ptr<ScriptFile>& script);
 
 // For the log. All but the program of a sealed command is part of its secret, as the values of
@@ -24,10 +24,5 @@ std::string command_text(const api::RunOrder& order, bool is_sealed);
 
 // By its hint, or because the command is one of the usual ones for that.
 bool asks_for_reboot(const api::RunOrder& order);
-
-// As `upgrade && reboot; sleep 600` does.
-bool ends_by_sleeping_after_reboot(const api::RunOrder& order);
-// Whether the processes of a command show that it has got as far as its reboot or power-off.
-bool is_asking_for_shutdown(const os::CommandLines& processes, bool sleeps_after_reboot);
 
 }  // namespace hearsay::handlers

@@ -7,6 +7,7 @@
 #include "addons/handlers/run/causes.h"
 #include "addons/handlers/run/excerpt.h"
 #include "addons/handlers/run/order_command.h"
+#include "addons/handlers/run/own_shutdown.h"
 #include "api/power.h"
 #include "config/text/escape.h"
 #include "os/atomic_file.h"
@@ -70,7 +71,7 @@ Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool, Syst
       pool_(pool),
       system_(system),
       identity_file_(state + "/identity"),
-      scripts_folder_(ScriptFile::prepare_folder(run_folder)),
+      script_folders_(ScriptFile::prepare_folders(run_folder, state)),
       is_queued_(std::move(is_queued)),
       reports_(state),
       kept_reports_(client,
@@ -278,8 +279,7 @@ bool Orders::holds_queue() {
 
 void Orders::note_shutdown() {
     for (auto& [id, run] : running_)
-        run.has_asked_for_shutdown |=
-            is_asking_for_shutdown(pool_.command_lines_of(id), run.sleeps_after_reboot);
+        run.has_asked_for_shutdown |= is_asking_for_shutdown(run.words, pool_.processes_of(id));
 }
 
 void Orders::advance() {
@@ -321,7 +321,7 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     os::ChildOptions child{};
     std::unique_ptr<ScriptFile> script;
     try {
-        child = child_for_order(order, handler, scripts_folder_, script);
+        child = child_for_order(order, handler, script_folders_, script);
     } catch (const std::runtime_error& error) {
         return fail("cannot_start", error.what());
     }
@@ -345,7 +345,7 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
                               LastRun{unix_ms(), 0, "", event.topic, event.label, order.id, ""},
                               asks_for_reboot(order),
                               system_.schedule(),
-                              ends_by_sleeping_after_reboot(order),
+                              child.words,
                               is_power_command,
                               std::move(script)};
     ++rule.orders_running;

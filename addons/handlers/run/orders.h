@@ -85,7 +85,7 @@ private:
         LastRun last;
         bool reboots;
         std::uint64_t schedule_before;
-        bool sleeps_after_reboot;
+        std::vector<std::string> words;  // as it was started
         bool has_asked_for_shutdown;
         std::unique_ptr<ScriptFile> script;
         std::uint64_t size = 0;  // of its output
@@ -128,7 +128,7 @@ private:
     SystemState& system_;
     std::string identity_file_;
     std::string identity_;
-    std::string scripts_folder_;
+    ScriptFile::Folders script_folders_;
     std::function<bool(const std::string&)> is_queued_;
     Reports reports_;
     KeptReports kept_reports_;

@@ -125,7 +125,7 @@ TEST_CASE("a script gets the interpreter of its first line, however it was saved
     std::unique_ptr<ScriptFile> file;
     const auto words_for = [&](const std::string& script) {
         Words words = child_for_order({RunStep::exec, "", 0, {"../job.sh", "x"}, "", script}, {},
-                                      folder / "scripts", file)
+                                      {folder / "scripts", folder / "disk"}, file)
                           .words;
         std::ranges::replace(words, file->path(), std::string("FILE"));
         return words;
@@ -145,22 +145,6 @@ TEST_CASE("a script gets the interpreter of its first line, however it was saved
     CHECK(file->path().ends_with("/job.sh"));
     file.reset();
     CHECK(std::filesystem::is_empty(folder / "scripts"));
-}
-
-TEST_CASE("a command has asked for a shutdown only once it has got as far as that") {
-    const auto sleeps = [](const char* text) {
-        return ends_by_sleeping_after_reboot({RunStep::start, "", 0, {"sh", "-c", text}});
-    };
-    CHECK(sleeps("upgrade && reboot; sleep 600"));
-    for (const char* const text : {"sleep 9 && reboot", "echo reboot; sleep 9; work", "sleep 9"})
-        CHECK_FALSE(sleeps(text));
-    const Words shell{"sh", "-c", "upgrade && reboot"};
-    CHECK(is_asking_for_shutdown({shell, {"/sbin/reboot"}}, false));
-    CHECK(is_asking_for_shutdown({shell, {"/bin/bash", "/usr/local/sbin/reboot"}}, false));
-    CHECK(is_asking_for_shutdown({shell, {"sleep", "600"}}, true));
-    CHECK_FALSE(is_asking_for_shutdown({shell, {"apt-get", "upgrade"}}, false));
-    CHECK_FALSE(is_asking_for_shutdown({shell, {"ssh", "reboot"}}, false));
-    CHECK_FALSE(is_asking_for_shutdown({shell, {"upgrade"}, {"sleep", "1"}}, true));
 }
 
 TEST_CASE("the usual commands for a reboot are known, and their harmless forms") {
