@@ -34,6 +34,7 @@ struct ShareOptions {
     bool is_sealed = false;
     bool is_forced = false;
     bool is_in_place = false;
+    bool is_swapped = false;
     bool is_dry_run = false;
     bool is_detached = false;
     bool is_json = false;
@@ -100,6 +101,10 @@ bool await_arrival(Visit& visit, Arrival& arrival, const std::string& own_key, b
     std::fflush(stdout);
     for (const std::string& problem : arrival.problems())
         std::fprintf(stderr, "hearsay: %s\n", problem.c_str());
+    if (const auto swapped = arrival.swapped(); !swapped.empty())
+        warn_once(all_of(swapped) +
+                  ": it was running or could not be overwritten, so a new file has taken its name; "
+                  "if it is bind-mounted, mount it again");
     advise(files_grant_hint(arrival.without_grant(), own_key));
     return arrival.is_complete();
 }
@@ -168,7 +173,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     Json offer = words.at("offer");
     raise_version(visit, offer, versions);
     if (options.is_forced) offer["force"] = true;
-    if (options.is_in_place) offer["in_place"] = true;
+    if (options.is_in_place || options.is_swapped) offer["in_place"] = options.is_in_place;
     if (is_held) to.push_back(own_key);  // its own service has to hear of it
     // The daemon takes the own key for a second word, and would warn of what is refused below.
     if (options.to.size() == 1)
@@ -195,6 +200,13 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                 shell_word(words.at("offer").at("name").get<std::string>()));
     }
 
+    // Otherwise this host is among those that are waited for.
+    if (is_held || options.is_detached) {
+        visit.client().set_reconnect();
+        if (const std::string why = arrival.await_own_copy(own_key, is_held); !why.empty())
+            throw Stop{kExitRefused,
+                       "this host has not stored its copy, so share it again: " + why};
+    }
     if (arrival.is_for_nobody())
         throw Stop{kExitRefused,
                    "no host matches " + all_of(options.to) +
@@ -297,8 +309,11 @@ void add_share(CLI::App& app, Globals& globals) {
     verb.add_option("--as", options->name, "Its name on the receiving hosts")->type_name("NAME");
     verb.add_flag("--force", options->is_forced,
                   "Rewrite it and run handlers even on hosts that already have this content");
-    verb.add_flag("--in-place", options->is_in_place,
-                  "Update file by file, so that bind mounts and working directories follow");
+    CLI::Option* const in_place = verb.add_flag(
+        "--in-place", options->is_in_place,
+        "Update file by file from now on, so that bind mounts and working directories follow");
+    verb.add_flag("--no-in-place", options->is_swapped, "Go back to updating it in one step")
+        ->excludes(in_place);
     verb.add_flag("--no-wait", options->is_detached, "Exit without waiting for the transfers");
     add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
     on_run(verb, options, [&globals](const ShareOptions& chosen) {

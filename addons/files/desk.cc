@@ -43,7 +43,10 @@ Json words_for(const Store& store, Offer offer) {
         offer.earlier = before->earlier;
         offer.earlier.insert(offer.earlier.begin(), before->envelope.id);
         offer.earlier.resize(std::min(offer.earlier.size(), Offer::kEarlierMax));
+        if (offer.has_content_of(*before)) offer.same_earlier = before->same_earlier + 1;
     }
+    // For hosts that have missed the offer before, if that was for the same ones.
+    if (before && before->held_for == offer.held_for) offer.inherit_update(*before);
     Json words;
     words["offer"] = offer.payload();
     // A removal outlives a share, and has to reach hosts that return after that has expired.

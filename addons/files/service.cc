@@ -252,7 +252,7 @@ Json Service::progress(const Question& question) const {
             answer["state"] = is_replaced ? "replaced" : "unheard";
         } else {
             for (const char* const key :
-                 {"state", "bytes_here", "problem", "found_nothing", "unchanged"})
+                 {"state", "bytes_here", "problem", "found_nothing", "unchanged", "swapped"})
                 if (shown.contains(key)) answer[key] = shown.at(key);
             // Who asks about an offer has published it.
             if ((answer["state"] == "refused" || answer["state"] == "waiting") &&

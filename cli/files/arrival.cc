@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <sstream>
+#include <thread>
 
 #include "addons/files/local/line.h"
 #include "api/kept.h"
@@ -12,6 +13,9 @@
 
 namespace hearsay::client {
 namespace {
+
+// The service holds its answer back while it is at work, so this only paces a daemon that restarts.
+constexpr std::chrono::milliseconds kOwnCopyPause{50};
 
 std::string words_for_state(const std::string& state, const std::string& problem) {
     if (state == "no_service") return "takes no files: hearsay-files is not running there";
@@ -126,6 +130,22 @@ void Arrival::look() {
     find_out_if_ended();
 }
 
+std::string Arrival::await_own_copy(const std::string& own_key, bool is_held) const {
+    Arrival own(visit_, std::vector{own_key});
+    own.is_listed_ = true;
+    own.is_sealed_ = is_sealed_;
+    own.about_ = about_;
+    own.published_ = published_;
+    const Host& host = own.hosts_[own_key] = {own_key, "silent", 0, "", Clock::now()};
+    for (own.look(); !own.is_over(); own.look()) std::this_thread::sleep_for(kOwnCopyPause);
+    // A copy that cannot be put under its name here is still served to the others.
+    const bool is_stored = verdict(host) == Verdict::done || host.state == "replaced" ||
+                           host.state == "changed" || (host.state == "stuck" && !is_held);
+    return is_stored                    ? ""
+           : host.state == "no_service" ? "hearsay-files has ended"
+                                        : own.words_for(host);
+}
+
 // A daemon that has just started calls the hosts of its roll offline until it has met them again.
 void Arrival::wait_for_unmet(const std::map<std::string, Host>& before) {
     std::optional<bool> is_young;
@@ -179,6 +199,7 @@ void Arrival::note(const hearsay_item& answer) {
             host.lacks_grant = said.value("cause", "") == "not_in_senders";
             host.found_nothing = said.value("found_nothing", false);
             host.is_unchanged = state == "whole" && said.value("unchanged", false);
+            host.is_swapped = said.value("swapped", false);
             if (said.contains("version")) versions_.push_back(said.at("version"));
         } catch (const Json::exception&) {
             state = "no_service";  // some other program answers there
@@ -227,6 +248,13 @@ std::vector<std::string> Arrival::too_old() const {
     std::vector<std::string> found;
     for (const Host& host : all())
         if (host.state == "too_old") found.push_back(host.label);
+    return found;
+}
+
+std::vector<std::string> Arrival::swapped() const {
+    std::vector<std::string> found;
+    for (const Host& host : all())
+        if (host.is_swapped) found.push_back(host.label);
     return found;
 }
 

@@ -26,6 +26,9 @@ public:
     void follow(const Json& offer, const PublishedOffer& published);
     // Asks all. Those that are busy with it answer within a second.
     void look();
+    // After follow(): waits until this host's service has the copy on disk, from which the others
+    // fetch. Until then a crash loses the share. Returns why it has none; empty: it has.
+    std::string await_own_copy(const std::string& own_key, bool is_held) const;
 
     bool is_meant(const std::string& key) const { return hosts_.contains(key); }
     bool is_for_nobody() const { return hosts_.empty() && too_old_.empty() && away_.empty(); }
@@ -39,6 +42,8 @@ public:
     // A line for each host below the summary, first those that are at it.
     std::vector<std::string> rows() const;
     std::string summary() const;
+    // Those on which an update in place had to swap the file.
+    std::vector<std::string> swapped() const;
     // Why hosts lack it, with all of one reason on one line.
     std::vector<std::string> problems() const;
     // Those that accept no files at all, or none from this host.
@@ -56,10 +61,11 @@ private:
         std::string state;
         std::uint64_t bytes = 0;
         std::string problem;
-        Clock::time_point since;  // of the state
+        Clock::time_point since;     // of the state
         bool found_nothing = false;  // to remove; released hosts do not say
         bool is_unchanged = false;   // it had this content; likewise
         bool lacks_grant = false;    // this host is not among its files.senders; likewise
+        bool is_swapped = false;     // likewise
     };
 
     bool ask_hosts(const std::vector<std::string>& to, std::map<std::string, Host>& unasked);

@@ -20,6 +20,24 @@ SLOW = {"rate": "512KiB"}
 
 
 class BadDay(SharingCase):
+    def test_a_share_survives_a_crash_of_the_sender_right_after_the_command(self):
+        alpha, beta = self.hosts(alpha={}, beta={})
+        key = beta.daemon.call("key")["node"]
+        beta.switch_off()
+        eventually(lambda: alpha.daemon.members()["beta"]["state"] != "alive", "beta to be missed")
+        originals = []
+        for words in (["--to", "beta"], ["--to", "beta", "--no-wait"], ["--no-wait"], ["--sealed", "--to", key]):
+            originals.append(self.original(f"file{len(originals)}", noise(4 * MIB, len(originals))))
+            alpha.do("share", originals[-1], *words)
+            alpha.kill()
+            records = [json.loads(path.read_text()) for path in alpha.folder.glob(".hearsay/shares/*/record")]
+            self.assertEqual([record["state"] for record in records], ["whole"] * len(originals), words)
+            alpha.start()
+        beta.switch_on(alpha)
+        for original in originals:
+            beta.wait_for(original.name)
+            self.assert_has(beta, original)
+
     def test_after_a_loss_of_power_the_old_one_stands_and_what_is_sound_is_used(self):
         alpha, beta = self.hosts(alpha={}, beta={"rate": "1MiB"})
         alpha.do("share", self.original("a", b"old"))

@@ -108,6 +108,72 @@ class InUse(unittest.TestCase):
         self.assertIn("belongs to another user", done.stderr)
         self.assertEqual((done.returncode, mounted.read_bytes()), (1, b"third"))
 
+    def test_a_name_stays_in_place_until_a_share_says_otherwise(self):
+        www = self.original("www/index", b"1").parent
+        self.share(www, "--in-place")
+        mounted = self.mount(self.beta.folder / "www")
+        self.beta.kill()
+        self.beta.start()
+        for sender, text in ((self.gamma, b"2"), (self.gamma, b"2"), (self.alpha, b"3")):
+            self.original("www/index", text)
+            sender.do("share", www, "--to", "beta")
+            self.assertEqual(contents(mounted), contents(www))
+        for text, words in ((b"4", ["--no-in-place"]), (b"5", [])):
+            before = (self.beta.folder / "www").stat().st_ino
+            self.share(self.original("www/index", text).parent, *words)
+            self.assertNotEqual((self.beta.folder / "www").stat().st_ino, before)
+
+        # The host misses the share that has the option.
+        conf = self.original("missed/a", b"1").parent
+        self.share(conf)
+        mounted = self.mount(self.beta.folder / "missed")
+        self.beta.kill()
+        self.share(self.original("missed/a", b"2").parent, "--in-place", "--no-wait")
+        self.share(self.original("missed/a", b"3").parent, "--no-wait")
+        self.beta.start()
+        eventually(lambda: contents(mounted) == contents(conf), "the update")
+        self.share(self.original("now-a-file", b"4"), "--as", "missed")
+        self.assertEqual((self.beta.folder / "missed").read_bytes(), b"4")
+
+    def test_an_update_in_place_leaves_unchanged_entries_alone(self):
+        def identities():
+            return {path.name: (path.lstat().st_ino, path.lstat().st_ctime_ns)
+                    for path in (self.beta.folder / "tree").iterdir()}
+
+        for name in ("same", "edited", "program"):
+            tree = self.original(f"tree/{name}", noise(MIB) + b"1").parent
+        for name in ("link", "moved"):
+            (tree / name).symlink_to("same")
+        self.share(tree)
+        before = identities()
+        self.original("tree/edited", noise(MIB) + b"2")
+        (tree / "program").chmod(0o755)
+        (tree / "moved").unlink()
+        (tree / "moved").symlink_to("link")
+        self.share(tree, "--in-place")
+        self.assert_has(self.beta, tree)
+        self.assertEqual(dict(before.items() & identities().items()).keys(), {"same", "link"})
+        self.share(tree, "--in-place", "--force")
+        self.assertFalse(before.items() & identities().items())
+
+    def test_an_update_in_place_spares_a_running_script_and_nothing_else(self):
+        for name, start in (("job", b"#!/bin/sh\n"), ("job.sh", b"")):
+            self.share(self.original(name, start + b"echo begun; read line\n" + b"#" * 9000 + b"\necho old\n"))
+            with subprocess.Popen(["sh", self.beta.folder / name], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+                run.stdout.readline()
+                new = self.original(name, start + b"echo new\n" * 2000)
+                done = self.alpha.run("share", new, "--to", "beta", "--in-place")
+                self.assertEqual((run.communicate(b"\n")[0], done.returncode), (b"old\n", 0))
+            self.assertIn("mount it again", done.stderr)
+            self.assert_has(self.beta, new)
+        mounted = self.mount(self.beta.folder / "job")
+        self.share(self.original("job", b"#!/bin/sh\n"), "--in-place")
+        self.assertEqual(mounted.read_bytes(), b"#!/bin/sh\n")
+        self.share(self.original("open.conf", b"1"))
+        with (self.beta.folder / "open.conf").open("rb") as opened:
+            self.share(self.original("open.conf", b"2"), "--in-place")
+            self.assertEqual(opened.read(), b"2")
+
     def test_what_was_added_to_a_sealed_directory_keeps_a_plain_one_out(self):
         keys = self.original("secrets/a", b"1").parent
         self.alpha.do("share", keys, "--sealed", "--to", self.beta.key)

@@ -116,11 +116,14 @@ void Names::land(Share& share) {
     }
     if (last != nullptr && share.offer.repeats(last->offer)) share.continue_arrival_of(*last);
     const bool can_merge = occupant.is_sealed == share.offer.is_sealed();
-    if (share.offer.is_in_place && !share.owns_name && is_there(share.places.name))
+    for (const Share* const each : older) share.offer.inherit_update(each->offer);
+    const bool is_update = !share.owns_name && is_there(share.places.name);
+    if (share.offer.update == Offer::Update::in_place && is_update)
         require_place(share.places.name, share.pieces->top(), !can_merge);
     const bool is_in_place = !occupant.foreign.empty() ||
-                             (can_merge && (share.offer.is_in_place || share.keep_after_ms));
-    Merge merge(occupant.ownership, share.keep_after_ms);
+                             (can_merge && (share.offer.is_in_place() || share.keep_after_ms));
+    Merge merge(occupant.ownership, share.keep_after_ms, share.offer.is_forced);
+    bool is_merged = false;
     bool stays_owner = std::exchange(share.owns_name, true);
     try {
         if (share.offer.is_sealed() && !stays_owner) occupant.ownership.save(share.places);
@@ -133,7 +136,8 @@ void Names::land(Share& share) {
             if (!is_in_place || !is_there(share.places.name)) return false;
             stays_owner = true;
             if (share.offer.is_sealed()) set_read_access(share.places.name, readers_.id);
-            return merge.take(content, is_needed);
+            is_merged = merge.take(content, is_needed);
+            return is_merged;
         });
     } catch (const Trouble&) {
         // Else it would stay after its offer has ended, and land without permission.
@@ -144,6 +148,7 @@ void Names::land(Share& share) {
         }
         throw;
     }
+    share.has_left_mounts = is_update && share.offer.is_in_place() && !is_merged;
     // A file that the repair has left alone may have been edited.
     share.is_unverified = merge.kept_ms() > share.sound_ms;
     if (!share.is_unverified) share.sound_ms = os::unix_ms();
@@ -165,6 +170,8 @@ void Names::land(Share& share) {
 void Names::adopt(Share& share, Share& same) {
     Share adopted = same;
     adopted.offer = share.offer;
+    adopted.offer.inherit_update(same.offer);
+    adopted.has_left_mounts = false;
     adopted.continue_arrival_of(same);
     adopted.is_offered = share.is_offered;
     adopted.is_own = share.is_own;

@@ -64,7 +64,10 @@ Offer Offer::read(Envelope envelope, const Json& payload) {
         return offer;
     }
     offer.is_forced = payload.value("force", false);
-    offer.is_in_place = payload.value("in_place", false);
+    if (payload.value("was_in_place", false)) offer.update = Update::inherited;
+    if (payload.contains("in_place"))
+        offer.update = payload.at("in_place").get<bool>() ? Update::in_place : Update::swap;
+    if (payload.contains("same_earlier")) offer.same_earlier = amount_in(payload, "same_earlier");
     if (payload.contains("lifetime_ms")) offer.lifetime_ms = amount_in(payload, "lifetime_ms");
     if (offer.is_sealed()) offer.salt = hash_in(payload.at("salt"));
     offer.earlier = payload.value("earlier", offer.earlier);
@@ -96,10 +99,18 @@ Json Offer::payload() const {
     json["held_for"] = held_for;
     if (is_sealed()) json["salt"] = hex_of(salt);
     if (!earlier.empty()) json["earlier"] = earlier;
+    if (same_earlier != 0) json["same_earlier"] = same_earlier;
     if (is_forced) json["force"] = true;
-    if (is_in_place) json["in_place"] = true;
+    if (update == Update::inherited)
+        json["was_in_place"] = true;
+    else if (update != Update::unstated)
+        json["in_place"] = update == Update::in_place;
     if (lifetime_ms != 0) json["lifetime_ms"] = lifetime_ms;
     return json;
+}
+
+void Offer::inherit_update(const Offer& older) {
+    if (update == Update::unstated && older.is_in_place()) update = Update::inherited;
 }
 
 void Offer::seal_for(std::set<std::string> keys) {

@@ -61,17 +61,29 @@ struct Offer {
     // Not 0 if it ends before its message does: only a kept message can be withdrawn, and that
     // lives for more than an hour.
     std::uint64_t lifetime_ms = 0;
-    bool is_in_place = false;  // see Merge
+    // How it replaces an older version. Something may have mounted a name that was updated in
+    // place, and a swap would leave that mount empty, so later offers inherit this unless they ask
+    // for one.
+    enum class Update : std::uint8_t {
+        unstated,
+        swap,
+        in_place,   // see Merge; it is refused where that is not possible
+        inherited,  // in place where that is possible
+    };
+    Update update = Update::unstated;
     // Of a sealed one: the ids of the last offers of its name. A queued order
     // cannot name the file, so by these its target finds what has replaced one that it never heard.
     static constexpr std::size_t kEarlierMax = 16;
     std::vector<std::string> earlier{};
+    std::uint64_t same_earlier = 0;  // how many of those, from the first, had this content
 
     // Throws if that is no offer.
     static Offer read(Envelope envelope, const Json& payload);
     Json payload() const;
 
     bool is_sealed() const { return !recipients.empty(); }
+    bool is_in_place() const { return update == Update::in_place || update == Update::inherited; }
+    void inherit_update(const Offer& older);
     // Makes it a sealed one. Throws Trouble if those are not 1 to kRecipientsMax keys.
     void seal_for(std::set<std::string> keys);
     // Whether that host may learn of it.

@@ -59,6 +59,7 @@ Json Share::shown() const {
     json["path"] = stage == Stage::whole && !is_held ? Json(places.name) : Json();
     json["problem"] = problem.empty() ? damage : problem;
     if (is_unchanged) json["unchanged"] = true;
+    if (has_left_mounts) json["swapped"] = true;
     if (found_nothing) json["found_nothing"] = true;
     return json;
 }

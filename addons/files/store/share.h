@@ -36,12 +36,12 @@ struct Share {
     Offer offer;
     Places places;
     Stage stage = Stage::heard;
-    bool is_held = false;    // for others, by its publisher: it never lands
-    bool owns_name = false;  // what stands under the name was put there by this service
+    bool is_held = false;             // for others, by its publisher: it never lands
+    bool owns_name = false;           // what stands under the name was put there by this service
     bool has_left_directory = false;  // a removal, for the foreign entries in it
     // It was shared again, so all of it is compared and edits are undone.
     bool must_match = false;
-    std::string notice;      // the message that has told handlers
+    std::string notice;           // the message that has told handlers
     std::uint64_t landed_ms = 0;  // when its content got the name; 0: under an older release
     std::uint64_t sound_ms = 0;   // files that were not modified later are as they were received
 
@@ -51,7 +51,7 @@ struct Share {
 
     // Not saved.
     std::shared_ptr<Pieces> pieces;
-    std::string problem;  // why it is not taken, or does not go on
+    std::string problem;         // why it is not taken, or does not go on
     bool found_nothing = false;  // a removal, of what was not here
     Permission permission = Permission::granted;
     std::optional<ReaderGroup> readers;  // that a sealed one under its name was last given to
@@ -60,6 +60,7 @@ struct Share {
     Clock::time_point offered_at = Clock::now();  // when last
     Clock::time_point retry_at;                   // of one that could not be taken
     bool is_unchanged = false;                    // its content was here already
+    bool has_left_mounts = false;                 // it was to land in place, and had to be swapped
 
     // A transfer that is under way when the offer expires goes on for as long as it moves.
     bool is_finishing = false;
