@@ -33,6 +33,7 @@ void Inventory::handle_timeout(Instant now) {
         if (peer.tell_at > now || !is_served(link)) return;
         if (std::exchange(peer.extras_lost, link.extras_lost()) != link.extras_lost())
             peer.told.reset();
+        parts_.filters.list_filtered(link);
         bool has_more = true;
         for (int frame = 0; frame < kFramesAtOnce && has_more; ++frame)
             has_more = tell_heads(link, peer, now);

@@ -126,13 +126,16 @@ bool LeafFilters::is_pushed(const Link& leaf, StoredBatch& batch) {
 
 void LeafFilters::note_whole(StoredBatch& message, Instant now) {
     const wire::BatchHeader& header = message.header;
-    links_.for_each([&](const Link& link) {
+    links_.for_each([&](Link& link) {
         if (!link.is_leaf() || link.service() != Link::Service::all) return;
         Peer& peer = peers_[link.slot()];
         if (peer.filter.version == 0 || peer.unlisted_count >= kUnlistedMax ||
             header.publisher == link.id() || header.seq > Progress::kNumberMax)
             return;
         const bool is_wanted = wants(link, message);
+        // Behind a queue that would only take room: a stop loses what waits there anyway.
+        if (is_wanted && link.all_chunks_queued() <= header.chunk_count + SendQueue::kShortLane)
+            list_filtered(link);
         Unlisted& unlisted = peer.unlisted[{header.publisher, header.epoch}];
         peer.unlisted_count -= unlisted.size();
         (is_wanted ? unlisted.held : unlisted.filtered).add(header.seq);
@@ -148,26 +151,37 @@ void LeafFilters::note_whole(StoredBatch& message, Instant now) {
 }
 
 // A listing that finds no room is not tried again: the leaf asks about what it has not heard of.
-void LeafFilters::list(Link& leaf, Peer& peer) {
+void LeafFilters::list(Link& leaf, Listing listing, const Unlisted& unlisted) {
     using enum Listing::State;
-    for (const auto& [stream, unlisted] : std::exchange(peer.unlisted, {})) {
-        std::map<std::uint64_t, Listing::Run> runs;
-        for (const auto& [first, last] : unlisted.filtered) runs[first] = {filtered, {first, last}};
-        for (const auto& [first, last] : unlisted.held) runs[first] = {held, {first, last}};
-        Listing listing{stream, 0, peer.filter.version};
-        for (const auto& [first, run] : runs) {
-            if (listing.runs.size() + 2 > Listing::kRunsMax) {
-                leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
-                listing.runs.clear();
-            }
-            if (!listing.runs.empty() && listing.last() + 1 < first)
-                listing.append(absent, {listing.last() + 1, first - 1});
-            listing.append(run.state, run.range);
+    std::map<std::uint64_t, Listing::Run> runs;
+    for (const auto& [first, last] : unlisted.filtered) runs[first] = {filtered, {first, last}};
+    for (const auto& [first, last] : unlisted.held) runs[first] = {held, {first, last}};
+    for (const auto& [first, run] : runs) {
+        if (listing.runs.size() + 2 > Listing::kRunsMax) {
+            leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
+            listing.runs.clear();
         }
-        leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
+        if (!listing.runs.empty() && listing.last() + 1 < first)
+            listing.append(absent, {listing.last() + 1, first - 1});
+        listing.append(run.state, run.range);
     }
+    if (!runs.empty()) leaf.queue_extra(wire::Extra::listing, encode_listing(listing));
+}
+
+void LeafFilters::list(Link& leaf, Peer& peer) {
+    for (const auto& [stream, unlisted] : std::exchange(peer.unlisted, {}))
+        list(leaf, {stream, 0, peer.filter.version}, unlisted);
     peer.unlisted_count = 0;
     peer.list_at.reset();
+}
+
+// What is held waits for its time, or the leaf would ask for what is on its way.
+void LeafFilters::list_filtered(Link& leaf) {
+    Peer& peer = peers_[leaf.slot()];
+    for (auto& [stream, unlisted] : peer.unlisted) {
+        peer.unlisted_count -= unlisted.filtered.range_count();
+        list(leaf, {stream, 0, peer.filter.version}, {{}, std::exchange(unlisted.filtered, {})});
+    }
 }
 
 // A lasting backlog may be due to that hub's uplink, not to this host's link, so another is tried.

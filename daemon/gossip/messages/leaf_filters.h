@@ -54,6 +54,9 @@ public:
     // Whether it is sent without being asked for.
     bool is_pushed(const Link& leaf, StoredBatch& batch);
     void note_whole(StoredBatch& message, Instant now);
+    // Before the leaf learns of higher numbers: if this host stops, nobody else may be able to tell
+    // it that the lower ones were no loss.
+    void list_filtered(Link& leaf);
 
     // ---- as a leaf
 
@@ -118,6 +121,7 @@ private:
     bool is_addressee(const Link& leaf, StoredBatch& batch) const;
     std::span<const Section> sections_of(const StoredBatch& mixed);
     static void list(Link& leaf, Peer& peer);
+    static void list(Link& leaf, Listing listing, const Unlisted& unlisted);
     bool is_informed(const Link& hub) const;
     void follow_roles();
     void forget_informed();

@@ -105,6 +105,36 @@ TEST_CASE("a leaf loses nothing when its hub is killed under load", "[sim][slow_
     CHECK(std::ranges::count(hubs_after, hubs[which]) == 0);
 }
 
+// Whatever a leaf knows to exist, it knows whether it was for it. Hubs that restart together keep
+// no message, so they cannot tell it afterwards.
+TEST_CASE("a leaf that got all it wanted has no gap when its hubs restart", "[sim][leaf][hubs]") {
+    const std::uint64_t seeds = number_from_environment("HEARSAY_SIM_SEEDS", 25);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + seeds; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("hubs", seed);
+        const std::size_t leaf = 1 + random.below(2);  // the lower ones are hubs
+        Options options = ethernet(leaf + 1, seed);
+        make_leaf(options, leaf, {"alarm/*"});
+        Scenario run(options);
+        Flow unwanted{.publisher = random.below(leaf), .interval = 20ms, .duration = 20s};
+        if (random.below(4) == 0) unwanted.to = {0};
+        run.workload.start(unwanted);
+        Flow alarm = alarms_for(20s);
+        alarm.publisher = unwanted.publisher;
+        alarm.interval = random.between(50ms, 3s);
+        const std::size_t alarms = run.workload.start(alarm);
+        run.network.run_for(random.between(1s, 7s));
+        const Stop stop = seed % 2 == 0 ? Stop::crash_members_kept : Stop::clean;
+        for (std::size_t hub = 0; hub < leaf; ++hub) run.workload.kill(hub, stop);
+        run.network.run_for(random.between(2s, 8s));
+        for (std::size_t hub = 0; hub < leaf; ++hub) run.network.restart(hub);
+        run.network.run_for(20s);
+        REQUIRE(run.workload.figures(alarms, leaf).delivered > 0);
+        REQUIRE(run.workload.figures(alarms, leaf).lost == 0);
+        REQUIRE(run.workload.gaps(leaf).empty());
+    }
+}
+
 TEST_CASE("a wider filter fetches what still lives", "[sim][slow_links][leaf]") {
     Scenario run(with_leaf(4, {"alarm/*"}));
     const std::size_t logs = run.workload.start(logs_at(20'000, 10s));
