@@ -36,6 +36,8 @@ inline constexpr std::uint16_t kFlagQuiet = 1;
 inline constexpr std::uint16_t kFlagMixed = 2;
 // Likewise: it repeats messages of a mixed batch for hosts that cannot read those.
 inline constexpr std::uint16_t kFlagCopy = 4;
+// Of a leave: its publisher reads mixed batches. The leave replaces the presence that has said so.
+inline constexpr std::uint16_t kFlagLeftReadingMixed = 2;
 
 constexpr bool is_record(Kind kind) {
     return kind == Kind::presence || kind == Kind::suspect || kind == Kind::leave;

@@ -637,6 +637,7 @@ void Intake::publish_record(const Publication& publication, Now now) {
                        wire::kFlagKeepsMessages | wire::kFlagTracksStreams |
                        (core_.is_leaf() ? wire::kFlagLeaf : 0) |
                        (flood.site_tag.empty() ? 0 : wire::kFlagHasSite);
+    if (publication.kind == wire::Kind::leave) header.flags = wire::kFlagLeftReadingMixed;
     header.flags |= static_cast<std::uint16_t>(publication.secrets_mark << wire::kSecretsMarkShift);
     if (!publication.is_news) header.flags |= wire::kFlagQuiet;
     header.body_size = static_cast<std::uint32_t>(built.body.size());

@@ -8,8 +8,7 @@ namespace hearsay::gossip {
 bool Mixing::has_older_member() const {
     return std::ranges::any_of(membership_.all(), [&](const auto& entry) {
         const Member& member = entry.second;
-        return member.spoken != nullptr && !member.has_feature(kFeatureReadsMixed) &&
-               !member.is_forgotten && !keeping_.is_out(member.id);
+        return !member.reads_mixed && !member.is_forgotten && !keeping_.is_out(member.id);
     });
 }
 

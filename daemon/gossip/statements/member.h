@@ -42,6 +42,7 @@ struct Member {
     bool is_linked = false;
     bool was_linked = false;               // ever: such members are kept before others
     bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
+    bool reads_mixed = false;              // as its newest record says; unknown counts as no
     std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
     Instant presence_at;                   // when that came; zero: none yet
     Instant known_since;

@@ -78,6 +78,7 @@ bool Membership::accept_presence(const Record& record, Now now) {
     Record kept = record;
     kept.presence = std::move(*presence);
     member->spoken = records_.put(std::move(kept));
+    member->reads_mixed = member->has_feature(kFeatureReadsMixed);
     const bool is_back = refutes && (!was_known || member->state == MemberState::failed ||
                                      member->state == MemberState::left);
     if (refutes) accusations_.accept_refutation(*member, now.monotonic);
@@ -123,6 +124,9 @@ bool Membership::accept_leave(const Record& record, Now now) {
     }
     Member* member = get(id, now.monotonic);
     if (member == nullptr) return true;
+    // Hosts of 0.3.0 say it only in their presence.
+    member->reads_mixed = (record.header.flags & wire::kFlagLeftReadingMixed) != 0 ||
+                          (member->reads_mixed && member->epoch == record.epoch());
     member->epoch = record.epoch();
     member->version = record.version();
     member->heard = now.monotonic;

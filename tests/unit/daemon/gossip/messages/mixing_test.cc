@@ -226,6 +226,45 @@ TEST_CASE("an older member ends mixing, and gets one copy of what still lives", 
     CHECK(stage.counted(Counter::messages_delivered) == 6);
 }
 
+TEST_CASE("nothing is mixed for a host that has left, unless it is known to read that",
+          "[mixing]") {
+    enum class Seen { never, older, newer, newer_in_an_earlier_run };
+    const Seen seen =
+        GENERATE(Seen::never, Seen::older, Seen::newer, Seen::newer_in_an_earlier_run);
+    const bool says_so = GENERATE(false, true);
+    MixingStage stage;
+    const ground::Author member(2);
+    stage.add_link(3);
+    Presence presence;
+    presence.features = seen == Seen::older ? 0 : kFeatureReadsMixed;
+    const std::uint64_t epoch = ground::kEpoch - (seen == Seen::newer_in_an_earlier_run ? 1 : 0);
+    if (seen != Seen::never)
+        stage.receive_and_check(3, member.presence(epoch, 1, presence).chunk(), ground::after(0s));
+    ground::Batch leave = member.leave(ground::kEpoch, 2);
+    leave.header.flags = says_so ? wire::kFlagLeftReadingMixed : 0;
+    member.sign(leave);
+    stage.receive_and_check(3, leave.chunk(), ground::after(1s));
+    REQUIRE(stage.membership.find(member.id())->state == MemberState::left);
+    CHECK(stage.mixing.is_on(ground::kStart + 2s) == (says_so || seen == Seen::newer));
+}
+
+TEST_CASE("a publisher that starts after a goodbye of this version mixes", "[mixing]") {
+    ground::Lan lan;
+    lan.add(1);
+    lan.add(3);
+    REQUIRE(lan.run_until([&] { return lan.is_complete(); }));
+    lan.engine(3).leave(false);
+    REQUIRE(lan.run_until([&] { return lan.engine(3).has_left(); }));
+    lan.remove(3);
+    lan.run_for(5s);
+    lan.add(2);
+    lan.run_for(2s);
+    REQUIRE(lan.engine(2).snapshot(lan.now()).members.size() == 3);
+    for (const char* topic : {"a", "b", "c"}) REQUIRE(lan.try_publish(2, topic, topic));
+    lan.run_for(1s);
+    CHECK(lan.counted(2, Counter::batches_published) == 1);
+}
+
 TEST_CASE("the pattern of a leaf parts topics until it has lapsed", "[mixing]") {
     MixingStage stage;
     const auto are_alike = [&] {
