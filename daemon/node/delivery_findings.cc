@@ -83,6 +83,24 @@ void find_losses(const gossip::Snapshot& snapshot, const config::Flood& flood,
          {"hearsay links   # slow, lossy or recently lost?", receive_less_command(flood)}});
 }
 
+void find_unreadable(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
+    const auto& [hosts, publishers] = snapshot.delivery.unreadable;
+    if (hosts.empty()) return;
+    const auto labels = labels_of(snapshot);
+    const auto names_of = [&](const std::set<crypto::NodeId>& ids) {
+        std::vector<std::string> names;
+        names.reserve(ids.size());
+        for (const crypto::NodeId& id : ids) names.push_back(label_or_key(labels, id));
+        return some_of(names);
+    };
+    findings.push_back({"messages_unreadable",
+                        Severity::notice,
+                        names_of(hosts) + " cannot read some messages from " +
+                            names_of(publishers) +
+                            ", published before it joined, and reports no gap: they need 0.3.0",
+                        {"hearsay members   # upgrade that host, then publish them again"}});
+}
+
 void find_slow_hosts(const gossip::Snapshot& snapshot, std::vector<Finding>& findings) {
     const std::string make_leaf = edit_command("there: flood.leaf and flood.topics, then restart");
     if (const auto slow = describe_slow_hosts(snapshot, false, kLasting); !slow.empty()) {
@@ -176,6 +194,7 @@ void find_delivery_problems(const NodeFacts& facts, const config::Config& config
                             std::vector<Finding>& findings) {
     const gossip::Snapshot& snapshot = facts.snapshot;
     find_losses(snapshot, config.flood, findings);
+    find_unreadable(snapshot, findings);
     find_slow_hosts(snapshot, findings);
     if (snapshot.delivery.congested_for >= kLasting)
         findings.push_back(

@@ -4,6 +4,7 @@ import json
 import threading
 import time
 
+from away import away
 from mixed import BuiltHost, join_all, lan
 from release import Build
 from support.api import Listener, pump
@@ -58,7 +59,7 @@ def flood_while_hosts_join(publishing: Build, joining: Build) -> tuple[int, int]
         return len(sent), counter(joiner, "refused_bad_body")
 
 
-def many_topics(old: Build, new: Build) -> str:
+def while_publishing(old: Build, new: Build) -> str:
     count, refused = flood_while_hosts_join(new, old)
     seen = f"{count} messages on {TOPICS} topics came once on each host, also on two that joined meanwhile"
     if not old.has_headers:
@@ -67,3 +68,7 @@ def many_topics(old: Build, new: Build) -> str:
     refused += flood_while_hosts_join(old, new)[1]
     assert refused == 0, f"{refused} batches could not be read"
     return f"{seen}; each version read the other's mixed batches"
+
+
+def many_topics(old: Build, new: Build) -> str:
+    return f"{while_publishing(old, new)}; {away(old, new)}"

@@ -332,6 +332,7 @@ Snapshot Engine::snapshot(Now now) const {
     result.waiting = parts.gate.snapshot(now.monotonic);
     result.delivery.auto_leaf = parts.auto_leaf.snapshot(now.monotonic);
     result.delivery.losses = parts.gaps.losses(now.monotonic);
+    result.delivery.unreadable = parts.uncopied.snapshot(now.monotonic);
     result.delivery.slow_hosts = parts.throttle.slow_hosts(now.monotonic);
     result.delivery.congested_for = parts.congestion.congested_for(now.monotonic);
     result.scan = parts.scan.snapshot(now.monotonic);

@@ -193,6 +193,7 @@ void Engine::Parts::handle_timeout(Now now) {
     filters.handle_timeout(now.monotonic);
     inventory.handle_timeout(now.monotonic);
     gaps.handle_timeout(now.monotonic);
+    uncopied.handle_timeout(now.monotonic);
     tree.handle_timeout(now.monotonic);
     repair.handle_timeout(now.monotonic);
     fetch.handle_timeout(now.monotonic);

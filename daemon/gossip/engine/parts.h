@@ -11,6 +11,7 @@
 #include "daemon/gossip/messages/publishing.h"
 #include "daemon/gossip/messages/queue_watch.h"
 #include "daemon/gossip/messages/repair.h"
+#include "daemon/gossip/messages/uncopied.h"
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
 #include "daemon/gossip/overlay/overlay.h"
@@ -110,6 +111,7 @@ struct Engine::Parts {
     Congestion congestion{core, links, store, tree, filters, throttle};
     QueueWatch queue_watch{links, congestion};
     Mixing mixing{core, links, store, streams, membership, keeping};
+    Uncopied uncopied{store, streams, membership, keeping};
     Deliverer deliverer;
     Spread spread;
     Intake intake;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -141,12 +142,19 @@ struct DeliverySnapshot {
         std::vector<std::string> topics;
     };
 
+    // Hosts before 0.3.0 have joined while mixed batches lived of which there are no copies.
+    struct Unreadable {
+        std::set<crypto::NodeId> hosts;
+        std::set<crypto::NodeId> publishers;
+    };
+
     std::vector<Loss> losses;
     std::vector<SlowHost> slow_hosts;
     // For how long neighbours have had more for this host than its link carries; zero: not now.
     Duration congested_for{};
     std::vector<crypto::NodeId> hubs;  // of a leaf; without one it acts as a full host
     std::optional<AutoLeaf> auto_leaf{};
+    Unreadable unreadable{};
 };
 
 struct Snapshot {

@@ -1,6 +1,7 @@
 #include "daemon/gossip/messages/mixing.h"
 
 #include "crypto/keeping.h"
+#include "daemon/gossip/messages/uncopied.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/stage.h"
@@ -224,6 +225,29 @@ TEST_CASE("an older member ends mixing, and gets one copy of what still lives", 
     stage.add_member(4);
     CHECK(stage.copies_at(5s).empty());
     CHECK(stage.counted(Counter::messages_delivered) == 6);
+}
+
+TEST_CASE("an older member is named for living mixed batches that have no copies", "[mixing]") {
+    const bool is_older = GENERATE(false, true);
+    const Duration lifetime = GENERATE(3s, 20s, 3600s);
+    const Duration copied_at = GENERATE(4s, 12s, 3600s);
+    CAPTURE(is_older, lifetime / 1s, copied_at / 1s);
+    MixingStage stage;
+    Uncopied uncopied{stage.store, stage.streams, stage.membership, stage.keeping};
+    stage.publish_mixed({"a", "b"}, static_cast<std::uint32_t>(lifetime / 1ms));
+    Presence presence;
+    presence.features = is_older ? 0 : kFeatureReadsMixed;
+    stage.add_member(2, presence, ground::after(3s));
+    for (Duration elapsed = 3s; elapsed < 90s; elapsed += 1s) {
+        if (elapsed == copied_at) stage.copies_at(elapsed);
+        stage.intake.handle_timeout(ground::kStart + elapsed);
+        uncopied.handle_timeout(ground::kStart + elapsed);
+    }
+    const bool is_named = is_older && lifetime > 3s && copied_at > 90s;
+    const auto found = uncopied.snapshot(ground::kStart + 90s);
+    CHECK(found.hosts.contains(ground::node_of(2)) == is_named);
+    CHECK(found.publishers.contains(stage.core.self_id) == is_named);
+    CHECK(uncopied.snapshot(ground::kStart + 12min).hosts.empty());
 }
 
 TEST_CASE("nothing is mixed for a host that has left, unless it is known to read that",
