@@ -99,6 +99,8 @@ void add_files(std::string& head, const std::vector<RunFile>& files) {
         add_text(list, "name", file.name);
         add_text(list, "created", file.created);
         add(list, "to", json_list_of(file.to), !file.to.empty());
+        add_text(list, "hash", file.hash);
+        add_number(list, "need", file.need);
         list += '}';
     }
     add(head, "files", list + "]", !files.empty());
@@ -116,7 +118,7 @@ std::vector<RunFile> files_in(std::string_view head) {
     ListScanner list(json_member(head, "files"));
     for (std::string_view file; list.next(file);)
         files.push_back({text_in(file, "id"), text_in(file, "name"), text_in(file, "created"),
-                         utf8_list_in(file, "to")});
+                         utf8_list_in(file, "to"), text_in(file, "hash"), number_in(file, "need")});
     return files;
 }
 
@@ -186,6 +188,7 @@ std::string RunOrder::text() const {
     add_map(all, "hosts", hosts);
     add_conditions(all, conditions);
     add_files(all, files);
+    if (needs) add(all, "needs", std::to_string(*needs), true);
     add_map(all, "offsets", offsets);
     add_number(all, "max", read_max);
     all += "}\n";
@@ -207,6 +210,7 @@ std::optional<RunOrder> RunOrder::read(std::string_view text) {
     order.is_recorded = json_member(head, "recorded") == "true";
     order.conditions = conditions_in(head);
     order.files = files_in(head);
+    order.needs = json_number(json_member(head, "needs"));
     order.read_max = number_in(head, "max");
     if (!read_exec_parts(head, text, order) ||
         !read_map(json_member(head, "hosts"), order.hosts, utf8_of) ||
@@ -214,10 +218,12 @@ std::optional<RunOrder> RunOrder::read(std::string_view text) {
         return std::nullopt;
     for (std::size_t end = 0; (end = text.find('\0')) != text.npos; text.remove_prefix(end + 1))
         order.words.emplace_back(text.substr(0, end));
-    const bool is_good = text.empty() && order.step != RunStep::unknown &&
-                         (order.id.empty() || is_run_id(order.id)) &&
-                         (!order.starts() || !order.words.empty()) &&
-                         (order.step == RunStep::exec || !order.needs_exec());
+    const bool is_good =
+        text.empty() && order.step != RunStep::unknown &&
+        (order.id.empty() || is_run_id(order.id)) && (!order.starts() || !order.words.empty()) &&
+        (order.step == RunStep::needs) == order.needs_files() &&
+        order.needs.value_or(0) <= order.files.size() &&
+        (order.step == RunStep::exec || order.needs_files() || !order.needs_exec());
     return is_good ? std::optional(std::move(order)) : std::nullopt;
 }
 

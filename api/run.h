@@ -17,12 +17,12 @@ namespace hearsay::api {
 inline constexpr std::size_t kRunQuestionMax = std::size_t{1} << 20;    // any question's limit
 inline constexpr std::size_t kRunKeptOrderMax = std::size_t{64} << 10;  // any kept message's
 inline constexpr std::size_t kRunSealOverhead = 137;  // of an order that is sealed for one host
-inline constexpr std::size_t kRunReadMax = std::size_t{256} << 10;      // of output in one answer
-inline constexpr std::size_t kRunKeyPrefixMin = 16;                     // of a key in `offsets`
+inline constexpr std::size_t kRunReadMax = std::size_t{256} << 10;  // of output in one answer
+inline constexpr std::size_t kRunKeyPrefixMin = 16;                 // of a key in `offsets`
 
-enum class RunStep : std::uint8_t { look, start, exec, wait, read, stop, unknown };
+enum class RunStep : std::uint8_t { look, start, exec, needs, wait, read, stop, unknown };
 constexpr auto words_of(RunStep) {
-    return std::array{"look", "start", "exec", "wait", "read", "stop", "unknown"};
+    return std::array{"look", "start", "exec", "needs", "wait", "read", "stop", "unknown"};
 }
 
 // Of one host in a run: docs/REMOTE-EXECUTION.md, "States".
@@ -87,12 +87,14 @@ struct RunConditions {
     }
 };
 
-// A file offer that stood when its sender queued an order.
+// A file offer that stood when its sender made an order.
 struct RunFile {
     std::string id;    // of its message
     std::string name;  // empty if it is sealed
     std::string created;
     std::vector<std::string> to;  // keys, tags and roles; empty: all hosts
+    std::string hash = {};        // of its content; empty if it is sealed, or from an older sender
+    std::uint64_t need = 0;       // which of the stated files it is a version of, from 1
 
     bool operator==(const RunFile&) const = default;
 };
@@ -105,11 +107,16 @@ struct RunOrder {
     std::uint64_t timeout_s = 0;  // 0: the host's
     std::vector<std::string> words = {};
 
-    // Only with "exec", which older handlers refuse. They would run "start" without these.
+    // Only with "exec" or "needs", which older handlers refuse. They would run "start" without
+    // these.
     std::string input = {};
     std::string script = {};  // runs in place of words[0], which is then only its name
     std::string directory = {};
     std::map<std::string, std::string> environment = {};
+
+    // How many files the sender has stated. None: it has not, and all of `files` count. Above 0
+    // only with the step "needs", which older handlers refuse. They would run it with any version.
+    std::optional<std::uint64_t> needs = {};
 
     // Hints, which older handlers ignore.
     bool is_live = false;      // keep the output for "read"
@@ -123,7 +130,10 @@ struct RunOrder {
     std::map<std::string, RunOffsets> offsets = {};
     std::uint64_t read_max = 0;  // bytes in one answer; 0: kRunReadMax
 
-    bool starts() const { return step == RunStep::start || step == RunStep::exec; }
+    bool starts() const {
+        return step == RunStep::start || step == RunStep::exec || step == RunStep::needs;
+    }
+    bool needs_files() const { return needs.value_or(0) > 0; }
     bool needs_exec() const {
         return !input.empty() || !script.empty() || !directory.empty() || !environment.empty();
     }
@@ -156,7 +166,7 @@ struct RunReport {
 
     // Older handlers send none of these.
     std::string cause = {};                  // `why` for programs
-    std::vector<std::string> features = {};  // "exec", "read", "cancel", "reboot"
+    std::vector<std::string> features = {};  // "exec", "read", "cancel", "reboot", "needs"
     std::string boot = {};                   // the host's boot id now
     std::string began_boot = {};             // and when the command started
     std::optional<std::uint64_t> size = {};  // of all that it printed

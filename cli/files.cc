@@ -189,6 +189,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     }
     arrival.follow(offer, published);
     withdraw_replaced(visit, words, published.message);
+    if (!words.at("replaces").is_null()) warn_of_queued_runs(visit, offer, own_key);
     if (const Json& old = words.at("replaces"); !old.is_null()) {
         if (old.value("publisher", "") != own_key)
             std::fprintf(stderr, "hearsay: this replaces the version from %s\n",

@@ -27,6 +27,8 @@ struct RunOptions {
     std::string script;
     std::string directory;
     std::vector<std::string> environment;
+    std::vector<std::string> needs;
+    bool needs_nothing = false;
     bool sends_input = false;
     bool is_live = false;
     std::string results;
@@ -103,6 +105,7 @@ void start_run(const Globals& globals, const RunOptions& options, const Selectio
                        options.is_live,
                        options.is_json,
                        options.sends_input};
+    if (options.needs_nothing || !options.needs.empty()) request.needs = options.needs;
     check_recipients(options.is_sealed, options.to);
     const std::string script = options.script.empty() ? "" : read_run_script(options.script);
     refuse_hosts_in_command(globals, tail, options.to, !script.empty());
@@ -172,6 +175,18 @@ std::vector<CLI::Option*> add_rolling_options(CLI::App& verb, RunOptions& option
                          "A host fails if that takes longer (15min)")};
 }
 
+std::vector<CLI::Option*> add_file_options(CLI::App& verb, RunOptions& options) {
+    CLI::Option* const needs =
+        verb.add_option("--needs", options.needs,
+                        "Run it only with this shared file, as it is now; may be repeated")
+            ->type_name("NAME")
+            ->allow_extra_args(false)
+            ->check(run_value_mistake);
+    return {needs, verb.add_flag("--needs-nothing", options.needs_nothing,
+                                 "With --later: it uses none of the files that this host shares")
+                       ->excludes(needs)};
+}
+
 std::vector<CLI::Option*> add_process_options(CLI::App& verb, RunOptions& options) {
     return {add_duration(verb, "--timeout", options.timeout,
                          "Kill the command after this time (default: each host's limit)"),
@@ -206,6 +221,7 @@ void add_run(CLI::App& app, Globals& globals) {
     of_new_run.push_back(
         add_duration(verb, "--later", options->later,
                      "Offline hosts run it if they return within this time: 1h to 30d"));
+    std::ranges::copy(add_file_options(verb, *options), std::back_inserter(of_new_run));
     std::ranges::copy(add_rolling_options(verb, *options), std::back_inserter(of_new_run));
     std::ranges::copy(add_process_options(verb, *options), std::back_inserter(of_new_run));
     CLI::Option* const results =

@@ -337,6 +337,12 @@ typedef struct hearsay_run_plan {
 hearsay_code hearsay_run_planned(hearsay_client* handle, const char* const* words, size_t count,
                                  const hearsay_run_plan* plan, char* run_id);
 
+/* The same for a command that needs these shared files, which may be none, and no others. It runs
+ * only with the versions that this host offers now; HEARSAY_REFUSED if it offers none of a name. */
+hearsay_code hearsay_run_with_files(hearsay_client* handle, const char* const* words, size_t count,
+                                    const hearsay_run_plan* plan, const char* const* files,
+                                    size_t file_count, char* run_id);
+
 /* ---- values ----------------------------------------------------------------------------- */
 
 typedef struct hearsay_set_options {

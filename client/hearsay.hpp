@@ -202,6 +202,23 @@ public:
         check(hearsay_run_planned(get(), words.data(), words.size(), &plan, id));
         return id;
     }
+    // See hearsay_run_with_files(). This sets `plan.size`.
+    std::string run_with_files(const std::vector<std::string>& command,
+                               const std::vector<std::string>& to, hearsay_run_plan plan,
+                               const std::vector<std::string>& files) {
+        const std::vector<const char*> words = views_of(command);
+        const std::vector<const char*> hosts = views_of(to);
+        const std::vector<const char*> names = views_of(files);
+        plan.size = sizeof plan;
+        if (!to.empty()) {
+            plan.options.to = hosts.data();
+            plan.options.to_count = hosts.size();
+        }
+        char id[HEARSAY_MESSAGE_ID_SIZE] = "";
+        check(hearsay_run_with_files(get(), words.data(), words.size(), &plan, names.data(),
+                                     names.size(), id));
+        return id;
+    }
     void run_results(const std::string& id, const std::vector<std::string>& to = {}) {
         const std::vector<const char*> hosts = views_of(to);
         const hearsay_run_options options{hosts.data(), hosts.size(), 0, 0, 0};

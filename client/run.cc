@@ -1,6 +1,7 @@
 // A command on many hosts: the C side, thin as that in hearsay.cc. client/run/ has the rest.
 #include <algorithm>
 #include <cstring>
+#include <span>
 
 #include "api/json/reader.h"
 #include "api/json/writer.h"
@@ -106,11 +107,13 @@ std::shared_ptr<RunCourse> new_course(hearsay_client& handle, runs::Plan plan) {
 }
 
 hearsay_code begin_run(hearsay_client* handle, const char* const* words, std::size_t count,
-                       const hearsay_run_plan* given, char* run_id) {
+                       const hearsay_run_plan* given, char* run_id,
+                       const std::optional<std::span<const char* const>>& files = std::nullopt) {
     return with_run(handle, true, [&] {
         if (count == 0) return handle->fail(HEARSAY_BAD_ARGUMENT, "a command is needed");
         runs::Plan plan = plan_of(whole_plan(given));
         plan.order.words = words_of(words, count, "a command is needed");
+        if (files) plan.needs = words_of(files->data(), files->size(), "`files` lacks a name");
         auto course = new_course(*handle, std::move(plan));
         course->begin();
         if (run_id != nullptr)
@@ -150,6 +153,13 @@ hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words
 hearsay_code hearsay_run_planned(hearsay_client* handle, const char* const* words,
                                  std::size_t count, const hearsay_run_plan* plan, char* run_id) {
     return hearsay::client::begin_run(handle, words, count, plan, run_id);
+}
+
+hearsay_code hearsay_run_with_files(hearsay_client* handle, const char* const* words,
+                                    std::size_t count, const hearsay_run_plan* plan,
+                                    const char* const* files, std::size_t file_count,
+                                    char* run_id) {
+    return hearsay::client::begin_run(handle, words, count, plan, run_id, {{files, file_count}});
 }
 
 hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,

@@ -101,14 +101,22 @@ Json removal_words(const Store& store, Offer offer, const Json& request) {
     return words_for(store, offer);
 }
 
+// A `files_lock` lasts until the caller hangs up.
 Json answer_for(Line& line, Store& store, const Feeder& feeder, Tickets& tickets,
-                const Caller& caller) {
+                const Caller& caller, std::shared_ptr<const void>& files_lock) {
     const Json request = Json::parse(std::string(text_of(line.receive(kRequestSizeMax))));
     const std::string op = request.at("op");
     if (op == "arrival")
         return store.arrival(request.at("message"), request.at("name"),
                              config::parse_timestamp(request.value("created", "")).value_or(0),
                              request.at("offered"));
+    if (op == "lock") {
+        if (!caller.owns_store()) throw Trouble("only root may hold updates back");
+        store.inspector().inspect(Inspector::Depth::quick);
+        Json answer{{"state", "arrived"}};
+        files_lock = store.lock_files(request.at("messages"), answer);
+        return answer;
+    }
     if (op == "list") {
         const bool reads_sealed = caller.owns_store() || caller.is_in(store.reader_group());
         store.inspector().inspect(Inspector::Depth::quick);
@@ -141,12 +149,14 @@ void serve_desk(Store& store, const Feeder& feeder, Tickets& tickets, FileDescri
     const Caller caller = Caller::at(socket);
     Line line(std::move(socket), kCommandPatience);
     Json answer;
+    std::shared_ptr<const void> files_lock;
     try {
-        answer = answer_for(line, store, feeder, tickets, caller);
+        answer = answer_for(line, store, feeder, tickets, caller, files_lock);
     } catch (const std::exception& why) {
         answer["error"] = why.what();
     }
     reply(line, answer);
+    if (files_lock) line.await_end();
     if (answer.contains("offer") && ByteReader(line.receive(1)).u8() == Line::kNotPublished)
         store.end_draft(answer["offer"].value("draft", ""), 0s);
 }

@@ -66,7 +66,8 @@ Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
       pool_(kJobsMax),
       orders_(client, journal, pool_, system, state, run_folder, [this](const std::string& id) {
           const auto found = open_.find(id);
-          return found != open_.end() && found->second->is_open_order;
+          const bool is_queued = found != open_.end() && found->second->is_open_order;
+          return is_queued ? found->second->publisher : std::string();
       }) {}
 
 void Runner::set_handlers(const std::vector<Listed>& handlers) {
@@ -253,7 +254,8 @@ void Runner::allow(const Undecided::Entry& entry, Rule& rule) {
     Event& event = *entry.event;
     if (is_run_question(event)) {
         // Who asks tries again for a moment.
-        return rule.is_held ? answer(event, "its file is gone", true) : orders_.answer(event, rule);
+        return rule.is_held ? answer(event, "its file is gone", true)
+                            : orders_.answer(event, rule, authorizer_.cached().network());
     }
     has_news_ = true;
     const bool is_first_offer = entry.rule != nullptr && !entry.was_queued;
@@ -446,11 +448,23 @@ bool Runner::waits_for_boot(const Rule& rule, const Event& event) {
     return event.is_kept() && orders_.holds_queue();
 }
 
+// Puts in front the oldest order whose sender has none that waits for files. False: there is none.
+bool Runner::choose_order(Rule& rule) {
+    std::ranges::sort(rule.waiting, {}, &Event::arrived);
+    std::set<std::string_view> waiting_senders;
+    for (auto order = rule.waiting.begin(); order != rule.waiting.end(); ++order) {
+        if (orders_.is_awaiting_files(**order)) waiting_senders.insert((*order)->publisher);
+        if (waiting_senders.contains((*order)->publisher)) continue;
+        std::rotate(rule.waiting.begin(), order, order + 1);
+        return true;
+    }
+    return false;
+}
+
 void Runner::try_start(Rule& rule) {
     if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
         return retry_in(pause);
-    if (rule.handler.takes_orders && orders_.is_awaiting_files(*rule.waiting.front()))
-        return retry_in(kRetryPause);
+    if (rule.handler.takes_orders && !choose_order(rule)) return retry_in(kRetryPause);
     if (!drop_stale(rule)) return set_unavailable(rule, kNoAnswer);
     if (rule.waiting.empty()) return;
     if (waits_for_boot(rule, *rule.waiting.front()))
@@ -463,6 +477,7 @@ void Runner::try_start(Rule& rule) {
     if (rule.handler.takes_orders) {
         const std::string why =
             orders_.recall(next) ? orders_.await_files(next, view.network()) : kNoAnswer;
+        if (orders_.is_awaiting_files(next)) retry_in(0ms);  // with the order of another sender
         if (!why.empty()) return set_unavailable(rule, why);
     }
     start(rule);

@@ -117,6 +117,7 @@ private:
     bool drop_stale(Rule& rule);
     void advance_bids(Rule& rule, bool may_start);
     bool is_next_ours(Rule& rule);
+    bool choose_order(Rule& rule);
     void try_start(Rule& rule);
     bool waits_for_boot(const Rule& rule, const Event& event);
     void wait_for_commands(Clock::time_point until);

@@ -6,6 +6,8 @@
 #include "addons/files/local/line.h"
 #include "api/kept.h"
 #include "api/names.h"
+#include "api/run.h"
+#include "cli/shared/sending.h"
 #include "config/text/timestamp.h"
 #include "os/clock.h"
 
@@ -88,6 +90,25 @@ void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_m
             warn_once("the earlier offer " + id.get<std::string>() +
                       " could not be withdrawn: " + error.what());
         }
+    }
+}
+
+void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own_key) {
+    const std::string name = offer.at("name");
+    const std::string hash = offer.at("root");
+    const auto is_replaced = [&](const api::RunFile& file) {
+        return file.name == name && file.hash != hash;
+    };
+    const auto kept =
+        visit.ask<api::Kept>({{"topics", Json::array({api::kRunTopic})}, {"payloads", true}});
+    for (const api::KeptMessage& message : kept.messages) {
+        if (message.publisher != own_key || message.waiting.empty()) continue;
+        const auto order = api::RunOrder::read(api::decoded(message.payload_base64));
+        if (order && std::ranges::any_of(order->files, is_replaced))
+            warn_once(
+                "run " + message.id + " was queued with another version of " + printable(name) +
+                ", and will fail on hosts that get this one first; it has not reached " +
+                some_of(message.waiting) + ". To keep both, give each version a name with --as");
     }
 }
 

@@ -24,6 +24,8 @@ PublishedOffer publish_offer(Visit& visit, Json offer, const std::vector<std::st
 // file that is shared every hour would use up what this host may have kept. `words`: the service's.
 void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_message);
 
+// Warns of this host's queued runs that `offer` takes their version of its name from.
+void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own_key);
 // Warns if `path`, or something in it, is closed to other users: a plain copy is not.
 void warn_if_private(const std::string& path);
 

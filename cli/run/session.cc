@@ -112,7 +112,9 @@ private:
             hearsay_run_plan plan = request_.plan;
             plan.on_output = request_.is_live ? LiveOutput::on_output : nullptr;
             plan.context = &live_;
-            id_ = client.run_planned(request_.command, request_.to, plan);
+            id_ = request_.needs
+                      ? client.run_with_files(request_.command, request_.to, plan, *request_.needs)
+                      : client.run_planned(request_.command, request_.to, plan);
             live_.set_run(id_);
             return;
         }

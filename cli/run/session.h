@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@ struct RunRequest {
     bool is_live = false;
     bool is_json = false;
     bool sends_input = false;
+    std::optional<std::vector<std::string>> needs = {};  // files; none: not stated
 };
 
 // Starts or looks up the run, shows how it goes, and throws Stop unless the exit code is 0.

@@ -29,6 +29,8 @@ std::vector<std::string> notes_on(const RunReport& report, std::uint64_t dropped
     if (is_result(report.status) ? report.exit_code >= 0 && report.why.size() > plain.size()
                                  : !report.why.empty() && report.cause != "not_running")
         notes.push_back(printable(report.why));
+    if (report.cause == "bad_order")
+        notes.emplace_back("its hearsay may be too old for an option such as --needs: upgrade it");
     if (report.capped_timeout_s != 0)
         notes.push_back("--timeout is capped at " + std::to_string(report.capped_timeout_s) +
                         " s, the `timeout` of its [[run]] table");
@@ -119,7 +121,13 @@ std::string RunTally::text(const Painter& paint) const {
     name("too old for it, upgrade hearsay", with({RunState::too_old}));
     name("silent", with({RunState::silent, RunState::asked}));
     name("off", with({RunState::off}));
-    name("off, will run it", with({RunState::later}));
+    const auto queued = [&](bool waits_for_files) {
+        return labels_where([&](const RunReport& report) {
+            return report.status == RunState::later && (report.cause == "files") == waits_for_files;
+        });
+    };
+    name("off, will run it", queued(false));
+    name("waits for a file", queued(true));
     return outputs + failures;
 }
 

@@ -6,6 +6,7 @@
 #include "api/json/writer.h"
 #include "api/names.h"
 #include "client/handle.h"
+#include "client/run/order_files.h"
 
 namespace hearsay::client {
 namespace {
@@ -48,6 +49,8 @@ RunReport refusal_by_daemon(const std::string& how, const std::string& text) {
 std::string missing_feature(const runs::Plan& plan, const RunReport& answer) {
     if (plan.order.needs_exec() && !answer.has_feature("exec"))
         return "its hearsay-handlers takes no input, script, directory or variables";
+    if (plan.order.needs_files() && !answer.has_feature("needs"))
+        return "its hearsay-handlers cannot check the files that a command needs";
     if (plan.waits_for_reboot && !answer.has_feature("reboot"))
         return "its hearsay-handlers cannot tell whether it has rebooted";
     return "";
@@ -75,6 +78,7 @@ RunCourse::RunCourse(const hearsay_client& owner, runs::Plan plan) : plan_(std::
 
 void RunCourse::begin() {
     plan_.order.conditions = plan_.conditions();
+    if (plan_.needs) runs::state_needs(client_, *plan_.needs, plan_.order);
     plan_.check();
     plan_.order.id = runs::new_run_id();
     has_records_ = runs::RecordWriter::is_supported(client_);
@@ -545,10 +549,14 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
     host.said_new = true;
     const bool is_looked_at = host.step == Step::look || host.step == Step::recheck;
     if (host.is_cancelled && host.step != Step::stop) return set(host, Step::stop, host.report);
+    const bool waits_for_files = report.cause == "files";
     if (only_looks_ || host.is_cancelled) {
         const bool is_deferred =
-            host.is_queued && (report.cause == "shutting_down" || report.cause == "files");
-        return give_up(host, {is_deferred ? RunState::off : RunState::skipped});
+            host.is_queued && (report.cause == "shutting_down" || waits_for_files);
+        RunReport state = host.state_unheard({is_deferred ? RunState::off : RunState::skipped});
+        if (state.status == RunState::later && waits_for_files && !host.is_cancelled)
+            state = report_with_cause(RunState::later, report.cause, report.why);
+        return set(host, Step::done, std::move(state));
     }
     if (const std::string why = missing_feature(plan_, report); !why.empty())
         return set(host, Step::done, {RunState::too_old, why});
@@ -557,7 +565,12 @@ void RunCourse::hear_new(Host& host, const RunReport& report) {
     if (host.is_queued) {  // the order is on its way there
         if (is_looked_at) return set(host, Step::follow, {RunState::running});
         host.ask_at = Clock::now() + kRetry;
-        if (is_missing_for(host, kLostAfter)) set(host, Step::done, {RunState::later, report.why});
+        if (waits_for_files && is_missing_for(host, kServiceBack)) warn("a host " + report.why);
+        if (is_missing_for(host, kLostAfter))
+            set(host, Step::done,
+                report_with_cause(RunState::later, waits_for_files ? "files" : "", report.why));
+    } else if (host.step == Step::start && waits_for_files) {
+        host.ask_at = Clock::now() + kRetry;
     } else if (host.step == Step::look) {
         set(host, Step::wait, {RunState::waiting});
     } else if (is_looked_at) {
@@ -583,7 +596,7 @@ void RunCourse::hear_of_command(Host& host, RunReport report) {
         host.may_have_started = report.cause != "queued";
         // A plain "start" is as short as a "wait", and older handlers know no more.
         const bool repeats_start =
-            host.step == Step::start && !is_live && !plan_.order.needs_exec();
+            host.step == Step::start && !is_live && plan_.order.step == RunStep::start;
         const Step step = host.is_cancelled && !(is_live && was_read) ? Step::stop
                           : only_looks_                               ? Step::done
                           : repeats_start                             ? Step::start

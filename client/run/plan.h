@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,7 @@ struct Plan {
     Secrecy secrecy = Secrecy::plain;
     RunOrder order{RunStep::start, ""};
     std::uint32_t later_ms = 0;
+    std::optional<std::vector<std::string>> needs;  // files; none: not stated
     Quota at_once;
     Quota max_failures;
     Span pause{0};

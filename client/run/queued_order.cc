@@ -1,22 +1,20 @@
 #include "client/run/queued_order.h"
 
 #include <algorithm>
-#include <chrono>
 
-#include "api/file_offer.h"
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "api/kept.h"
 #include "api/names.h"
 #include "client/handle.h"
 #include "client/replies.h"
+#include "client/run/order_files.h"
 
 namespace hearsay::client::runs {
 namespace {
 
 constexpr std::uint32_t kKeptMinMs = 3'601'000;  // what lives shorter is not kept
 constexpr std::uint32_t kKeptMaxMs = 30 * 86'400'000U;
-constexpr std::size_t kWordsListedMax = 16;  // further keys travel outside `to`
 // Of an order with its list of files, which leaves room to seal it for some hundred hosts. A long
 // script still goes with the newest offers.
 constexpr std::size_t kOrderWithFilesMax = api::kRunKeptOrderMax / 2;
@@ -34,27 +32,6 @@ bool is_key_word(const std::string& word) {
            word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") == word.npos;
 }
 
-// This host's file offers that stand, oldest first. A target finds them by itself while they last;
-// the order tells it of those that have ended by its return.
-std::vector<api::RunFile> standing_offers(Client& daemon) {
-    const std::string self = text_at(daemon.request(R"({"op":"key"})"), "node");
-    const auto kept = ask_for<api::Kept>(
-        daemon, R"("payloads":true,"topics":)" + json_list_of({api::kOffersTopic}));
-    const auto now_ms = static_cast<std::uint64_t>(
-        std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
-    std::vector<api::RunFile> files;
-    for (const api::KeptMessage& offer : kept.messages) {
-        const std::string payload = offer.is_sealed ? "" : api::decoded(offer.payload_base64);
-        if (offer.publisher != self || flag_at(payload, "remove")) continue;
-        if (api::has_offer_ended(offer, now_ms)) continue;
-        std::vector<std::string> to = offer.to;
-        if (!offer.is_sealed && to.size() >= kWordsListedMax)
-            to.insert(to.end(), offer.waiting_ids.begin(), offer.waiting_ids.end());
-        files.push_back({offer.id, text_at(payload, "name"), offer.created, std::move(to)});
-    }
-    return files;
-}
-
 }  // namespace
 
 QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
@@ -63,8 +40,9 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     RunOrder order = plan.order;
     order.id.clear();
     order.is_recorded = is_recorded;
-    order.files = standing_offers(daemon);
-    while (order.files.size() > kFilesListedMin && order.text().size() > kOrderWithFilesMax)
+    if (!order.needs) order.files = standing_offers(daemon);
+    while (!order.needs && order.files.size() > kFilesListedMin &&
+           order.text().size() > kOrderWithFilesMax)
         order.files.erase(order.files.begin());
     for (const auto& [id, host] : promised) order.hosts[id] = host.label;
     if (order.text().size() > api::kRunKeptOrderMax)

@@ -50,7 +50,7 @@ _hearsay()
             return
             ;;
         --create | --tag | --allow-run | --allow-files) return ;;
-        --at-once | --max-failures | --wait-healthy | --chdir | --env | --results | --stop) return ;;
+        --at-once | --max-failures | --wait-healthy | --chdir | --env | --needs | --results | --stop) return ;;
         --count | --members | --exec-jobs | --group | --attempts | --header)
             return
             ;;
@@ -129,11 +129,11 @@ _hearsay()
         run)
             choices="$selection --dry-run --sealed --later --at-once --timeout --results --stop --json
                 --pause --max-failures --wait-reboot --wait-healthy --wait-timeout
-                --live --stdin --script --chdir --env --list"
+                --live --stdin --script --chdir --env --needs --needs-nothing --list"
             [[ $prev != -- ]] || choices=$(compgen -c -- "$cur")
             ;;
         share)
-            choices="$selection --dry-run --sealed --lifetime --ttl --as --force --in-place --no-wait --json"
+            choices="$selection --dry-run --sealed --lifetime --ttl --as --force --in-place --no-in-place --no-wait --json"
             [[ $cur == -* ]] || { _filedir; return; }
             ;;
         files) choices="--remove --everywhere --json" ;;

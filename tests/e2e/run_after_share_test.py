@@ -1,85 +1,122 @@
-"""A queued command waits for the files that its sender has shared with the host."""
-import pathlib
+"""A queued command runs with the versions that its sender had shared with the host, and with no others."""
+import json
 import time
 import unittest
 
-from support.orders import OrdersCase, new_id, state_of
-from support.sharing import FileHost
+from support.orders import new_id, state_of
+from support.runs_with_files import FilesAndRunsCase
 from support.waiting import eventually
 
+LARGE = "x" * (2 << 20)
 
-class AfterShare(OrdersCase):
+
+class AfterShare(FilesAndRunsCase):
     def setUp(self):
         super().setUp()
-        self.beta, = self.hosts("beta")
-        self.here, self.there = FileHost(self.a), FileHost(self.beta)
-        for host in (self.here, self.there):
-            self.addCleanup(host.kill)
-            host.configure()
-            host.start()
-        self.beta_key = self.beta.call("key")["node"]
-        self.share("old")
-        self.there.kill()
-        self.switch_off(self.beta)
+        self.go_off()
 
-    def share(self, text, *words, to="beta"):
-        original = pathlib.Path(self.folder, "app.pkg")
-        original.write_text(text + "\n")
-        self.here.run("share", original, "--to", to, *words)
-
-    def queue_install(self):
-        states = self.states("--to", "beta", "--later", "7d", *self.script(f"cat {self.there.folder}/app.pkg >> $OUT"))
-        self.assertEqual(states, (1, {"beta": "later"}))
-        return self.last_run()
-
-    def test_it_waits_for_the_service_and_for_the_sender_and_takes_a_replacement(self):
+    def test_it_says_what_it_waits_for_and_holds_up_only_the_later_orders_of_its_sender(self):
         self.share("new")
-        run = self.queue_install()
-        self.share("newer")
-        eventually(lambda: self.here.file("app.pkg").items() >= {"state": "whole", "bytes": 6}.items(), "its copy")
+        run = self.queue_run(*self.install())
+        behind = self.queue_run(*self.script("echo behind >> $OUT"))
         self.here.kill()
         self.switch_on(self.beta)
         eventually(lambda: state_of(self.ask("look", run)) == ("new", "files"), "the order to wait")
-        self.assertEqual(self.states("--results", run), (1, {"beta": "later"}))
+        done = self.a.command("run", "--results", run)
+        self.assertEqual((done.returncode, done.stdout), (1, "waits for a file: beta\n"))
+        self.assertIn("beta: waits for the share app.pkg: hearsay-files is not running", done.stderr)
+        result = json.loads(self.a.command("run", "--json", "--results", behind).stdout.splitlines()[0])
+        self.assertEqual((result["status"], result["cause"]), ("later", "files"))
+        self.assertIn(f"is behind run {run}, which waits for the share app.pkg", result["why"])
+
+        self.a.call("network.role", member="beta", name="ops")
+        eventually(lambda: all(one["roles"] for one in self.beta.call("network.rules")["hosts"]), "the role")
+        other = self.queue("echo other >> $OUT", by=self.beta)
+        self.assertEqual(self.kept_report(other, at=self.beta)["status"], "ok")
         self.there.start()
         self.there.wait_for("app.pkg", "coming")
-        self.assertEqual((self.finish("start", "true", run=new_id())["status"], self.written()), ("ok", []))
+        self.assertEqual((self.finish("start", "true", run=new_id())["status"], self.written()), ("ok", ["other"]))
         self.here.start()
-        self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["newer"]))
+        self.assertEqual((self.kept_report(behind)["status"], self.written()), ("ok", ["other", "new", "behind"]))
 
-    def test_it_fails_if_the_offer_has_ended_or_the_file_does_not_fit(self):
+    def test_no_command_gets_the_version_of_a_later_one(self):
+        runs = {}
+        for name, words in (("plain.sql", ()), ("sealed.sql", ("--sealed",))):
+            for step in ("one", "two"):
+                done = self.share(f"{name}:{step}", *words, name=name, to=self.beta_key)
+                runs[name, step] = self.queue_run(*self.install(name))
+            if not words:
+                self.assertIn(f"run {runs[name, 'one']} was queued with another version of {name}", done.stderr)
+        self.come_back()
+        for (name, step), run in runs.items():
+            status, why = self.outcome(run)
+            self.assertEqual((status, "replaced by another version" in why),
+                             ("failed", True) if step == "one" else ("ok", False), why)
+            self.assertNotIn("sealed.sql", why)
+        self.assertEqual(self.written(), ["plain.sql:two", "sealed.sql:two"])
+        self.assertEqual(self.states("--results", runs["plain.sql", "one"]), (1, {"beta": "failed"}))
+
+    def test_the_same_content_may_be_shared_again_but_no_other_over_the_one_that_is_there(self):
+        with_old = self.queue_run(*self.install())
+        self.share("new")
+        self.share("secret", "--sealed", name="key", to=self.beta_key)
+        with_new = self.queue_run(*self.install())
+        self.assertNotIn(with_new, self.share("new").stderr)
+        self.share("secret", "--sealed", name="key", to=self.beta_key)
+        self.come_back()
+        self.assertEqual((self.outcome(with_old)[0], self.outcome(with_new)[0], self.written()),
+                         ("failed", "ok", ["new"]))
+
+    def test_it_fails_if_its_version_cannot_come_and_the_host_has_another(self):
         self.share("withdrawn")
-        run = self.queue_install()
+        run = self.queue_run(*self.install())
         self.here.do("withdraw", self.here.file("app.pkg")["message"])
-        self.switch_on(self.beta)
-        self.there.start()
+        self.come_back()
         self.assertEqual(state_of(self.kept_report(run)), ("failed", "files"))
         self.assertIn("app.pkg has expired or was withdrawn", self.a.command("run", "--results", run).stdout)
 
         self.there.configure(room="1MiB")
-        self.share("x" * (2 << 20))
+        self.share(LARGE)
         done = self.a.command("run", "--to", "beta", "--later", "7d", *self.script("echo ran >> $OUT"))
         self.assertRegex(done.stdout, "beta: not begun: .*files.room.*hearsay withdraw")
         self.assertEqual((done.returncode, self.written()), (1, []))
 
+    def test_a_file_that_cannot_come_and_that_the_host_never_had_stops_nothing(self):
+        self.there.write_config(room="1MiB")
+        before = self.queue_run(*self.install())
+        self.share(LARGE, name="image")
+        self.share("gone", name="withdrawn")
+        after = self.queue_run(*self.install())
+        self.here.do("withdraw", self.here.file("withdrawn")["message"])
+        self.switch_on(self.beta)
+        self.assertEqual(self.outcome(before), ("ok", ""))  # without hearsay-files
+        self.there.start()
+        self.assertEqual((self.outcome(after), self.written()), (("ok", ""), ["old", "old"]))
+
     def test_it_waits_neither_for_what_has_arrived_nor_for_what_had_expired(self):
-        self.here.run("share", self.here.folder / "app.pkg", "--as", "other", "--to", "beta", "--lifetime", "1s")
+        self.share("other", "--lifetime", "1s", name="other")
         time.sleep(1)
-        run = self.queue_install()
+        run = self.queue_run(*self.install())
         self.switch_on(self.beta)  # without hearsay-files
         self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["old"]))
 
-    def test_it_takes_the_replacement_of_a_sealed_file(self):
-        self.share("new", "--sealed", to=self.beta_key)
-        run = self.queue_install()
-        self.share("newer", "--sealed", to=self.beta_key)
-        self.switch_on(self.beta)
-        self.there.start()
-        self.assertEqual((self.kept_report(run)["status"], self.written()), ("ok", ["newer"]))
+    def test_the_orders_of_older_senders_have_no_hashes_or_no_list(self):
+        def listed():
+            offer = self.a.call("kept", topics=["hearsay/files"])["kept"][-1]
+            return [{"id": offer["id"], "name": "app.pkg", "created": offer["created"], "to": offer["to"]}]
+
+        install = f"cat {self.there.folder}/app.pkg >> $OUT"
+        self.share("one")
+        runs = [self.queue(install, files=listed())]
+        self.share("two")
+        runs += [self.queue(install), self.queue(install, files=listed())]
+        self.come_back()
+        self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
+                         (["failed", "ok", "ok"], ["two", "two"]))
 
     def test_a_host_that_takes_no_files_waits_for_none(self):
         self.share("new")
-        run = self.queue_install()
+        run = self.queue_run(*self.install())
         (self.beta.folder / "conf.d/files.toml").unlink()
         self.switch_on(self.beta)
         self.assertEqual(self.kept_report(run)["status"], "ok")

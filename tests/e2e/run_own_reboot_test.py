@@ -28,7 +28,8 @@ class OwnReboot(OrdersCase):
 
     def test_wait_reboot_succeeds_with_the_command_and_with_a_script_on_the_target(self):
         text = f"sleep 0.1; {self.fake_reboot}; sleep 300"
-        runs = [self.begin("--wait-reboot", "--", *words) for words in (["sh", "-c", text], [stand_in(self, "up", text)])]
+        commands = ["sh", "-c", text], [stand_in(self, "up", text)]
+        runs = [self.begin("--wait-reboot", "--", *words) for words in commands]
         self.await_sleeps(2)
         self.services["beta"].begin_shutdown()
         self.reboot(self.beta)

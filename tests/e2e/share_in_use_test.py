@@ -159,7 +159,8 @@ class InUse(unittest.TestCase):
     def test_an_update_in_place_spares_a_running_script_and_nothing_else(self):
         for name, start in (("job", b"#!/bin/sh\n"), ("job.sh", b"")):
             self.share(self.original(name, start + b"echo begun; read line\n" + b"#" * 9000 + b"\necho old\n"))
-            with subprocess.Popen(["sh", self.beta.folder / name], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+            script = self.beta.folder / name
+            with subprocess.Popen(["sh", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
                 run.stdout.readline()
                 new = self.original(name, start + b"echo new\n" * 2000)
                 done = self.alpha.run("share", new, "--to", "beta", "--in-place")

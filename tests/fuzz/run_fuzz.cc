@@ -22,7 +22,7 @@ void check_order(std::string_view text) {
     // No argument is cut off, dropped or invented.
     INSIST(body_of(order->text()) == body_of(text));
     INSIST(!order->starts() || !order->words.empty());
-    INSIST(order->step == RunStep::exec || !order->needs_exec());
+    INSIST(order->step == RunStep::exec || order->step == RunStep::needs || !order->needs_exec());
     // The id becomes part of a topic and of a line in the journal.
     INSIST(order->id.size() <= 40 && order->id.find_first_of(". *\n") == std::string::npos);
 }

@@ -34,6 +34,8 @@ def quota(text):
 def main():
     parser = argparse.ArgumentParser(argument_default=argparse.SUPPRESS)
     parser.add_argument("--to", action="append")
+    parser.add_argument("--needs", action="append")
+    parser.add_argument("--needs-nothing", dest="needs", action="store_const", const=[])
     for name in ("json", "wait-reboot", "sealed"):
         parser.add_argument(f"--{name}", action="store_true")
     for name, kind in {"path": str, "results": str, "stop": str, "wait-healthy": str, "later": seconds,

@@ -136,6 +136,11 @@ void Line::drain() {
     }
 }
 
+void Line::await_end() {
+    pollfd end{socket_.get(), POLLIN, 0};
+    while (poll(&end, 1, -1) < 0 && errno == EINTR) continue;
+}
+
 ByteView Line::receive(std::size_t size_max) {
     read(4);
     const std::size_t size = ByteReader(received_).u32();

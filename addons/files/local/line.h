@@ -36,6 +36,8 @@ public:
     void send(ByteView head, const FileDescriptor& file, std::uint64_t offset, std::size_t size);
     // Until the other side has read all that was sent.
     void drain();
+    // Until the other side closes or sends something, however long that takes.
+    void await_end();
     // Good until the next call.
     ByteView receive(std::size_t size_max = 16 << 20);
 

@@ -124,7 +124,7 @@ std::vector<Store::Wanted> Store::settle(const Terms& terms) {
         if (share.stage > Stage::coming) finished.insert(share.slot());
         if (share.stage != Stage::heard && share.offer.is_sealed()) sealed.insert(share.slot());
         if (share.stage == Stage::coming && share.permission == Permission::granted &&
-            (share.is_offered || share.is_finishing || share.owns_name)) {
+            (share.is_offered || share.is_finishing || share.owns_name) && !is_locked_out(share)) {
             names_.allow_reuse(share);
             wanted.push_back(wanted_of(share));
         }
@@ -142,6 +142,7 @@ void Store::land(const Wanted& wanted, const Terms& terms) {
     if (!share->owns_name &&
         !((share->is_offered || share->is_finishing) && check_permission(*share, terms)))
         return;
+    if (is_locked_out(*share)) return;
     names_.set_readers(terms.readers);
     for (const Share& other : shares_)
         if (other.owns_name && other.slot() == share->slot() &&
@@ -227,6 +228,28 @@ Json Store::arrival(const std::string& id, const std::string& name, std::uint64_
     return {
         {"state", "missing"},
         {"why", "the offer of " + (name.empty() ? id : name) + " has expired or was withdrawn"}};
+}
+
+std::shared_ptr<const void> Store::lock_files(const std::vector<std::string>& ids, Json& refusal) {
+    const std::lock_guard lock(mutex_);
+    auto names = std::make_shared<std::set<std::string>>();
+    for (const std::string& id : ids) {
+        const Share* const share = find_share(shares_, id);
+        if (share == nullptr || !share->has_landed() || share->is_unverified ||
+            share->needs_repair || owners_of(shares_, share->offer.name).size() > 1) {
+            refusal = {{"state", "coming"},
+                       {"why", share == nullptr ? "offer " + id : share->title()}};
+            return nullptr;
+        }
+        if (share->is_changed) {
+            refusal = {{"state", "missing"}, {"why", share->title() + " was changed on this host"}};
+            return nullptr;
+        }
+        names->insert(share->offer.name);
+    }
+    std::erase_if(locks_, [](const auto& each) { return each.expired(); });
+    locks_.emplace_back(names);
+    return names;
 }
 
 std::optional<Offer> Store::offer_for(const std::string& name, const Filter& is_visible) const {
@@ -338,6 +361,13 @@ void Store::hold_if_needed(Share& share) try {
     if (share.stage == Stage::whole) share.save();
 } catch (const Trouble& trouble) {
     share.log_problem(trouble.what());
+}
+
+bool Store::is_locked_out(const Share& share) const {
+    return !share.owns_name && !share.is_held && std::ranges::any_of(locks_, [&](const auto& each) {
+        const auto names = each.lock();
+        return names && names->contains(share.offer.name);
+    });
 }
 
 bool Store::is_spent(const Share& share) const {

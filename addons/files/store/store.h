@@ -54,6 +54,10 @@ public:
     // "unheard". `name` and `created_ms` are for one that `is_offered` no more.
     Json arrival(const std::string& id, const std::string& name, std::uint64_t created_ms,
                  bool is_offered) const;
+    // For a command that needs the files of these offers: no other version lands until the result
+    // is destroyed. It is null if one of them is not intact under its name, and `refusal` is then
+    // as arrival_of().
+    std::shared_ptr<const void> lock_files(const std::vector<std::string>& ids, Json& refusal);
     // The newest that was taken.
     std::optional<Offer> offer_for(const std::string& name, const Filter& is_visible) const;
     // The message ids of this host's offers that still stand.
@@ -75,6 +79,7 @@ public:
 private:
     void follow_offer(Share& share, const Terms& terms);
     void hold_if_needed(Share& share);
+    bool is_locked_out(const Share& share) const;
     bool is_spent(const Share& share) const;
     bool check_permission(Share& share, const Terms& terms);
     void look_after(Share& share, const Terms& terms);
@@ -93,6 +98,8 @@ private:
     Names names_;
     Inspector inspector_;
     SealedNames sealed_names_;
+    std::vector<std::weak_ptr<const std::set<std::string>>>
+        locks_;  // names; one for each connection
 };
 
 }  // namespace hearsay::files

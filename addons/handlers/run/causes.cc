@@ -15,7 +15,7 @@ std::string text_of_cause(std::string_view cause) {
         {"busy", "not begun: too many commands run here"},
         {"no_journal", "not begun, as it might run twice"},
         {"cannot_start", "could not be run"},
-        {"files", "a file that was shared with it has not arrived"},
+        {"files", "a shared file is not here in the version that it needs"},
         {"bad_order", "the order is not understood"},
         {"inherited", "it ran before this host got its present key"},
     };

@@ -29,6 +29,9 @@ constexpr std::uint64_t kOrderLifetimeMaxMs = 30 * 86'400'000ULL;
 // A question lives for five seconds. A sender whose clock is behind is held up for no longer.
 constexpr std::chrono::seconds kReplayWindow{10};
 
+// The initiator of a direct run that waits for files asks every 0.4 seconds.
+constexpr std::chrono::seconds kAskedAgainWithin{5};
+
 std::string sealed_sender(const Event& event) { return event.is_sealed ? event.publisher : ""; }
 
 // Why a host may not see or stop this run; empty: it may.
@@ -38,6 +41,8 @@ std::string why_hidden(const Reports::Entry& run, const std::string& user,
     if (!run.report.user.empty() && run.report.user != user) return "it ran as another user";
     return "";
 }
+
+std::string waiting_text(const AwaitedFiles& files) { return "waits for the " + files.why(); }
 
 RunReport refusal_report(const Verdict& verdict) {
     return {.status = RunState::refused, .why = verdict.why, .cause = verdict.cause};
@@ -65,14 +70,14 @@ KeptReports::Job report_job(const Event& message, Rule* busy_rule, std::function
 
 Orders::Orders(client::Client& client, Journal& journal, os::JobPool& pool, SystemState& system,
                const std::string& state, const std::string& run_folder,
-               std::function<bool(const std::string&)> is_queued)
+               std::function<std::string(const std::string&)> sender_of_queued)
     : client_(client),
       journal_(journal),
       pool_(pool),
       system_(system),
       identity_file_(state + "/identity"),
       script_folders_(ScriptFile::prepare_folders(run_folder, state)),
-      is_queued_(std::move(is_queued)),
+      sender_of_queued_(std::move(sender_of_queued)),
       reports_(state),
       kept_reports_(client,
                     [this](const std::string& id) -> std::optional<Reports::Entry> {
@@ -106,7 +111,7 @@ void Orders::set_identity(const std::string& key) {
 
 // ---- questions
 
-void Orders::answer(const Event& question, Rule& rule) {
+void Orders::answer(const Event& question, Rule& rule, const platform::NetworkState& network) {
     const auto order = RunOrder::read(question.job.input);
     if (!order || order->id.empty())
         return reply(question.id, report_with_cause(RunState::failed, "bad_order"));
@@ -122,7 +127,14 @@ void Orders::answer(const Event& question, Rule& rule) {
     // No answer: an initiator that still waits asks again.
     if (order->starts() && is_new && may_be_replay(question)) return;
     if (order->step == RunStep::stop) stop(order->id, question);
-    if (order->starts() && is_new) begin(*order, question, rule);
+    if (order->starts() && is_new) {
+        const std::string wait = order->needs_files() ? await_files(*order, question, network) : "";
+        if (!wait.empty())
+            return reply(question.id,
+                         {.status = RunState::unstarted, .why = wait, .cause = "files"});
+        if (report_of(order->id).report.status == RunState::unstarted)
+            begin(*order, question, rule);
+    }
     std::optional<api::RunOffsets> offsets;
     if (order->step == RunStep::read || (order->starts() && order->is_live))
         offsets = order->offsets_of(identity_);
@@ -182,7 +194,7 @@ bool Orders::answer_held(const Held& held) {
 // Who gets no answer asks again.
 void Orders::reply(const std::string& question, RunReport report) {
     if (report.status != RunState::refused) {  // who may run nothing learns nothing
-        report.features = {"exec", "read", "cancel", "reboot"};
+        report.features = {"exec", "read", "cancel", "reboot", "needs"};
         report.boot = system_.boot();
         report.powers_off = report.status == RunState::unstarted &&
                             report.cause.starts_with("shut") && system_.is_powering_off();
@@ -221,19 +233,26 @@ bool Orders::recall(const Event& message) try {
     return false;
 }
 
-std::string Orders::await_files(const Event& message, const platform::NetworkState& network) try {
-    const auto order = RunOrder::read(message.job.input);
+std::string Orders::await_files(const Event& message, const platform::NetworkState& network) {
+    auto order = RunOrder::read(message.job.input);
     if (!is_new(message) || !order || !order->starts()) return "";
-    AwaitedFiles& files = awaited_[message.id];
-    files.look(client_, message, network, identity_);
-    if (files.is_waiting()) return "it waits for a file: " + files.why();
-    if (files.state() == AwaitedFiles::State::missing) {
-        RunReport report = report_with_cause(RunState::failed, "files");
-        report.why = "not begun: " + report.why + ": " + files.why();
-        log_refusal(message, message.id, report.why);
-        settle(message.id, {report, sealed_sender(message)}, message.remembered_ms());
-    }
-    awaited_.erase(message.id);
+    order->id = message.id;
+    return await_files(*order, message, network);
+}
+
+// Somebody is waiting for a direct run, so that waits only for a file that is moving.
+std::string Orders::await_files(const RunOrder& order, const Event& event,
+                                const platform::NetworkState& network) try {
+    AwaitedFiles& files = awaited_[order.id];
+    if (!files.is_waiting() || Clock::now() >= files.next_look())
+        files.look(client_, event, order, network, identity_);
+    if (files.state() == AwaitedFiles::State::arrived) return "";
+    if (event.is_question ? files.state() == AwaitedFiles::State::coming : files.is_waiting())
+        return waiting_text(files);
+    RunReport report = report_with_cause(RunState::failed, "files");
+    report.why = "not begun: " + files.why();
+    log_refusal(event, order.id, report.why);
+    settle(order.id, {report, sealed_sender(event)}, event.remembered_ms());
     return "";
 } catch (const client::Error& error) {
     return error.what();
@@ -241,7 +260,7 @@ std::string Orders::await_files(const Event& message, const platform::NetworkSta
 
 bool Orders::is_awaiting_files(const Event& message) const {
     const auto found = awaited_.find(message.id);
-    return found != awaited_.end() && !found->second.is_due();
+    return found != awaited_.end() && Clock::now() < found->second.next_look();
 }
 
 void Orders::begin_kept(const Event& message, Rule& rule, std::function<void()> on_done) {
@@ -284,8 +303,9 @@ void Orders::note_shutdown() {
 
 void Orders::advance() {
     std::erase_if(awaited_, [&](const auto& each) {
-        return !is_queued_(each.first) ||
-               journal_.find(each.first, kOrderName) != Journal::State::unknown;
+        const bool is_abandoned = sender_of_queued_(each.first).empty() &&
+                                  Clock::now() > each.second.next_look() + kAskedAgainWithin;
+        return is_abandoned || journal_.find(each.first, kOrderName) != Journal::State::unknown;
     });
     refusals_.advance(Clock::now());
     std::erase_if(held_, [&](const Held& held) { return answer_held(held); });
@@ -347,7 +367,8 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
                               system_.schedule(),
                               child.words,
                               is_power_command,
-                              std::move(script)};
+                              std::move(script),
+                              awaited_[order.id].take_lock()};
     ++rule.orders_running;
     has_news_ = true;
     pool_.start(job_for_order(order, event, running), std::move(child), timeout);
@@ -470,19 +491,25 @@ void Orders::forget_live_output() {
 
 // Of a run that has not been dealt with.
 RunReport Orders::report_of_new(const std::string& id) {
-    const bool is_queued = is_queued_(id);
+    const std::string sender = sender_of_queued_(id);
     const bool is_message = id.find('/') != std::string::npos;
     // While the command that is to reboot still runs, it may yet fail.
     if (is_message ? system_.holds_queue(Clock::now()) : system_.is_going_down(Clock::now()))
         return report_with_cause(RunState::unstarted, "shutting_down");
     if (system_.has_own_schedule())
         return report_with_cause(RunState::unstarted, "shutdown_scheduled");
-    // Nobody should wait for an order that may not start for days.
-    for (const auto& [first, files] : awaited_)
-        if (is_queued && files.state() == AwaitedFiles::State::stalled)
-            return report_with_cause(RunState::unstarted, "files");
-    return is_queued ? report_with_cause(RunState::running, "queued")
-                     : RunReport{RunState::unstarted};
+    if (sender.empty()) return {RunState::unstarted};
+    RunReport report = report_with_cause(RunState::running, "queued");
+    for (const auto& [first, files] : awaited_) {
+        if (!files.is_waiting() || sender_of_queued_(first) != sender) continue;
+        // Nobody should wait for an order that may not start for days.
+        if (files.state() == AwaitedFiles::State::stalled)
+            report = report_with_cause(RunState::unstarted, "files");
+        report.why =
+            (first == id ? "" : "is behind run " + first + ", which ") + waiting_text(files);
+        if (first == id) break;
+    }
+    return report;
 }
 
 Reports::Entry Orders::report_of(const std::string& id) const {

@@ -34,17 +34,18 @@ public:
     // An answer waits so long for the end, which is less than who asks waits for the answer.
     static constexpr std::chrono::seconds kHold{2};
 
-    // `is_queued`: whether the message with this id is an order that has yet to be dealt with.
+    // `sender_of_queued`: the key of the host that has sent the message with this id, if that is an
+    // order that has yet to be dealt with; else empty.
     Orders(client::Client& client, Journal& journal, os::JobPool& pool, SystemState& system,
            const std::string& state, const std::string& run_folder,
-           std::function<bool(const std::string&)> is_queued);
+           std::function<std::string(const std::string&)> sender_of_queued);
 
     // Runs that were made under another key are not this host's: they are neither reported nor
     // started again. Such a run may be what has replaced the key.
     void set_identity(const std::string& key);
 
-    // `rule` is the one that allows its host.
-    void answer(const Event& question, Rule& rule);
+    // `rule` is the one that allows its host, and `network` has the roles of senders of files.
+    void answer(const Event& question, Rule& rule, const platform::NetworkState& network);
     void refuse(const Event& question, const Verdict& verdict);
 
     // For a message, before either of the next two: takes over the report that this host has
@@ -88,6 +89,7 @@ private:
         std::vector<std::string> words;  // as it was started
         bool has_asked_for_shutdown;
         std::unique_ptr<ScriptFile> script;
+        std::optional<files::Line> files_lock;
         std::uint64_t size = 0;  // of its output
         bool is_stopped = false;
     };
@@ -111,6 +113,8 @@ private:
     void save(const std::string& id, const Reports::Entry& entry);
     void settle(const std::string& id, const Reports::Entry& entry, std::uint64_t remembered_ms);
     bool may_be_replay(const Event& question) const;
+    std::string await_files(const api::RunOrder& order, const Event& event,
+                            const platform::NetworkState& network);
     void begin(const api::RunOrder& order, const Event& event, Rule& rule);
     const char* why_not_now(const Event& event);
     os::Job job_for_order(const api::RunOrder& order, const Event& event, Running& running);
@@ -129,12 +133,13 @@ private:
     std::string identity_file_;
     std::string identity_;
     ScriptFile::Folders script_folders_;
-    std::function<bool(const std::string&)> is_queued_;
+    std::function<std::string(const std::string&)> sender_of_queued_;
     Reports reports_;
     KeptReports kept_reports_;
     RefusalLog refusals_;
     std::map<std::string, Running> running_;
-    std::map<std::string, AwaitedFiles> awaited_;  // by order; the first of each [[run]] table
+    // By run: direct ones, and the first queued one of each sender.
+    std::map<std::string, AwaitedFiles> awaited_;
     std::map<std::string, Live> live_;  // of those that run, and of kRunningMax that have ended
     std::vector<Held> held_;            // the daemon gives 64 questions at most
     std::uint64_t state_lost_ms_ = 0;   // Unix time when it was found empty; 0: it was not

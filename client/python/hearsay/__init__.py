@@ -1491,8 +1491,11 @@ class _Plan:
     wait_reboot: bool = False
     service: str = ""
     wait_timeout: float = _RUN_WAIT_TIMEOUT
+    needs: list[str] | None = None  # files; None: not stated
 
     def step(self) -> str:
+        if self.needs:
+            return "needs"
         return "exec" if self.head.keys() & {"script", "stdin", "chdir", "env"} else "start"
 
     def order(self, run_id: str, **more: Any) -> bytes:
@@ -1877,12 +1880,14 @@ class _Promise:
 
     def queue(self, to: list[str]) -> _QueuedOrder:
         promised = {key: host.label for key, host in self.hosts.items()}
-        files = self._standing_offers()
-        while len(files) > 16 and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
-            del files[0]
-        order = self._plan.order("", recorded=self.is_recorded, files=files, hosts=promised)
+        more: dict[str, Any] = {"recorded": self.is_recorded}
+        if self._plan.needs is None:
+            files = more["files"] = [file for file, _ in self._standing_offers()]
+            while len(files) > 16 and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
+                del files[0]
+        order = self._plan.order("", hosts=promised, **more)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
-            order = self._plan.order("", recorded=self.is_recorded, files=files)
+            order = self._plan.order("", **more)
         try:
             reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
                               lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
@@ -1895,8 +1900,23 @@ class _Promise:
                                   reply["too_old"])
         return self.order
 
-    def _standing_offers(self) -> list[dict[str, Any]]:
-        """This host's file offers, oldest first: a target has to know of those that have ended by its return."""
+    def state_needs(self, names: list[str]) -> None:
+        """Puts the versions that this host offers of these files into the order."""
+        offers = self._standing_offers() if names else []
+        files = []
+        for need, typed in enumerate(names, 1):
+            wanted = os.path.basename(typed.rstrip("/"))
+            versions = [{**file, "need": need} for file, name in offers
+                        if typed == file["id"] or wanted and name == wanted]
+            if not versions:
+                raise Refused("no_such_file", f"the command needs {typed!r}, which this host does not offer: share it "
+                              "first, or again; for a sealed file, only root may give the name in place of the id")
+            files += versions
+        self._plan.head.update(needs=len(names), files=files)
+
+    def _standing_offers(self) -> list[tuple[dict[str, Any], str]]:
+        """This host's file offers, oldest first: a target has to know of those that have ended by its return. Each
+        comes with its name, which an order must not have of a sealed one."""
         own_key = self.call("key")["node"]
         files = []
         for kept in self.call("kept", topics=["hearsay/files"], payloads=True)["kept"]:
@@ -1905,10 +1925,14 @@ class _Promise:
             offer = _head_of(base64.b64decode(kept["payload_base64"] or ""))
             ends = _time_of(kept["created"]).timestamp() + offer.get("lifetime_ms", math.inf) / 1000
             if not offer.get("remove") and ends > time.time():
-                name = "" if kept.get("sealed") else offer.get("name", "")
-                has_more = not kept.get("sealed") and len(kept["to"]) >= 16  # further keys travel outside `to`
-                files.append({"id": kept["id"], "name": name, "created": kept["created"],
-                              "to": kept["to"] + (kept["waiting_ids"] if has_more else [])})
+                to = kept["to"]
+                file = {"id": kept["id"], "created": kept["created"]}
+                if not kept.get("sealed"):
+                    file.update(name=offer.get("name", ""), hash=offer.get("root", ""))
+                    to = to + kept["waiting_ids"] if len(to) >= 16 else to  # further keys travel outside `to`
+                if offer.get("held_for") and len(to) > 1:  # it does not land on this host
+                    to = [word for word in to if len(word) < 16 or not own_key.startswith(word)]
+                files.append(({**file, "to": to}, offer.get("name", "")))
         return files
 
     def await_withdrawal(self) -> None:
@@ -2141,6 +2165,8 @@ class Run(Iterator[Result]):
     def _begin(self) -> None:
         plan, promise = self._plan, self._promise
         self._has_begun, promise.id = True, self.id
+        if plan.needs is not None:
+            promise.state_needs(plan.needs)
         promise.make()
         self._adopt()
         if plan.later and not plan.is_staged():
@@ -2412,7 +2438,14 @@ class Run(Iterator[Result]):
         if host.is_cancelled and host.step != "stop":
             self._set(host, "stop", host.state)
         elif host.is_cancelled or not self._plan.words:
-            self._give_up(host, "off" if host.is_queued and said.cause in ("shutting_down", "files") else "skipped")
+            is_deferred = host.is_queued and said.cause in ("shutting_down", "files")
+            state = host.state_unheard(host.result("off" if is_deferred else "skipped"))
+            if state.status == "later" and said.cause == "files" and not host.is_cancelled:
+                state = host.result("later", said.cause, said.why)
+            self._set(host, "done", state)
+        elif self._plan.needs and "needs" not in features:
+            self._set(host, "done", host.result(
+                "too_old", "", "its hearsay-handlers cannot check the files that a command needs"))
         elif self._plan.step() == "exec" and "exec" not in features:
             self._set(host, "done", host.result(
                 "too_old", "", "its hearsay-handlers takes no input, script, directory or variables"))
@@ -2425,7 +2458,9 @@ class Run(Iterator[Result]):
             if is_looked_at:
                 self._set(host, "follow", host.result("running"))
             elif host.is_missing_for(_RUN_LOST):
-                self._set(host, "done", host.result("later", "", said.why))
+                self._set(host, "done", host.result("later", "files" if said.cause == "files" else "", said.why))
+        elif host.step == "start" and said.cause == "files":
+            return  # it is asked again
         elif host.step == "look":
             self._set(host, "wait", host.result("waiting"))
         elif is_looked_at:
@@ -2526,7 +2561,7 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
         later: float | None = None, at_once: int | str | None = None, path: str | None = None, sealed: bool = False,
         pause: float = 0, max_failures: int | str = 0, wait_reboot: bool = False, wait_healthy: str | None = None,
         wait_timeout: float = _RUN_WAIT_TIMEOUT, stdin: bytes | str = b"", script: bytes | str = b"",
-        chdir: str | None = None, env: Mapping[str, str] | None = None) -> Run:
+        chdir: str | None = None, env: Mapping[str, str] | None = None, needs: Iterable[str] | None = None) -> Run:
     """Runs a program with its words, without a shell, once on each host that allows it: on all, or on
     those that `to` names as for Client.publish(). Loop over what it returns, or make a list of it. Every
     selected host has one Result, also if it is offline, and the daemon records them for Client.runs().
@@ -2536,6 +2571,9 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     encrypted end to end. It gets `stdin`, starts in `chdir` and has `env` too; a `script` runs in place of
     the first word.
 
+    It runs only with the versions of the shared files `needs` that this host offers now. Without `needs`, a run for
+    later depends on all that this host offers; with an empty list, on none.
+
     With `at_once`, a number or "25%", so many run it at a time, with a `pause` of seconds between batches,
     until more than `max_failures` have failed. With `wait_reboot` a host is done when it has rebooted, and
     with `wait_healthy` when that service is healthy; it has failed if that takes `wait_timeout` seconds.
@@ -2544,6 +2582,8 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
         raise TypeError(f'run() takes a list of words; with a shell: ["sh", "-c", {command!r}]')
     begun = Run(os.urandom(8).hex(), to, path, sealed)
     plan = begun._plan
+    if needs is not None:
+        plan.needs = [needs] if isinstance(needs, str) else [os.fspath(name) for name in needs]
     plan.words = [os.fsencode(word) for word in command]
     plan.script, plan.input = _bytes_of(script), _bytes_of(stdin)
     plan.later, plan.at_once, plan.max_failures, plan.pause = later, at_once, max_failures, pause

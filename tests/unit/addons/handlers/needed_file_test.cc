@@ -1,0 +1,91 @@
+#include "addons/handlers/run/needed_file.h"
+
+#include "config/text/timestamp.h"
+#include "tests/catch.h"
+
+namespace hearsay::handlers {
+namespace {
+
+using Arrival = FileStatus::State;
+
+std::string time_of_version(int version) {
+    return "2027-01-01T00:00:0" + std::to_string(version) + ".000Z";
+}
+
+api::FileOffer offer_of_version(int version, const std::string& hash) {
+    return {"id" + std::to_string(version), time_of_version(version), "step.sql", hash, version};
+}
+
+// Version 2 is the one of the order, which was made at second 3.
+NeededFile second_version(bool is_stated) {
+    return {{"id2", "step.sql", time_of_version(2), {}, "needed"},
+            is_stated,
+            true,
+            config::parse_timestamp(time_of_version(3)).value_or(0)};
+}
+
+TEST_CASE("in every state of a host, a command starts only with its version or with none") {
+    const bool is_stated = GENERATE(false, true);
+    const int landed = GENERATE(0, 1, 2, 4);  // 0: none
+    const std::string later_hash = GENERATE("needed", "other");
+    // What hearsay-files says of versions 2 and 4. "arrived" stands for no offer.
+    const auto second =
+        GENERATE(Arrival::arrived, Arrival::coming, Arrival::stalled, Arrival::missing);
+    const auto fourth =
+        GENERATE(Arrival::arrived, Arrival::coming, Arrival::stalled, Arrival::missing);
+    CAPTURE(is_stated, landed, later_hash, second, fourth);
+    const auto hash_of = [&](int version) {
+        return version == 1 ? "old" : version == 2 ? "needed" : later_hash;
+    };
+    HostFiles host{{},
+                   {},
+                   [&](const api::FileOffer& offer) {
+                       return FileStatus{offer.version == 2 ? second : fourth, "why"};
+                   },
+                   [](const std::string&) { return false; }};
+    if (landed != 0) host.records.push_back({offer_of_version(landed, hash_of(landed))});
+    if (second != Arrival::arrived) host.offers.push_back(offer_of_version(2, hash_of(2)));
+    if (fourth != Arrival::arrived) host.offers.push_back(offer_of_version(4, hash_of(4)));
+
+    const auto may_come = [&](int version, Arrival state) {
+        return version > landed && (state == Arrival::coming || state == Arrival::stalled);
+    };
+    const bool has_it = landed != 0 && hash_of(landed) == "needed";
+    const bool may_change =
+        (may_come(2, second) || may_come(4, fourth)) && !(has_it && later_hash == "needed");
+    const NeededFile need = second_version(is_stated);
+    const Arrival state = need.check(host, {need}).state;
+    if (may_change)
+        CHECK((state == Arrival::coming || state == Arrival::stalled));
+    else
+        CHECK(state ==
+              (has_it || (landed == 0 && !is_stated) ? Arrival::arrived : Arrival::missing));
+}
+
+TEST_CASE("what another sender had shared before the order counts only if no file was stated") {
+    const HostFiles host{{}, {{offer_of_version(3, "other")}}, nullptr, nullptr};
+    CHECK(second_version(false).check(host, {}).state == Arrival::arrived);
+    CHECK(second_version(true).check(host, {}).state == Arrival::missing);
+}
+
+TEST_CASE("a file that was removed on the host stops only a command that states it") {
+    const HostFiles host{
+        {}, {{offer_of_version(2, "needed"), FileRecord::State::removed}}, nullptr, nullptr};
+    CHECK(second_version(false).check(host, {}).state == Arrival::arrived);
+    CHECK_THAT(second_version(true).check(host, {}).why, Catch::Contains("removed on this host"));
+}
+
+TEST_CASE("somebody's own file under the name is another version") {
+    const HostFiles host{{}, {}, nullptr, [](const std::string&) { return true; }};
+    CHECK(second_version(false).check(host, {}).state == Arrival::missing);
+}
+
+TEST_CASE("any file that the order does not list may be a version of a sealed one that has ended") {
+    const NeededFile sealed{{"id5", "", time_of_version(5), {}}};
+    const HostFiles host{{}, {{offer_of_version(2, "needed")}}, nullptr, nullptr};
+    CHECK(sealed.check(host, {sealed}).state == Arrival::missing);
+    CHECK(sealed.check(host, {sealed, second_version(false)}).state == Arrival::arrived);
+}
+
+}  // namespace
+}  // namespace hearsay::handlers
