@@ -1,64 +1,105 @@
 #!/usr/bin/env python3
-"""Shows with real daemons that this tree keeps what a release has promised: `./dev compat [NAME...]`.
+"""Shows with real daemons that this tree keeps what the releases have promised.
 
-Each scenario is a function of scenarios.py, given the programs of the release and those of this tree;
-names choose among them. Ends with 1 when a promise is broken, with 77 where no network namespaces can
-be made.
+Without names it runs each scenario of scenarios.py with each release, and then the tests of the newest release
+against this build. Ends with 1 when a promise is broken, and otherwise with 77 when something had to be skipped.
 """
+import argparse
+import collections
 import os
+import signal
 import sys
 import time
 import traceback
 from collections.abc import Callable
 
-from release import GOLDEN, Build, release, this_tree
+from differences import LIST, differences_of, is_within
+from release import GOLDEN, Build, newest_release, release, this_tree
+from released_tests import SUITES, ReleasedRun, chosen, tests_of
 from scenarios import SCENARIOS
 from support.lab import SKIPPED, Skip
 
 Scenario = Callable[[Build, Build], str]
+BY_NAME = {scenario.__name__: scenario for scenario in SCENARIOS}
+GROUPS = {"scenarios": list(BY_NAME), "tests": list(SUITES)}
+FAILING = {"BROKEN", "OUTDATED", "NOT RUN"}
 
 
-def chosen(names: list[str]) -> list[Scenario]:
-    by_name = {scenario.__name__: scenario for scenario in SCENARIOS}
-    if unknown := set(names) - set(by_name):
-        sys.exit(f"compat: no scenario {', '.join(sorted(unknown))}; there are: {', '.join(by_name)}")
-    return [by_name[name] for name in names] or SCENARIOS
-
-
-def run(scenario: Scenario, old: Build, new: Build) -> tuple[bool, str]:
-    """Whether the promise holds, and what was seen."""
+def run(scenario: Scenario, old: Build, new: Build) -> tuple[str, str]:
+    """The verdict, and what was seen."""
     try:
-        return True, scenario(old, new)
-    except Skip:
-        raise
+        return "kept", scenario(old, new)
+    except Skip as skip:
+        return "skipped", f"skipped: {skip}"
     except Exception as failure:
         is_told = isinstance(failure, AssertionError) and str(failure)
-        return False, str(failure) if is_told else traceback.format_exc()
+        return "BROKEN", str(failure) if is_told else traceback.format_exc()
 
 
-def main() -> None:
-    scenarios = chosen(sys.argv[1:])
-    rows, is_kept = [], True
-    for folder in sorted(GOLDEN.iterdir()):
-        print(f"== release {folder.name}: building, which takes minutes the first time", flush=True)
-        old = release(folder.name)
-        for scenario in scenarios:
-            name = scenario.__name__.replace("_", " ")
+def built(commit: str) -> Build:
+    print(f"== release {commit}: building, which takes minutes the first time", flush=True)
+    return release(commit)
+
+
+def released_run(commit: str, words: list[str], jobs: int | None) -> ReleasedRun:
+    tests, listed = tests_of(built(commit), this_tree()), differences_of(commit)
+    for each in listed:
+        if not any(is_within(each.case, test.name) for test in tests):
+            sys.exit(f"compat: {LIST.name} lists {each.case}, which is no test of {commit}")
+    return ReleasedRun(this_tree().build.resolve(), commit, chosen(tests, words), listed, jobs)
+
+
+def exit_code_of(verdicts: list[str]) -> int:
+    if not verdicts or FAILING & set(verdicts):
+        return 1
+    return SKIPPED if "skipped" in verdicts else 0
+
+
+def options_of(releases: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="./dev compat", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME",
+                        help="scenarios, tests, e2e, cluster, libraries, long; a scenario; a test, or TEST.CLASS.CASE")
+    parser.add_argument("--release", choices=releases, help="only this one, also for the tests")
+    parser.add_argument("--jobs", type=int, choices=range(1, 13), metavar="N", help="at most so many tests at a time")
+    parser.add_argument("--list", action="store_true", help="name the scenarios and the tests")
+    return parser.parse_intermixed_args()
+
+
+def main() -> int:
+    releases = sorted(folder.name for folder in GOLDEN.iterdir())
+    options = options_of(releases)
+    tested = options.release or newest_release(releases)
+    if options.list:
+        print(*BY_NAME, *(test.name for test in tests_of(release(tested), this_tree())), sep="\n")
+        return 0
+    names = [name for word in options.names or GROUPS for name in GROUPS.get(word, [word])]
+    scenarios = [name for name in names if name in BY_NAME]
+    words = [name for name in names if name not in BY_NAME]
+    tests = released_run(tested, words, options.jobs) if words else None  # a mistyped name shows at once
+
+    rows, verdicts = [], []
+    for commit in ([options.release] if options.release else releases) if scenarios else []:
+        old = built(commit)
+        for name in scenarios:
             print(f"== {name}", flush=True)
             started = time.monotonic()
-            is_good, seen = run(scenario, old, this_tree())
-            is_kept &= is_good
+            verdict, seen = run(BY_NAME[name], old, this_tree())
             print(seen, flush=True)
-            rows.append(f"{folder.name}  {name:32} {time.monotonic() - started:5.0f} s  "
-                        f"{'kept' if is_good else 'BROKEN'}")
+            verdicts.append(verdict)
+            rows.append(f"{commit:9} {name:32} {time.monotonic() - started:5.0f} s  {verdict}")
+    if tests:
+        print(f"== the tests of {tested}", flush=True)
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, lambda *_: sys.exit(130))
+        started = time.monotonic()
+        counts = collections.Counter(tests.verdicts())
+        verdicts += counts
+        rows.append(f"{tested:9} {'its own tests':32} {time.monotonic() - started:5.0f} s  "
+                    + (", ".join(f"{count} {verdict}" for verdict, count in counts.most_common()) or "NOT RUN"))
     print("== promises\n" + "\n".join(rows))
-    sys.exit(0 if is_kept else 1)
+    return exit_code_of(verdicts)
 
 
 if __name__ == "__main__":
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-    try:
-        main()
-    except Skip as skip:
-        print(f"skipped: {skip}")
-        sys.exit(SKIPPED)
+    sys.exit(main())

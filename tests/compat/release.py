@@ -52,6 +52,8 @@ def run(*arguments, cwd=ROOT):
 
 def require_history(commit):
     """Ends the program in words where git does not have the commit."""
+    if not (ROOT / ".git").exists():
+        sys.exit("compat: releases are built from the git history; run this in a clone")
     if subprocess.run(["git", "cat-file", "-e", f"{commit}^{{commit}}"], cwd=ROOT, check=False,
                       stderr=subprocess.DEVNULL).returncode == 0:
         return
@@ -61,15 +63,23 @@ def require_history(commit):
     sys.exit(f"compat: the git history lacks the release {commit}: {remedy}")
 
 
-def compile_release(built: Build) -> None:
-    if not (ROOT / ".git").exists():
-        sys.exit("compat: releases are built from the git history; run this in a clone")
-    require_history(built.commit)
-    # Files get the time of the commit, so an interrupted build resumes.
-    archive = built.source / "source.tar"
-    run("git", "archive", "--output", archive, built.commit)
-    run("tar", "--extract", "--file", archive, cwd=built.source)
+def newest_release(commits: list[str]) -> str:
+    for commit in commits:
+        require_history(commit)
+    return max(commits, key=lambda commit: int(run("git", "rev-list", "--count", commit)))
+
+
+def unpack(commit: str, folder: pathlib.Path) -> None:
+    """Files get the time of the commit, so an interrupted build resumes."""
+    require_history(commit)
+    archive = folder / "source.tar"
+    run("git", "archive", "--output", archive, commit)
+    run("tar", "--extract", "--file", archive, cwd=folder)
     archive.unlink()
+
+
+def compile_release(built: Build) -> None:
+    unpack(built.commit, built.source)
     quicker = GOLDEN / built.commit / "build.cmake"
     run("cmake", "--preset", "dev", "-B", built.build, "-DHEARSAY_TESTS=OFF",
         *([f"-DCMAKE_PROJECT_INCLUDE={quicker}"] if quicker.exists() else []), cwd=built.source)

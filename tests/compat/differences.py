@@ -1,0 +1,79 @@
+"""The verdict on one test of a release: which of its cases fail with this tree, and whether
+expected_differences.toml excuses them."""
+import dataclasses
+import pathlib
+import re
+import tomllib
+
+LIST = pathlib.Path(__file__).with_name("expected_differences.toml")
+KINDS = ("corrected result", "sentence", "internals")
+KEYS = {"cases", "kind", "reason", "fails_with"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    case: str
+    kind: str
+    reason: str
+    fails_with: str
+
+    def excuses(self, case: str, failure: str) -> bool:
+        """A listed case that fails in another way is a break like any other."""
+        return case == self.case and re.search(self.fails_with, failure) is not None
+
+
+@dataclasses.dataclass
+class Outcome:
+    """Of one test. Only one with none of these is kept."""
+    broken: dict[str, str] = dataclasses.field(default_factory=dict)  # how each case failed
+    expected: list[Difference] = dataclasses.field(default_factory=list)
+    outdated: list[Difference] = dataclasses.field(default_factory=list)
+    retried: list[str] = dataclasses.field(default_factory=list)
+    skipped: int = 0
+
+    @property
+    def verdict(self) -> str:
+        words = {"BROKEN": self.broken, "OUTDATED": self.outdated, "skipped": self.skipped, "retried": self.retried,
+                 "differs": self.expected}
+        return next((word for word, applies in words.items() if applies), "kept")
+
+
+def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
+    found = []
+    for entry in tomllib.loads(file.read_text()).get(commit, []):
+        if entry.keys() != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
+            raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(KEYS))}, and one of the kinds "
+                             f"{', '.join(KINDS)}: {entry}")
+        found += [Difference(case, entry["kind"], entry["reason"], entry["fails_with"]) for case in entry["cases"]]
+    return found
+
+
+def is_within(case: str, name: str) -> bool:
+    return f"{case}.".startswith(f"{name}.")
+
+
+def failures_in(script: str, output: str) -> list[tuple[str, str]]:
+    """Each failure that unittest reports, with its case as SCRIPT.CLASS.METHOD. Nothing unless they are all there."""
+    found = []
+    for method, dotted, text in re.findall(r"^={70}\n(?:FAIL|ERROR): (\w+) \(([\w.]+)\)(.*?)(?=^={70}$|^-{70}\nRan )",
+                                           output, re.M | re.S):
+        owner = dotted.removesuffix(f".{method}").rpartition(".")[2]
+        found.append((f"{script}.{owner}" + ("" if method.endswith("Class") else f".{method}"), text))
+    summary = re.search(r"^FAILED \((.*)\)$", output, re.M)
+    counted = sum(map(int, re.findall(r"(?:failures|errors|successes)=(\d+)", summary[1]))) if summary else 0
+    return found if len(found) == counted else []
+
+
+def outcome_of(name: str, verdict: str, skipped: int, output: str, listed: list[Difference]) -> Outcome:
+    """`name`: SCRIPT, or a part of one. `verdict` and `skipped` are those of tests/tools/run.py."""
+    outcome = Outcome(skipped=skipped)
+    if verdict == "FAILED":
+        for case, failure in failures_in(name.partition(".")[0], output) or [(name, output)]:
+            if excuse := next((each for each in listed if each.excuses(case, failure)), None):
+                outcome.expected += [excuse] * (excuse not in outcome.expected)
+            else:
+                outcome.broken[case] = outcome.broken.get(case, "") + failure
+    if not skipped:  # or a listed case may not have run
+        outcome.outdated = [each for each in listed if is_within(each.case, name) and each not in outcome.expected
+                            and not any(is_within(each.case, case) for case in outcome.broken)]
+    return outcome

@@ -1,0 +1,88 @@
+"""The verdicts of `./dev compat tests`, on a small script that stands for the test of a release."""
+import contextlib
+import io
+import pathlib
+import sys
+import tempfile
+import unittest
+
+from compat import exit_code_of
+from differences import Difference, differences_of
+from release import GOLDEN
+from released_tests import Job, ReleasedRun, chosen, in_parts
+
+SCRIPT = """import os, unittest
+class Cases(unittest.TestCase):
+    def test_passes(self): pass
+    def test_fails(self): self.fail("other words")
+    def test_fails_twice(self):
+        for text in ("other words", "a wrong result"):
+            with self.subTest(text[0]): self.fail(text)
+    def test_fails_once(self):
+        if not os.path.exists("once"): os.mkdir("once"), self.fail("too slow")
+    def test_is_skipped(self): self.skipTest("no radio")
+    def test_ends_the_script(self): os._exit(0)
+unittest.main(defaultTest=os.environ["CASES"].split())
+"""
+IN_PARTS = """import sys
+def run_tests(*tests): [test() for test in tests if test.__name__ in sys.argv] and print("passed")
+def first(): sys.exit("other words")
+def second(): sys.exit("a wrong result")
+def third(): pass
+run_tests(first, second, third)
+"""
+
+
+def listed(*cases):
+    return [Difference(f"old.{case}", "sentence", "it is reworded", "other words") for case in cases]
+
+
+class Verdicts(unittest.TestCase):
+    def verdicts(self, script, cases, differences, word="e2e", build="phony"):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "old_test.py").write_text(script)
+        (folder / "build.ninja").write_text(f"rule fail\n  command = false\nbuild all: {build}\n")
+        tests = in_parts(Job("old", [sys.executable, "old_test.py"], str(folder), {"e2e"}, {"CASES": cases}))
+        with contextlib.redirect_stdout(io.StringIO()):
+            return ReleasedRun(folder, "1234567", chosen(tests, [word]), differences, 1).verdicts()
+
+    def test_only_a_listed_failure_is_excused_and_only_a_pass_is_kept(self):
+        for cases, excused, verdict, exit_code in (
+                ("", "", "kept", 0),
+                ("fails", "", "BROKEN", 1),
+                ("fails", "fails", "differs", 0),
+                ("fails fails_twice", "fails", "BROKEN", 1),
+                ("fails_twice", "fails_twice", "BROKEN", 1),
+                ("", "passes", "OUTDATED", 1),
+                ("", "renamed", "OUTDATED", 1),
+                ("is_skipped", "", "skipped", 77),
+                ("is_skipped", "is_skipped", "skipped", 77),
+                ("fails ends_the_script", "fails", "BROKEN", 1),
+                ("fails_once", "", "retried", 0)):
+            with self.subTest(cases=cases, excused=excused):
+                verdicts = self.verdicts(SCRIPT, " ".join(f"Cases.test_{case}" for case in ["passes", *cases.split()]),
+                                         listed(*(f"Cases.test_{case}" for case in excused.split())))
+                self.assertEqual((verdicts, exit_code_of(verdicts)), ([verdict], exit_code))
+
+    def test_a_listed_case_of_run_tests_hides_no_later_one(self):
+        self.assertEqual(self.verdicts(IN_PARTS, "", listed("first", "second")), ["differs", "BROKEN", "kept"])
+
+    def test_one_case_runs_by_its_name(self):
+        for case, verdict in (("passes", "kept"), ("fails", "differs"), ("mistyped", "BROKEN")):
+            self.assertEqual(self.verdicts(SCRIPT, "Cases", listed("Cases.test_fails"), f"old.Cases.test_{case}"),
+                             [verdict])
+
+    def test_what_has_not_run_is_not_kept(self):
+        verdicts = self.verdicts(SCRIPT, "Cases.test_passes", [], build="fail")
+        self.assertEqual((verdicts, exit_code_of(verdicts), exit_code_of([])), (["NOT RUN"], 1, 1))
+
+    def test_the_list_is_complete_in_each_entry(self):
+        for release in GOLDEN.iterdir():
+            differences_of(release.name)
+        with tempfile.NamedTemporaryFile("w") as file:
+            print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "break"', file=file, flush=True)
+            self.assertRaises(ValueError, differences_of, "1234567", pathlib.Path(file.name))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
