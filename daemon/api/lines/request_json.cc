@@ -76,7 +76,7 @@ public:
     }
 
     // After the parser has stopped; `is_whole`: what it returned.
-    std::optional<ApiProblem> verdict(bool is_whole) const;
+    std::optional<ApiProblem> verdict(bool is_whole);
 
 private:
     bool deeper() {
@@ -107,6 +107,7 @@ private:
         return nullptr;
     }
     void set_op(std::string_view name);
+    void choose_sealed_form();
 
     ApiOperations operations_;
     ApiRequest& request_;
@@ -256,7 +257,14 @@ bool RequestBuilder::start_array(std::size_t) {
     return deeper();
 }
 
-std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) const {
+// "sealed":true is another spelling of `publish.sealed` and `ask.sealed`.
+void RequestBuilder::choose_sealed_form() {
+    const std::string name = std::string(request_.op->name) + ".sealed";
+    const auto form = std::ranges::find(operations_, name, &ApiOperation::name);
+    if (form != operations_.end()) request_.op = &*form;
+}
+
+std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
     if (is_too_deep_) return ApiProblem{"", "too_deep", "the line is nested deeper than 8", false};
     if (!is_whole) return ApiProblem{"", "bad_json", "the line is not a JSON object", false};
     const bool lacks_size = has_null_size_ && !has_size_ && !request_.has_sizes;
@@ -268,6 +276,7 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) const {
             true};
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
+    if (request_.sealed) choose_sealed_form();
     return check_api_request(request_);
 }
 

@@ -331,7 +331,8 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
         publish_->until = answer->until;
         if (request.failed) publish_->letter->outcome = gossip::Letter::Outcome::failed;
         publish_->lifetime = letter_lifetime(answer->until - now_().monotonic);
-        if (answer->letter.is_sealed && answer->letter.asker != node_.status().id)
+        if ((answer->letter.is_sealed || request.sealed) &&
+            answer->letter.asker != node_.status().id)
             publish_->recipients = {answer->letter.asker};
         return std::nullopt;
     }

@@ -54,6 +54,9 @@ std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Outp
 
 void Values::set(const ApiRequest& request, Output& client) {
     if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
+    if (request.sealed)
+        return client.reply_error(
+            request, {"bad_request", "a value cannot be sealed: every member can read it"});
     gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
     if (request.lifetime) {
         if (*request.lifetime < 1s)
