@@ -3,8 +3,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <memory>
+#include <vector>
 
 #include "config/text/escape.h"
 #include "os/clock.h"
@@ -16,6 +18,21 @@ namespace {
 using config::LogLevel;
 
 constexpr Duration kPause = std::chrono::seconds(1);
+
+constexpr std::string_view kAuditMark = "audit: ";
+constexpr std::size_t kPartSizeMax = 3072;
+
+// No character is cut in two.
+std::vector<std::string_view> parts_of(std::string_view text) {
+    std::vector<std::string_view> parts;
+    while (!text.empty()) {
+        std::size_t size = std::min(text.size(), kPartSizeMax);
+        while (size > 1 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
+        parts.push_back(text.substr(0, size));
+        text.remove_prefix(size);
+    }
+    return parts;
+}
 
 std::string_view prefix_of(LogLevel level, bool with_priority) {
     switch (level) {
@@ -70,17 +87,29 @@ void Log::info_lazily(std::string_view cause, const std::function<std::string()>
 void Log::write(LogLevel level, std::string_view cause, std::string_view text) {
     const auto note = admit(level, cause);
     if (!note) return;
-    std::string line(with_priority_ || has_level_names_ ? prefix_of(level, with_priority_) : "");
-    line += config::harmless(text);
-    line += *note;
-    put(line);
+    put(with_priority_ || has_level_names_ ? prefix_of(level, with_priority_) : "",
+        config::harmless(text) + *note);
 }
 
 void Log::audit(std::string_view text) {
-    put((with_priority_ ? "<5>audit: " : "audit: ") + config::harmless(text));
+    put(with_priority_ ? "<5>" : "", std::string(kAuditMark) + config::harmless(text));
 }
 
-void Log::put(const std::string& line) {
+void Log::put(std::string_view prefix, std::string_view text) {
+    const bool is_audit = text.starts_with(kAuditMark);
+    if (text.size() <= (is_audit ? kAuditLineSizeMax : kLineSizeMax))
+        return put_line(std::string(prefix).append(text));
+    const std::string_view mark = is_audit ? kAuditMark : "";
+    const std::vector<std::string_view> parts = parts_of(text.substr(mark.size()));
+    for (std::size_t i = 0; i < parts.size(); ++i)
+        put_line(std::string(prefix)
+                     .append(mark)
+                     .append("part=" + std::to_string(i + 1) + "/" + std::to_string(parts.size()))
+                     .append(" ")
+                     .append(parts[i]));
+}
+
+void Log::put_line(const std::string& line) {
     tell_lost();
     if (lost_ > 0 || !write_(line + '\n')) ++lost_;
 }

@@ -19,8 +19,17 @@ namespace hearsay::os {
 //
 // Nothing waits for whoever reads the lines: those that find no room are lost, and counted in a
 // line of their own once there is room again.
+//
+// A longer text than these bounds becomes several lines that begin with "part=I/N". If the reader
+// of the log split it instead, a part that a stranger has chosen could pass for a line of its own.
 class Log {
 public:
+    // Of a text that begins with "audit: ". Below PIPE_BUF, which every kind of log takes whole.
+    static constexpr std::size_t kAuditLineSizeMax = 3584;
+    // Of any other: below the 48 KiB at which journald splits, and above what a handler's command
+    // prints in a line.
+    static constexpr std::size_t kLineSizeMax = std::size_t{32} << 10;
+
     // Clock and output are given by tests; they default to monotonic_now() and standard error.
     explicit Log(config::LogLevel level);
     Log(config::LogLevel level, bool with_priority, std::function<Instant()> clock,
@@ -47,7 +56,8 @@ private:
         std::uint64_t suppressed = 0;
     };
     void write(config::LogLevel level, std::string_view cause, std::string_view text);
-    void put(const std::string& line);
+    void put(std::string_view prefix, std::string_view text);
+    void put_line(const std::string& line);
     // What to add to the line; nullopt: the line is to be left out.
     std::optional<std::string> admit(config::LogLevel level, std::string_view cause);
 

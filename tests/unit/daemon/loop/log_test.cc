@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "base/utf8.h"
 #include "os/file_descriptor.h"
 #include "os/log_output.h"
 #include "tests/catch.h"
@@ -39,6 +40,25 @@ TEST_CASE("a line says its level", "[host][log]") {
     f.log.debug("", "d");
     REQUIRE(f.lines ==
             std::vector<std::string>{"error: a\n", "warning: b\n", "info: c\n", "debug: d\n"});
+}
+
+TEST_CASE("a long text becomes marked parts of whole characters", "[host][log]") {
+    std::string text = "x";
+    while (text.size() < 60'000) text += "€";
+    for (const std::string mark : {"audit: ", "info: audit: ", "info: "}) {
+        Fixture f;
+        mark == "audit: " ? f.log.audit(text) : f.log.info("", mark.substr(6) + text);
+        std::string joined;
+        for (std::size_t i = 0; i < f.lines.size(); ++i) {
+            const std::string& line = f.lines[i];
+            const std::string head =
+                mark + "part=" + std::to_string(i + 1) + "/" + std::to_string(f.lines.size()) + " ";
+            REQUIRE(line.starts_with(head));
+            CHECK((line.size() <= 4096 && is_utf8(line)));
+            joined += line.substr(head.size(), line.size() - head.size() - 1);
+        }
+        CHECK((joined == text));
+    }
 }
 
 TEST_CASE("for the journal a line begins with its priority", "[host][log]") {
