@@ -22,10 +22,6 @@
 namespace hearsay::config {
 namespace {
 
-// toml++ destroys nested tables by recursion, and each dot may nest one deeper: 130,000 overflow
-// a stack of 8 MiB. The longest list of seeds has under 1,000 dots.
-constexpr std::ptrdiff_t kDotsMax = 4096;
-
 std::string joined(const std::vector<std::string_view>& words) {
     std::string text;
     for (const std::string_view word : words)
@@ -75,8 +71,6 @@ class Loading {
 public:
     void add(const std::string& file, std::string_view text) {
         loaded_.files.push_back(file);
-        if (std::ranges::count(text, '.') > kDotsMax)
-            return report(0, 0, "", "has more than 4096 dots; that is nested too deeply");
         for (const toml::table& part : parse(text_of_file(text), file, loaded_.problems))
             read(part);
     }

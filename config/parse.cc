@@ -16,6 +16,24 @@ namespace {
 // More mistakes than this are not told apart: each costs another reading of the text.
 constexpr unsigned kMendedMax = 16;
 
+// toml++ destroys nested tables by recursion, and each dot may nest one deeper: 130,000 overflow a
+// stack of 8 MiB. The longest list of seeds has under 1,000 dots.
+constexpr std::ptrdiff_t kDotsMax = 4096;
+// Lines with so few are not counted, since a long file has many. They cannot add up: the library
+// allows 256 values within each other, and each of those has one key.
+constexpr std::ptrdiff_t kDotsInPlainLineMax = 16;
+
+bool may_nest_too_deeply(std::string_view text) {
+    std::ptrdiff_t dots = 0;
+    while (!text.empty()) {
+        const std::string_view line = text.substr(0, text.find('\n'));
+        if (const auto count = std::ranges::count(line, '.'); count > kDotsInPlainLineMax)
+            dots += count;
+        text.remove_prefix(std::min(line.size() + 1, text.size()));
+    }
+    return dots > kDotsMax;
+}
+
 // Line `number` of a text, from 1, without its end.
 std::string_view line_of(std::string_view text, unsigned number) {
     for (; number > 1; --number) text.remove_prefix(std::min(text.find('\n'), text.size() - 1) + 1);
@@ -218,6 +236,10 @@ std::string shown(std::string_view key) {
 
 std::vector<toml::table> parse(std::string text, const std::string& file,
                                std::vector<Problem>& problems) {
+    if (may_nest_too_deeply(text)) {
+        problems.push_back({file, 0, 0, "", "has more than 4096 dots; that is nested too deeply"});
+        return {};
+    }
     return Reading(std::move(text), file, problems).run();
 }
 

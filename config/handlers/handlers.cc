@@ -25,7 +25,6 @@ constexpr std::array<std::string_view, 11> kHandlerKeys{"topic",   "from",   "ru
                                                         "timeout", "answer", "again", "once",
                                                         "file",    "sealed", "group"};
 constexpr std::size_t kTopicMax = 255;
-constexpr std::ptrdiff_t kDotsInFileMax = 4096;  // as in load.cc: the library nests by them
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
 
 std::string list_of(const std::string& text, const char* parting) {
@@ -318,8 +317,6 @@ std::vector<Problem> HandlerFile::mistakes() const {
 }
 
 HandlerFile read_handlers(std::string_view text, const std::string& file) {
-    if (std::ranges::count(text, '.') > kDotsInFileMax)
-        return {file, {}, {{file, 0, 0, "", "has more than 4096 dots"}}};
     return HandlerReading(file).run(text_of_file(text));
 }
 

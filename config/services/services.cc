@@ -26,7 +26,6 @@ constexpr std::array<std::string_view, 10> kServiceKeys{
 // Parts of header names, as in Authorization and X-Api-Key.
 constexpr std::array<std::string_view, 6> kSecretHeaderWords{"auth", "cookie", "key",
                                                              "pass", "secret", "token"};
-constexpr std::ptrdiff_t kDotsInServiceMax = 4096;  // as in load.cc: the library nests by them
 constexpr const char* kNameRule =
     "a name has 1 to 63 letters a-z, digits and inner dashes, as name = \"web-shop\"";
 constexpr const char* kNotUtf8 = "has characters that are not UTF-8; save the file as UTF-8";
@@ -174,7 +173,6 @@ std::string complete_service(const std::string& file, Service& service) {
 
 std::string why_unusable(const FileText& file, FileUse use) {
     if (!file.error.empty()) return file.error;
-    if (std::ranges::count(file.text, '.') > kDotsInServiceMax) return "has more than 4096 dots";
     struct stat about {};
     if (use == FileUse::draft || stat(file.name.c_str(), &about) != 0 ||
         (about.st_mode & S_IWOTH) == 0)
