@@ -150,7 +150,7 @@ void View::read_peers(client::Client& daemon) {
         std::istringstream(value.text.value_or("")) >> port >> key;
         for (Endpoint& address : alive[host].addresses) address.port = port;
         try {
-            peers_[hash_in(key)] = alive[host];
+            peers_.emplace(hash_in(key), alive[host]);
         } catch (const Trouble&) {
             continue;  // somebody has set it by hand
         }

@@ -67,8 +67,9 @@ void Feeder::answer(Stream& stream) {
     const Hash root = reader.fixed<Hash>();
     const Piece piece = reader.u32();
 
-    const std::shared_ptr<Pieces> pieces =
-        store_.pieces_of(root, cable_.peers.host_of(stream.peer()));
+    std::shared_ptr<Pieces> pieces;
+    for (const std::string& host : cable_.peers.hosts_of(stream.peer()))
+        if (!pieces) pieces = store_.pieces_of(root, host);
     if (!pieces || manner > Manner::anyway || piece >= pieces->shape().count() ||
         !(manner == Manner::in_line ? pieces->is_due(piece) : pieces->wait_for(piece, 0s)))
         return say(stream, Verdict::no);

@@ -25,9 +25,12 @@ struct Peer {
 
 // The services of the members that are alive and belong, as the daemon has last told. Nobody else
 // is talked to, nor a moment longer. For any thread.
+//
+// Any member can announce any key. Each speaks only for itself, so a key stands for all hosts that
+// announce it, and none displaces another.
 class Peers {
 public:
-    using All = std::map<PeerKey, Peer>;
+    using All = std::multimap<PeerKey, Peer>;
 
     // Whether that is a change.
     bool replace(const All& all) {
@@ -38,11 +41,12 @@ public:
         const std::lock_guard lock(mutex_);
         return all_;
     }
-    // Empty: that is no peer.
-    std::string host_of(const PeerKey& key) const {
+    std::vector<std::string> hosts_of(const PeerKey& key) const {
         const std::lock_guard lock(mutex_);
-        const auto found = all_.find(key);
-        return found == all_.end() ? "" : found->second.host;
+        std::vector<std::string> hosts;
+        for (auto [peer, last] = all_.equal_range(key); peer != last; ++peer)
+            hosts.push_back(peer->second.host);
+        return hosts;
     }
     bool has(const PeerKey& key) const {
         const std::lock_guard lock(mutex_);

@@ -46,11 +46,16 @@ std::string Scout::excuse() const {
 
 Scout::Round Scout::begin_round() {
     std::erase_if(shunned_, [](const auto& each) { return each.second < Clock::now(); });
-    Round round{cable_.peers.all(), {}};
-    for (const auto& [key, until] : shunned_) round.unasked.erase(key);
-    std::erase_if(round.unasked, [&](const auto& each) {
-        return audience_ && !audience_->hosts.contains(each.second.host);
-    });
+    Round round;
+    for (auto [key, peer] : cable_.peers.all()) {
+        if (shunned_.contains(key) || (audience_ && !audience_->hosts.contains(peer.host)))
+            continue;
+        const auto [known, is_new] = round.unasked.try_emplace(key, peer);
+        if (is_new) continue;
+        // Of the hosts that announce one key, only the handshake shows which has it.
+        if (peer.host == publisher_) std::swap(known->second, peer);
+        std::ranges::copy(peer.addresses, std::back_inserter(known->second.addresses));
+    }
     return round;
 }
 

@@ -33,7 +33,7 @@ private:
     static constexpr auto kShunned = 30s;
 
     struct Round {
-        Peers::All unasked;
+        std::map<PeerKey, Peer> unasked;
         std::vector<std::pair<PeerKey, Peer>> busy;  // of the last walk, in its order
     };
     struct Reply {
