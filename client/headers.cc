@@ -4,14 +4,11 @@
 #include <set>
 
 #include "api/json/writer.h"
+#include "base/header_limits.h"
 #include "base/utf8.h"
 #include "client/call.h"
 
 namespace {
-
-// As the daemon's. It judges the names; this keeps a request within the length of a line.
-constexpr std::size_t kHeadersMax = 16;
-constexpr std::size_t kHeaderBytesMax = 2048;
 
 std::string lowered(std::string_view name) {
     std::string result(name);
@@ -28,22 +25,23 @@ hearsay_code hearsay_set_headers(hearsay_client* handle, const char* const* head
         const auto refuse = [&](const char* why) {
             return handle->fail(HEARSAY_BAD_ARGUMENT, why);
         };
-        constexpr const char* kLimits = "there are at most 16 headers, of 2048 bytes together";
         handle->headers.clear();
-        if (count > kHeadersMax) return refuse(kLimits);
+        if (count > hearsay::HeaderBudget::kCountMax) return refuse(hearsay::HeaderBudget::kRule);
         std::string object;
         hearsay::JsonWriter json(object);
         json.begin_object();
         std::set<std::string> names;
-        std::size_t bytes = 0;
+        // The daemon judges the rest. This keeps a request within the length of a line.
+        hearsay::HeaderBudget budget;
         for (std::size_t i = 0; i < count; ++i) {
             const std::string_view text = headers == nullptr || !headers[i] ? "" : headers[i];
             const std::size_t sign = text.find('=');
             if (sign == text.npos || !hearsay::is_utf8(text))
                 return refuse("a header is NAME=VALUE, in UTF-8");
-            if ((bytes += text.size() - 1) > kHeaderBytesMax) return refuse(kLimits);
             const auto [name, is_new] = names.insert(lowered(text.substr(0, sign)));
             if (!is_new) return refuse("a header is given twice");
+            if (!budget.add(*name, text.substr(sign + 1)))
+                return refuse(hearsay::HeaderBudget::kRule);
             json.key(*name).text(text.substr(sign + 1));
         }
         json.end_object();

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
+#include <set>
 
 #include "config/text/escape.h"
 #include "platform/fields.h"
@@ -10,15 +12,21 @@ namespace hearsay::platform {
 namespace {
 
 // The daemon has checked the names: a-z 0-9 - _ .
+// Several of them can give one variable. The usual spelling wins, whatever their order: - sorts
+// before . and _. Otherwise whoever may add `x_user` to a request could replace a proxy's `x-user`.
 void add_headers(std::string_view object, os::Environment& environment) {
     environment.emplace_back("HEARSAY_HEADERS", object.empty() ? "{}" : object);
+    std::map<std::string_view, std::string_view> by_name;
     ObjectScanner headers(object);
-    for (std::string_view name, value; headers.next(name, value);) {
+    for (std::string_view name, value; headers.next(name, value);) by_name.emplace(name, value);
+    std::set<std::string> taken;
+    for (const auto& [name, value] : by_name) {
         std::string variable(kHeaderVariablePrefix);
         for (const char letter : name)
             variable +=
                 letter == '-' || letter == '.' ? '_' : static_cast<char>(std::toupper(letter));
-        environment.emplace_back(std::move(variable), json_text(value).value_or(""));
+        if (taken.insert(variable).second)
+            environment.emplace_back(std::move(variable), json_text(value).value_or(""));
     }
 }
 

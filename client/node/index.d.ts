@@ -41,7 +41,10 @@ export class HearsayError extends Error {
 /** A string is sent as UTF-8. */
 export type Payload = string | Uint8Array;
 
-/** Such as "traceparent" and "content-type": up to 16, of 2,048 bytes together. Names arrive in lower case. */
+/**
+ * Such as "traceparent" and "content-type": up to 16, of 2,048 bytes together, or 12,288 with "baggage" and
+ * "tracestate". Names arrive in lower case.
+ */
 export type HeadersInit = Record<string, string | undefined> | Iterable<[string, string]>;
 
 export interface Addressed extends Abortable {

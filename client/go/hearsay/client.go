@@ -81,7 +81,7 @@ func (c *Client) Close() error {
 }
 
 // Headers travel with a payload, such as "traceparent" and "content-type". Names arrive in lower
-// case. There can be 16, of 2,048 bytes together.
+// case. There can be 16, of 2,048 bytes together, or 12,288 with "baggage" and "tracestate".
 type Headers map[string]string
 
 // PublishOptions configures Publish.

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/byte_io.h"
+#include "base/header_limits.h"
 #include "base/utf8.h"
 
 namespace hearsay::gossip {
@@ -14,11 +15,12 @@ bool is_header_name(std::string_view name) {
            name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == name.npos;
 }
 
-// The C1 controls are C2 80 to C2 9F in UTF-8.
+// HTTP allows a tab. The C1 controls are C2 80 to C2 9F in UTF-8.
 bool is_header_value(std::string_view value) {
     std::uint8_t before = 0;
     for (const std::uint8_t byte : bytes_of(value)) {
-        if (byte < 0x20 || byte == 0x7f || (before == 0xc2 && byte < 0xa0)) return false;
+        if ((byte < 0x20 && byte != '\t') || byte == 0x7f || (before == 0xc2 && byte < 0xa0))
+            return false;
         before = byte;
     }
     return is_utf8(value);
@@ -26,19 +28,17 @@ bool is_header_value(std::string_view value) {
 
 std::optional<Refusal> broken_rule(const Headers& headers) {
     const auto bad = [](const char* rule) { return Refusal{"bad_headers", rule}; };
-    if (headers.size() > kHeadersMax) return bad("there are more than 16 headers");
-    std::size_t size = 0;
+    HeaderBudget budget;
     for (const auto& [name, value] : headers) {
+        if (!budget.add(name, value)) return bad(HeaderBudget::kRule);
         if (!is_header_name(name))
             return bad("the name of a header has 1 to 64 letters, digits and - _ .");
         if (!is_header_value(value))
-            return bad("the value of a header is UTF-8 text without control characters");
+            return bad("the value of a header is UTF-8 text without control characters but tab");
         if (std::ranges::count(headers, name, &Headers::value_type::first) > 1)
             return bad("a header is given twice; upper and lower case are the same in names");
-        size += name.size() + value.size();
     }
-    if (size <= kHeadersSizeMax) return std::nullopt;
-    return bad("the names and values of all headers have at most 2048 bytes");
+    return std::nullopt;
 }
 
 }  // namespace
@@ -61,11 +61,11 @@ Result<Bytes, Refusal> encode_headers(Headers headers) {
 
 Headers decode_headers(ByteView bytes) {
     Headers headers;
+    HeaderBudget budget;
     for (ByteReader reader(bytes); !reader.rest().empty();) {
         const std::string_view name = text_of(reader.bytes(reader.u8()));
         const std::string_view value = text_of(reader.bytes(reader.u16()));
-        if (!reader.ok() || headers.size() == kHeadersMax || value.size() > kHeadersSizeMax)
-            return {};
+        if (!reader.ok() || !budget.add(name, value)) return {};
         headers.emplace_back(name, value);
     }
     return broken_rule(headers) ? Headers() : headers;

@@ -14,9 +14,7 @@
 //     repeat(name_size u8 | name | value_size u16 | value)
 namespace hearsay::gossip {
 
-inline constexpr std::size_t kHeadersMax = 16;
 inline constexpr std::size_t kHeaderNameSizeMax = 64;
-inline constexpr std::size_t kHeadersSizeMax = 2048;  // of all names and values
 
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
