@@ -1,15 +1,20 @@
 #include <array>
 #include <cstdio>
 #include <ctime>
+#include <map>
+#include <set>
 
 #include "api/kept.h"
+#include "api/members.h"
 #include "api/rules.h"
 #include "api/run.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
+#include "cli/shared/sending.h"
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "config/text/acl.h"
 #include "config/text/hint.h"
 
 // The verbs of `network` about who belongs to it and who may say what.
@@ -24,6 +29,7 @@ struct KeepingOptions {
     std::vector<std::string> hosts;
     std::string role;
     std::string topic;
+    std::vector<std::string> topics;
     std::vector<std::string> roles;
     bool is_removed = false;
     bool is_for_everyone = false;
@@ -113,6 +119,62 @@ void allow(const Globals& globals, const KeepingOptions& options) {
                        {{"topic", typed_text(options.topic)}, {"roles", options.roles}});
 }
 
+void warn_of_hosts_without_limits(Visit& visit) {
+    const auto is_older = [](const std::string& version) {
+        const std::string number = version.substr(version.rfind(' ') + 1);
+        return number.starts_with("0.1.") || number.starts_with("0.2.") ||
+               number.starts_with("0.3.");
+    };
+    std::vector<std::string> older;
+    for (const api::Member& member : visit.ask<api::Members>().members)
+        if (is_older(member.version)) older.push_back(label_of(member));
+    if (!older.empty())
+        warn_once("these hosts do not enforce it until they are upgraded: " + some_of(older));
+}
+
+// The new limits come first, so that the role is never free in between.
+void restrict_role(const Globals& globals, const KeepingOptions& options) {
+    if (options.is_removed != options.topics.empty())
+        throw Stop{kExitUsage,
+                   "give one or more topics on which the role may publish, or --remove"};
+    Visit visit(globals);
+    std::set<std::string> wanted;
+    for (const std::string& topic : options.topics) {
+        if (topic.empty()) throw Stop{kExitUsage, "a topic is empty"};
+        wanted.insert(config::acl_subject({options.role, typed_text(topic)}));
+    }
+    for (const std::string& subject : wanted)
+        visit.ask("network.allow", {{"topic", subject}, {"roles", Json::array({options.role})}});
+    bool was_restricted = false;
+    for (const api::TopicRule& rule : visit.ask<api::Rules>().topics) {
+        const auto limit = config::role_limit_in(rule.topic);
+        if (!limit || limit->role != options.role) continue;
+        was_restricted = true;
+        if (!wanted.contains(rule.topic))
+            visit.ask("network.allow", {{"topic", rule.topic}, {"roles", Json::array()}});
+    }
+    if (!was_restricted) advise("The role " + printable(options.role) + " was not restricted.\n");
+    if (!options.is_removed) warn_of_hosts_without_limits(visit);
+}
+
+void print_acls(const std::vector<api::TopicRule>& acls, const Painter& paint) {
+    Table topics({"TOPIC", "ONLY"});
+    std::map<std::string, std::vector<std::string>> limits;
+    bool has_topics = false;
+    for (const api::TopicRule& rule : acls) {
+        if (const auto limit = config::role_limit_in(rule.topic)) {
+            limits[std::string(limit->role)].emplace_back(limit->pattern);
+        } else {
+            topics.row({printable(rule.topic), comma_list(rule.roles)});
+            has_topics = true;
+        }
+    }
+    if (has_topics) std::printf("\n%s", topics.text(paint).c_str());
+    Table roles({"ROLE", "PUBLISHES ONLY"});
+    for (const auto& [role, patterns] : limits) roles.row({printable(role), comma_list(patterns)});
+    if (!limits.empty()) std::printf("\n%s", roles.text(paint).c_str());
+}
+
 std::string joining_text(const api::Rules& rules) {
     if (!rules.is_closed) return "with the token";
     if (rules.invitations.empty())
@@ -150,12 +212,7 @@ void show_rules(const Globals& globals, const KeepingOptions& options) {
                   color, 2);
     }
     std::fputs(hosts.text(globals.paint).c_str(), stdout);
-    if (!rules.topics.empty()) {
-        Table topics({"TOPIC", "ONLY"});
-        for (const api::TopicRule& rule : rules.topics)
-            topics.row({printable(rule.topic), comma_list(rule.roles)});
-        std::printf("\n%s", topics.text(globals.paint).c_str());
-    }
+    print_acls(rules.topics, globals.paint);
 }
 
 void keeper(const Globals& globals, const KeepingOptions& options) {
@@ -240,6 +297,12 @@ void add_keeping(CLI::App& network, Globals& globals) {
         ->required();
     rule.app.add_option("ROLE", rule.options.roles, "The roles that may publish there");
     rule.app.add_flag("--everyone", rule.options.is_for_everyone, "Remove the restriction");
+
+    const KeepingVerb limit = add_verb(network, globals, "restrict",
+                                       "Let a role publish only on some topics", restrict_role);
+    limit.app.add_option("ROLE", limit.options.role, "The role")->required();
+    limit.app.add_option("TOPIC", limit.options.topics, "Topics, or patterns with * and ?");
+    limit.app.add_flag("--remove", limit.options.is_removed, "Remove the restriction");
 
     const KeepingVerb rules =
         add_verb(network, globals, "rules",

@@ -12,7 +12,6 @@ namespace {
 
 // Twice what 4,096 hosts with long names and all their roles take.
 constexpr std::size_t kPlanSizeMax = std::size_t{4} << 20;
-constexpr std::size_t kHostsInProgressLine = 250;
 
 std::string comment_on(const api::ListedHost& host) {
     std::string text = "# " + printable(host.name) + (host.is_online ? ", online" : ", offline");
@@ -61,27 +60,19 @@ config::NetworkPlan load_plan(const std::string& file) {
     return plan;
 }
 
-void apply_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file) {
+void send_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file) {
     unsigned line = 0;
-    std::size_t count = 0;
     try {
-        // The first invitation turns admission control on. Nobody gets this one.
-        visit.ask("network.invite", {{"lifetime", 1}});
         for (const config::NetworkPlan::Host& host : plan.hosts) {
             line = host.line;
-            if (++count % kHostsInProgressLine == 0)
-                advise(std::to_string(count) + " of " + std::to_string(plan.hosts.size()) +
-                       " hosts\n");
-            visit.ask("network.accept", {{"member", host.key}, {"name", host.name}});
-            for (const std::string& role : host.roles)
-                visit.ask("network.role", {{"member", host.key}, {"name", role}});
+            visit.ask("network.plan",
+                      {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
         }
         for (const config::NetworkPlan::Acl& acl : plan.acls) {
             line = acl.line;
-            visit.ask("network.allow", {{"topic", acl.topic}, {"roles", acl.roles}});
+            visit.ask("network.plan", {{"topic", acl.topic}, {"roles", acl.roles}});
         }
     } catch (Stop& stop) {
-        visit.ask("network.leave");
         stop.text = printable(config::to_text(config::Problem{file, line, 0, "", ""})) + stop.text +
                     "; no network was created";
         throw;

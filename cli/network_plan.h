@@ -10,10 +10,9 @@ namespace hearsay::client {
 
 // With comments that help to review it.
 std::string export_plan(Visit& visit);
-// This and apply_plan() throw Stop.
+// This and send_plan() throw Stop.
 config::NetworkPlan load_plan(const std::string& file);
-// To the network that this host has just created, which then admits nobody else. If anything is
-// refused the host leaves it again.
-void apply_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file);
+// For the next `network.create` of this visit, whose network then admits nobody else.
+void send_plan(Visit& visit, const config::NetworkPlan& plan, const std::string& file);
 
 }  // namespace hearsay::client

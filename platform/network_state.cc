@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/replies.h"
-#include "config/text/glob.h"
+#include "config/text/acl.h"
 #include "config/text/typed.h"
 
 namespace hearsay::platform {
@@ -156,12 +156,9 @@ std::string NetworkState::said_by(const std::string& id, const std::string& key)
 
 bool NetworkState::allows(const std::string& id, const std::string& key) const {
     const auto own = roles_of_host_.find(id);
-    for (const auto& [pattern, needed] : roles_for_pattern_) {
-        if (needed.empty() || !config::glob_matches(pattern, key)) continue;
-        if (own == roles_of_host_.end()) return false;
-        if (std::ranges::find_first_of(needed, own->second) == needed.end()) return false;
-    }
-    return true;
+    const std::vector<std::string> none;
+    return config::acls_allow(roles_for_pattern_, own == roles_of_host_.end() ? none : own->second,
+                              key);
 }
 
 }  // namespace hearsay::platform

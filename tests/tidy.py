@@ -135,6 +135,8 @@ BANNED_IN_MESSAGING = re.compile(r'::now\(\)|#include <(thread|mutex|fstream|ran
 # What api/ alone spells: reserved topics and keys, and requests for the replies that it has structs for.
 # The topic of a summary of withdrawals belongs to the wire format, and no program sees it.
 RESERVED_NAME = re.compile(r'"(hearsay/(?!v1/|withdrawn")|duty/|service[/*])[a-z/*]*"')
+# The core cannot include api/, so config/text/acl.h repeats what the ACLs treat specially.
+ACL_NAME = re.compile(r"inline constexpr std::string_view kAcl")
 SHARED_REPLY = re.compile(r'(\bask\(|"op"[:,] ?)'
                           r'"(status|members|links|get|kept|select|recipients|runs|topics|network\.(rules|show))"')
 TESTS = "tests/"
@@ -164,7 +166,8 @@ def problems_in(home, line):
         call = re.search(rf"(?<![\w.>])(?<!Random )(?<!Random::)({calls})\(", re.sub(r"//.*|^ *\* .*", "", line))
         if call and home and not (home + "/").startswith(folder):
             yield f"only {folder} may call {call[1]}()"
-    if home and home != "api" and any(rule.search(line.split("//")[0]) for rule in (RESERVED_NAME, SHARED_REPLY)):
+    may_spell = home == "api" or (home == "config/text" and ACL_NAME.match(line))
+    if home and not may_spell and any(rule.search(line.split("//")[0]) for rule in (RESERVED_NAME, SHARED_REPLY)):
         yield f"api/ has a name or a struct for this: {line.strip()}"
     if home and home.startswith(GOSSIP) and BANNED_IN_CORE.search(line.split("//")[0]):
         yield f"not in the core: {line.strip()}"

@@ -115,7 +115,12 @@ Promise Promise::of_earlier_run(Client& daemon, Roster& roster, const Plan& plan
         learn_names(promise.known, promise.order->promised);
         learn_names(promise.known, promise.order->waiting);
     }
-    learn_reports(promise.known, QueuedOrder::reports(daemon, promise.id));
+    Hosts reporters = QueuedOrder::reports(daemon, promise.id);
+    // Any member can publish a report. The record has those that the run has selected.
+    if (record)
+        std::erase_if(reporters,
+                      [&](const auto& one) { return !promise.known.contains(one.first); });
+    learn_reports(promise.known, reporters);
     learn_replacements(promise, roster);
 
     const bool is_sealed = plan.secrecy == Secrecy::sealed || (record && record->is_sealed) ||

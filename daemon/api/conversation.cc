@@ -27,6 +27,7 @@ ApiRight right_for(const ApiRequest& request) {
 }
 
 bool is_audited(const ApiRequest& request) {
+    if (request.op->name == "network.plan") return false;  // each decision is, once it is made
     const ApiRight right = right_for(request);
     return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust;
 }
@@ -180,8 +181,12 @@ void Conversation::handle_request() {
     if (request.op->payloads != ApiOperation::Payloads::none)
         return std::get<ApiOperation::ByConnection>(request.op->serve)(*this, request);
     is_out_of_turn_ = --turns_left_ <= 0;
-    if (request.op->saves.empty()) return serve_if_allowed(request);
-    reply_when_saved(request, output_.divert([&] { serve_if_allowed(request); }));
+    output_.set_warning(request.warning);
+    if (request.op->saves.empty())
+        serve_if_allowed(request);
+    else
+        reply_when_saved(request, output_.divert([&] { serve_if_allowed(request); }));
+    output_.set_warning("");
 }
 
 void Conversation::reply_when_saved(const ApiRequest& request, std::string reply) {
@@ -228,7 +233,7 @@ void Conversation::serve(const ApiRequest& request, AuditEntry& audit) {
 void Conversation::write_answer(const ApiRequest& request, AuditEntry& audit) {
     scratch_.clear();
     std::get<ApiOperation::ByNode>(request.op->serve)(
-        {hub_.context(), request, scratch_, caller_, audit});
+        {hub_.context(), request, scratch_, caller_, plan_, audit});
 }
 
 // Grants are suspended on disk before the change, so that no crash can leave them in force for a

@@ -80,6 +80,7 @@ private:
     SocketProgram program_{hub_.lines(), output_};
     Publisher publisher_;
     SubscriberConnection subscriber_;
+    PlannedNetwork plan_;
     std::string scratch_;
     std::string_view saving_;  // the file that so many replies wait for
     std::size_t saving_count_ = 0;

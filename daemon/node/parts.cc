@@ -326,7 +326,7 @@ void Node::Parts::save_roll() {
     roll_saved = Loop::now();
     call_roll();
     Bytes bytes = roll.encode();
-    if (bytes == saved_roll) return;
+    if (bytes == saved_roll || move) return;
     state.save_hosts(bytes);
     saved_roll = std::move(bytes);
 }
@@ -403,6 +403,9 @@ void Node::Parts::quit_network() {
 std::optional<Refusal> Node::Parts::plan_move(crypto::Token next,
                                               const std::vector<config::HostPort>& more_seeds) {
     if (leaving != Leaving::no) return refusals::kLeavingNetwork;
+    // This file does not name its network, so a restart would take it into the next.
+    state.forget_hosts();
+    saved_roll.clear();
     const auto& invitation = next.invitation;
     if ((invitation && !state.save_pass(pass_by(*invitation, next.network.id))) ||
         !state.save_network(next.network))

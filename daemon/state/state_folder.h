@@ -60,6 +60,7 @@ public:
     bool forget_network();  // and what belongs to it: members, settled, ...
     // The same, but for what lets this host into a network: token, pass and seeds.
     void forget_history();
+    void forget_hosts() { remove("hosts"); }
 
     // Above every epoch used before with this key: max(stored + 1, wall), stored before it is
     // returned; if that fails, wall and a warning.

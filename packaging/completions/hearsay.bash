@@ -153,13 +153,14 @@ _hearsay()
             ;;
         network)
             case $sub in
-                "") choices="create open join token show leave rotate ban unban accept role allow rules keeper trust" ;;
+                "") choices="create open join token show leave rotate ban unban accept role allow restrict rules keeper trust" ;;
                 join) choices="--seed --token-file --json" ;;
                 token) choices="--new --role --expires --passing --json" ;;
                 ban | unban | accept | role)
                     choices="--yes --remove $(hearsay complete hosts "${socket[@]}" 2>/dev/null)"
                     ;;
                 allow) choices="--everyone $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
+                restrict) choices="--remove $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
                 keeper) choices="create follow export import --recover --json" ;;
                 create | show | rules | trust) choices="--json" ;;
                 rotate) choices="add promote finish --wait --force --json" ;;

@@ -7,7 +7,7 @@ from support.sealing import Bystander, SharedNetwork, new_marker, places_with
 DAY = 86400
 
 
-class SealedKey(SharedNetwork):
+class Keys(SharedNetwork):
     NAMES = ("alpha", "db1", "web1")
 
     def connect(self, name, op, **keys):
@@ -44,6 +44,27 @@ class SealedKey(SharedNetwork):
             with self.subTest(op), self.assertRaisesRegex(Refused, '^bad_request.*("to"|cannot be sealed)'):
                 self.keeper.call(op, payload, sealed=True, **keys)
         self.assertEqual(self.keeper.call("get", keys=["k"])["values"], [])
+
+    def test_every_kind_of_reply_names_a_foreign_key(self):
+        self.connect("db1", "answer", topics=["echo"])
+        to = [self.keys["db1"]]
+        kept = self.keeper.call("publish", b"", topic="t", lifetime=DAY)["message"]
+        for op, payload, keys in (("publish", b"", {"topic": "t"}),
+                                  ("publish", b"", {"topic": "t", "lifetime": DAY, "to": [*to, "a=b"]}),
+                                  ("ask", b"", {"topic": "echo", "to": to}),
+                                  ("ask", b"", {"topic": "echo", "to": to, "one": True}),
+                                  ("status", None, {}),
+                                  ("get", None, {"keys": ["a/#"]}),
+                                  ("set", None, {"key": "other", "value": "v"}),
+                                  ("withdraw", None, {"message": kept}),
+                                  ("member.ping", None, {"member": "db1"}),
+                                  ("subscribe", None, {"topics": ["t"], "name": "durable"}),
+                                  ("subscribe", None, {"topics": ["t"], "group": "workers"})):
+            with self.subTest(op, **keys), self.keeper.api() as api:
+                warnings = api.call(op, payload, delay=5, hosts=["db1"], **keys)["warnings"]
+                self.assertEqual(warnings[-1], f'{op} does not take, and has ignored: "delay", "hosts"')
+                self.assertEqual(len(warnings), 2 if "a=b" in keys.get("to", []) or op == "get" else 1)
+                self.assertNotIn("warnings", api.call("ping"))
 
 
 if __name__ == "__main__":

@@ -352,8 +352,8 @@ class Client:
         the keeper has signed, no tags. Nothing is ever sent in plain text instead. If some of them are
         too old to open it, the others get it, and TooOld is raised.
 
-        `headers`, such as "traceparent", travel with the payload: up to 16, of 2,048 bytes together. Their
-        names arrive in lower case.
+        `headers`, such as "traceparent", travel with the payload: up to 16, of 2,048 bytes together, or
+        12,288 with "baggage" and "tracestate". Their names arrive in lower case.
         """
         data = _bytes_of(payload)
         keys = {"topic": _topic(topic), "size": len(data), "lifetime": lifetime,
@@ -1851,7 +1851,7 @@ class _Promise:
             self.is_recorded, self.is_active = True, record["active"]
             self.conditions = record.get("wait", {})
             self.known = {one["id"]: _recorded_host(one) for one in record["hosts"]}
-        self._read_kept()
+        self._read_kept(adds_reporters=not record)  # anybody can report: a record has those who were selected
         self._learn_replacements()
         self.sealed |= bool(record and record["sealed"] or self.order and self.order.sealed)
         repeats_selection = bool(record) and sorted(to) == sorted(record["to"])
@@ -1982,7 +1982,7 @@ class _Promise:
         for words in [[word] for word in self.order.open_words()] if self.order.to else [[]]:
             self._add_selected(words, may_be_gone=True)
 
-    def _read_kept(self) -> None:
+    def _read_kept(self, adds_reporters: bool = True) -> None:
         for kept in self.call("kept", message=self.id, payloads=True)["kept"][:1]:
             if kept["topic"] == _RUN_TOPIC:
                 head = _head_of(base64.b64decode(kept["payload_base64"] or ""))
@@ -1995,6 +1995,8 @@ class _Promise:
                 for key, label in {**self.order.waiting, **self.order.promised}.items():
                     self.known.setdefault(key, _RunHost(key, str(label)))
         for kept in self.call("kept", topics=[_RAN_TOPIC + self.id], payloads=True)["kept"]:
+            if not adds_reporters and kept["publisher"] not in self.known:
+                continue
             host = self.known.setdefault(kept["publisher"], _RunHost(kept["publisher"], kept["label"]))
             report = _result_in(host.key, host.label, base64.b64decode(kept["payload_base64"] or ""))
             if report and (not host.reported or host.reported.fields.get("receipt")):

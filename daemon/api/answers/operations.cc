@@ -180,8 +180,17 @@ void answer_network(const ApiCall& to) {
     to.send(api::NetworkState{network_of(status), status.is_leaving});
 }
 
+void answer_plan(const ApiCall& to) {
+    const auto error = to.plan.add(to.request);
+    error ? to.refuse(*error) : to.done(std::nullopt);
+}
+
 void answer_create(const ApiCall& to) {
-    const auto error = to.context.target.create_network(*to.request.name);
+    auto error = to.context.target.create_network(*to.request.name);
+    if (auto plan = error ? std::nullopt : to.plan.take()) {
+        error = to.context.target.decide(std::move(*plan), to.caller.user());
+        if (error) to.context.target.leave_network();
+    }
     const auto recovery = to.context.target.export_keeper();
     answer_with_token(to, error, recovery ? *recovery : "");
 }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "daemon/api/access/caller.h"
+#include "daemon/api/answers/planned_network.h"
 #include "daemon/api/answers/view.h"
 #include "daemon/api/lines/request.h"
 #include "daemon/api/lines/topics.h"
@@ -40,6 +41,7 @@ struct ApiCall {
     const ApiRequest& request;
     std::string& out;
     const Caller& caller;
+    PlannedNetwork& plan;
     AuditEntry& audit;  // written to the log if the request is privileged
 
     template <typename Fill>
@@ -76,6 +78,7 @@ void answer_tags(const ApiCall& to);
 void answer_set_tags(const ApiCall& to);
 void answer_remove_tags(const ApiCall& to);
 void answer_network(const ApiCall& to);
+void answer_plan(const ApiCall& to);
 void answer_create(const ApiCall& to);
 void answer_open(const ApiCall& to);
 void answer_token(const ApiCall& to);

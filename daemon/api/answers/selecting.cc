@@ -37,8 +37,12 @@ api::ReplacedHost replaced_host(const KnownHosts::Host& host, const KnownHosts& 
 
 SelectionWords selection_words(const ApiRequest& request) {
     const std::vector<std::string> none;
-    SelectionWords words{{}, request.where.value_or(none), request.except.value_or(none)};
-    for (const std::string& word : request.to ? *request.to : none) {
+    return selection_words(request.to ? *request.to : none,
+                           {{}, request.where.value_or(none), request.except.value_or(none)});
+}
+
+SelectionWords selection_words(const std::vector<std::string>& marked, SelectionWords words) {
+    for (const std::string& word : marked) {
         if (word.starts_with('&'))
             words.where.push_back(word.substr(1));
         else if (word.starts_with('!'))

@@ -8,6 +8,8 @@ namespace hearsay::host {
 
 // In "to", &WORD belongs to `where` and !WORD to `except`.
 SelectionWords selection_words(const ApiRequest& request);
+// Adds them to `words`: with & in front to `where`, with ! to `except`.
+SelectionWords selection_words(const std::vector<std::string>& marked, SelectionWords words = {});
 
 void answer_select(const ApiCall& to);
 void answer_recipients(const ApiCall& to);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "wire/limits.h"
 
@@ -161,14 +162,52 @@ bool has_key(const ApiRequest& request, std::string_view name) {
     });
 }
 
+// The first of the words, which it removes.
+std::string_view take_word(std::string_view& words) {
+    const std::string_view word = words.substr(0, words.find(' '));
+    words.remove_prefix(std::min(word.size() + 1, words.size()));
+    return word;
+}
+
+bool has_word(std::string_view words, std::string_view word) {
+    while (!words.empty())
+        if (take_word(words) == word) return true;
+    return false;
+}
+
 }  // namespace
+
+bool ApiOperation::needs(std::string_view key) const { return has_word(needed_keys, key); }
+
+bool ApiOperation::takes(std::string_view key) const {
+    if (key == "headers") return payloads != Payloads::none;
+    return needs(key) || has_word(optional_keys, key);
+}
+
+void take_foreign_keys(ApiRequest& request, const std::vector<std::string>& given) {
+    static const ApiRequest kDefaults;
+    std::string names;
+    for (const std::string& name : given) {
+        if (request.op->takes(name)) continue;
+        bool is_set = name == "headers" && !std::exchange(request.headers, {}).empty();
+        const auto reset = [&](auto field) {
+            is_set |= std::exchange(request.*field, kDefaults.*field) != kDefaults.*field;
+        };
+        for (const ApiKey& key : kApiKeys)
+            if (key.name == name) std::visit(reset, key.field);
+        if (is_set) names.append(names.empty() ? "\"" : ", \"").append(name).append("\"");
+    }
+    if (!names.empty())
+        request.warning =
+            std::string(request.op->name) + " does not take, and has ignored: " + names;
+}
 
 std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
     const auto bad = [&](std::string message) {
         return ApiProblem{request.id, "bad_request", std::move(message), false};
     };
-    for (const std::string_view key : request.op->needed_keys)
-        if (!key.empty() && !has_key(request, key))
+    for (std::string_view needed = request.op->needed_keys; !needed.empty();)
+        if (const std::string_view key = take_word(needed); !has_key(request, key))
             return bad(std::string(request.op->name) + " needs \"" + std::string(key) + "\"");
     const bool takes_one = request.op->payloads == ApiOperation::Payloads::one;
     if (takes_one && (request.has_sizes || request.sizes.size() != 1))

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -34,13 +33,19 @@ struct ApiOperation {
 
     std::string_view name;
     ApiRight right;  // for each topic or key of the request
-    std::array<std::string_view, 2> needed_keys;
+    // The names in kApiKeys that it needs, and the others that it takes, with spaces between them.
+    // It sees no other key: see take_foreign_keys().
+    std::string_view needed_keys;
+    std::string_view optional_keys;
     std::variant<ByNode, ByConnection> serve;
     // The file of the state directory that must be on disk before the reply; empty: none.
     // Publishing, named readers and runs see to that themselves.
     std::string_view saves = {};
     Payloads payloads = Payloads::none;
     bool is_sealed = false;
+
+    bool needs(std::string_view key) const;
+    bool takes(std::string_view key) const;
 };
 using ApiOperations = std::span<const ApiOperation>;
 
@@ -107,7 +112,8 @@ struct ApiRequest {
     std::optional<std::vector<std::string>> messages;
     bool one = false;
     bool retry = false;
-    Bytes headers;  // encoded: daemon/gossip/told/headers.h
+    Bytes headers;        // encoded: daemon/gossip/told/headers.h
+    std::string warning;  // for the reply: of keys that the line had, and `op` does not take
 
     bool operator==(const ApiRequest&) const = default;
 };
@@ -207,6 +213,10 @@ bool parse_publish_fast(std::string_view line, ApiOperations operations, ApiRequ
 // Any line. What the fast one accepts this one reads the same way.
 std::optional<ApiProblem> parse_api_request_slow(std::string_view line, ApiOperations operations,
                                                  ApiRequest& request);
+
+// Puts the keys among `given` that the operation does not take back to their defaults, and names
+// them in `request.warning`. They are no error, because releases up to 0.3.0 accepted them.
+void take_foreign_keys(ApiRequest& request, const std::vector<std::string>& given);
 
 // What an operation needs beyond being well-formed. Part of both of the above.
 std::optional<ApiProblem> check_api_request(const ApiRequest& request);

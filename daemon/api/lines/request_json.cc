@@ -277,6 +277,7 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
     if (request_.sealed) choose_sealed_form();
+    take_foreign_keys(request_, seen_);
     return check_api_request(request_);
 }
 

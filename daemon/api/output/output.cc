@@ -4,8 +4,17 @@
 #include <utility>
 
 namespace hearsay::host {
+namespace {
+
+std::string with_warning(std::string reply, const std::string& warning) {
+    if (!warning.empty()) add_warning(reply, warning);
+    return reply;
+}
+
+}  // namespace
 
 void Output::reply(const std::string& line) {
+    if (!warning_.empty()) return reply(with_warning(line, std::exchange(warning_, {})));
     if (diverted_) return void(*diverted_ += line);
     backlog_.add_reply(line);
     wake();
@@ -29,12 +38,13 @@ void Output::reply_result(const ApiRequest& request, std::optional<Refusal> refu
 
 Output::Later Output::defer() {
     begin_pending();
-    return [this, alive = lifetime()](const std::string& line) {
-        if (alive.expired()) return;
-        end_pending();
-        backlog_.add_reply(line);  // never diverted
-        wake();
-    };
+    return
+        [this, alive = lifetime(), warning = std::exchange(warning_, {})](const std::string& line) {
+            if (alive.expired()) return;
+            end_pending();
+            backlog_.add_reply(with_warning(line, warning));  // never diverted
+            wake();
+        };
 }
 
 std::string Output::divert(const std::function<void()>& serve) {

@@ -43,6 +43,8 @@ public:
     // Work that may finish after the connection has gone checks this.
     std::weak_ptr<void> lifetime() const { return is_alive_; }
 
+    // For the reply to the request that is being served, whether that is sent at once or deferred.
+    void set_warning(const std::string& warning) { warning_ = warning; }
     void reply(const std::string& line);
     void reply_error(const ApiRequest& request, const ApiError& error);
     void reply_result(const ApiRequest& request, std::optional<Refusal> refusal = {},
@@ -79,6 +81,7 @@ private:
     ApiBacklog backlog_;
     ApiBatch batch_;
     std::optional<std::string> diverted_;
+    std::string warning_;
     std::size_t pending_ = 0;
     bool wants_batches_ = false;
     bool wants_runs_ = false;

@@ -39,11 +39,14 @@ ApiError unsaved_error(const std::string& problem) {
 }
 
 void add_warning(std::string& reply, std::string_view warning) {
-    const bool has_some = !json_member(reply, "warnings").empty();
-    reply.resize(reply.rfind(has_some ? ']' : '}'));
-    reply += has_some ? "," : R"(,"warnings":[)";
-    append_json_string(reply, warning);
-    reply += "]}\n";
+    std::string text;
+    append_json_string(text, warning);
+    const std::string_view list = json_member(reply, "warnings");
+    if (list.empty())
+        reply.insert(reply.rfind('}'), R"(,"warnings":[)" + text + "]");
+    else
+        reply.insert(static_cast<std::size_t>(&list.back() - reply.data()),
+                     list == "[]" ? text : "," + text);
 }
 
 void append_ok(std::string& out, std::string_view id) { ApiReply(out, id, true).end(); }

@@ -28,7 +28,7 @@ private:
 void write_texts(JsonWriter& json, std::string_view key, const std::vector<std::string>& texts);
 // Only if there are any.
 void write_warnings(JsonWriter& json, const std::vector<std::string>& warnings);
-// To a whole reply, whose last key is "warnings" if it has any.
+// To a whole reply.
 void add_warning(std::string& reply, std::string_view warning);
 void append_ok(std::string& out, std::string_view id);
 void append_error(std::string& out, std::string_view id, const ApiError& error);

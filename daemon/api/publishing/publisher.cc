@@ -69,6 +69,7 @@ void Publisher::begin_publish(const ApiRequest& request, Kind kind) {
     publish_->lifetime = request.lifetime;
     publish_->topic = request.topic.value_or("");
     publish_->kind = kind;
+    publish_->key_warning = request.warning;
     publish_->ids.resize(request.sizes.size());
     publish_->unread = request.sizes.size();
     const bool is_reading = request.op->name == "ask" && request.topic == api::kLinksTopic &&
@@ -203,7 +204,8 @@ void Publisher::ask_one() {
         if (!refusal) shared_.when_accepted(ticket, std::move(on_sent));
         return refusal;
     };
-    request.on_sent = [this, id = publish_->id, is_sealed = request.is_sealed](
+    request.on_sent = [this, id = publish_->id, is_sealed = request.is_sealed,
+                       key_warning = publish_->key_warning](
                           const gossip::MessageId& question, const MeantHost& host,
                           const std::vector<std::string>& warnings) {
         std::string line;
@@ -213,6 +215,7 @@ void Publisher::ask_one() {
         if (is_sealed) write_texts(reply.json(), "recipients", {crypto::to_text(host.id)});
         write_warnings(reply.json(), warnings);
         reply.end();
+        if (!key_warning.empty()) add_warning(line, key_warning);
         output_.reply(line);
     };
     request.on_end = [this, id = publish_->id](const std::optional<ApiError>& error) {
@@ -318,6 +321,7 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
     const ApiError error = disk_problem.empty() ? publish.error : unsaved_error(disk_problem);
     if (publish.refused > 0 || !disk_problem.empty()) reply.error(error.code, error.message);
     reply.end();
+    if (!publish.key_warning.empty()) add_warning(line, publish.key_warning);
     return line;
 }
 

@@ -5,11 +5,14 @@
 
 #include "api/names.h"
 #include "api/run.h"
+#include "config/text/acl.h"
 #include "config/text/typed.h"
 #include "daemon/api/lines/message.h"
 
 namespace hearsay::host {
 namespace {
+
+static_assert(config::kAclReportPrefix == api::kReportPrefix);
 
 constexpr std::size_t kRunDigitsMin = 6;
 constexpr std::size_t kRunIdSizeMax = 40;
@@ -192,13 +195,16 @@ void RunRecorder::read_kept() {
     const std::vector<gossip::ListedKept> all = target_.kept();
     for (RecordedRun* const run : history_.list()) run->has_order = false;
     const crypto::NodeId self = all.empty() ? crypto::NodeId{} : target_.status().id;
+    Audience audience(target_);
     for (const gossip::ListedKept& kept : all)
-        if (kept.message->topic == api::kRunTopic && kept.message->publisher == self)
+        if (kept.message->topic == api::kRunTopic && kept.message->publisher == self) {
             take_order(*kept.message);
+            audience.add_order(*kept.message);
+        }
+    // Also those that an ACL holds back since their order has ended.
     for (const gossip::ListedKept& kept : all)
-        if (kept.is_for_here && !kept.is_held_back &&
-            kept.message->topic.starts_with(api::kReportPrefix))
-            take_report(*kept.message);
+        if (kept.is_for_here && kept.message->topic.starts_with(api::kReportPrefix))
+            take_report(*kept.message, audience);
     // Synced at once: a host drops its output as soon as it has this host's receipt.
     flush(history_.has_new_records() ? OnSaved([](const std::string&) {}) : nullptr);
 }
@@ -217,11 +223,12 @@ void RunRecorder::take_order(const gossip::KeptMessage& order) {
     history_.save_head(run);
 }
 
-void RunRecorder::take_report(const gossip::KeptMessage& report) {
+void RunRecorder::take_report(const gossip::KeptMessage& report, Audience& audience) {
     RecordedRun* const run = history_.find(report.topic.substr(std::strlen(api::kReportPrefix)));
     if (run == nullptr || run->until_ms == 0) return;
-    if (const auto host = run->hosts.find(report.publisher);
-        host != run->hosts.end() && host->second.has_reported)
+    const auto host = run->hosts.find(report.publisher);
+    if (host == run->hosts.end() ? !audience.includes(*run, report.publisher)
+                                 : host->second.has_reported)
         return;
     StoredReport stored{{}, Bytes(report.payload.begin(), report.payload.end())};
     if (report.letter.is_sealed) stored.letter = gossip::encode_letter(report.letter);

@@ -7,6 +7,7 @@
 #include "api/runs.h"
 #include "daemon/api/output/output.h"
 #include "daemon/api/output/reply.h"
+#include "daemon/api/runs/audience.h"
 #include "daemon/api/runs/history.h"
 
 namespace hearsay::host {
@@ -39,7 +40,7 @@ private:
     std::optional<ApiError> apply(const Output& client, const ApiRequest& request);
     void release(const std::string& id);
     void take_order(const gossip::KeptMessage& order);
-    void take_report(const gossip::KeptMessage& report);
+    void take_report(const gossip::KeptMessage& report, Audience& audience);
     void flush(OnSaved on_saved);
     std::optional<Bytes> report_for(const Caller& caller, const RecordedRun& run,
                                     const crypto::NodeId& key) const;

@@ -217,7 +217,9 @@ Result<PublishTicket, Refusal> Engine::publish(std::string_view topic, ByteView 
         parts.core.count(Counter::clock_refused_publish);
         return refusals::kClockSkewed;
     }
-    if (const auto refused = parts.keeping.refuse_own(topic)) return *refused;
+    // Whoever gets a report judges it by its order, which may have expired here by now.
+    const bool is_report = is_kept(options.lifetime) && Kept::order_reported_on(topic);
+    if (const auto refused = parts.keeping.refuse_own(is_report ? "" : topic)) return *refused;
     if (is_kept(options.lifetime)) {
         if (const auto refused =
                 parts.kept.publish(topic, payload, options, ++parts.last_ticket, now))

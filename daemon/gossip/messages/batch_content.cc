@@ -24,6 +24,9 @@ bool BatchContent::read(const StoredBatch& batch, Bytes& memory) {
     letter = decode_letter(letter_bytes);
     payloads.pop_back();
     if (--sections.back().end == sections.back().begin) return false;
+    // No ACL matches the empty topic, so only replies and reminders may have it.
+    if (letter && letter->kind < Letter::Kind::answer && sections.front().topic.empty())
+        return false;
     // Each sealed payload costs a key exchange, so a batch has only one.
     return letter && (!letter->is_sealed || payloads.size() == 1);
 }

@@ -19,6 +19,10 @@ constexpr std::size_t kRoleChangesMax = Decisions::kHostsKept - 2 * Decisions::k
 constexpr std::size_t kReleasedTopicsKept = 512;
 constexpr std::size_t kReleasedInvitationsKept = 1024;
 
+static_assert(kAdmittedMax == Decisions::kHostsInMax && kRulesMax == Decisions::kTopicsMax);
+
+}  // namespace
+
 std::optional<Refusal> put_in_order(std::vector<std::string>& roles) {
     std::sort(roles.begin(), roles.end());
     roles.erase(std::unique(roles.begin(), roles.end()), roles.end());
@@ -26,8 +30,6 @@ std::optional<Refusal> put_in_order(std::vector<std::string>& roles) {
     if (roles.size() > kRolesMax) return refusals::kTooManyRoles;
     return std::nullopt;
 }
-
-}  // namespace
 
 Decision Deciding::about(About about, std::string subject) const {
     Decision decision;
@@ -184,12 +186,22 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     if (is_listed && (has_name || host.name.empty())) return std::vector<Decision>{};
     if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
-    Decision in = about(About::host, subject_of(host.id));
-    in.name = host.name;
-    std::vector<Decision> decisions{std::move(in)};
+    std::vector<Decision> decisions{admit_first(host)};
     list_roles(host, decisions);
     for (const crypto::NodeId& owner : owners)
         if (owner != host.id) take_name_from(owner, decisions);
+    return decisions;
+}
+
+Decision Deciding::admit_first(const SeenHost& host) const {
+    Decision in = about(About::host, subject_of(host.id));
+    in.name = host.name;
+    return in;
+}
+
+std::vector<Decision> Deciding::list_and_close() const {
+    std::vector<Decision> decisions = list_seen();
+    close(decisions);
     return decisions;
 }
 
@@ -204,8 +216,7 @@ Deciding::Result Deciding::invite(const Invite& invitation) const {
     if (unlisted > room_for_hosts())
         return count_in() + unlisted > Decisions::kHostsInMax ? refusals::kTooManyHosts
                                                               : refusals::kListFull;
-    std::vector<Decision> decisions = list_seen();
-    close(decisions);
+    std::vector<Decision> decisions = list_and_close();
     end_invitations(decisions);
     Decision open = about(About::invitation, subject_of(invitation.invitation));
     open.roles = std::move(roles);

@@ -31,6 +31,10 @@ public:
     // Or takes a ban back, or signs the present name of a host that is in. Nothing else replaces a
     // name that was signed: a host that renames itself would get what is sealed for that name.
     Result accept(const SeenHost& host) const;
+    // accept() for a host and a name of which nothing is decided yet, in constant time.
+    Decision admit_first(const SeenHost& host) const;
+    // Lists who belongs, and turns admission control on.
+    std::vector<Decision> list_and_close() const;
     // The ones before end.
     Result invite(const Invite& invitation) const;
     Result set_role(const SeenHost& host, const std::string& role, bool has_it,

@@ -87,8 +87,7 @@ void Keeping::restore(ByteView saved, Now now) {
         const Item item{reader.u8()};
         const ByteView bytes = reader.bytes(reader.u16());
         ByteReader fields(bytes);
-        if (item == Item::network)
-            is_of_here = std::ranges::equal(bytes, core_.network.id.view());
+        if (item == Item::network) is_of_here = std::ranges::equal(bytes, core_.network.id.view());
         if (!is_of_here) continue;
         if (item == Item::keeper && bytes.size() == crypto::NodeId::kSize) {
             if (!keeper_) adopt(crypto::NodeId::from(bytes), now);
@@ -480,6 +479,8 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
     INSIST(signer_ != nullptr);
     look_who_has_come(now);
     const Deciding deciding(decisions_, belonging(), now.wall.ms);
+    if (const auto* plan = std::get_if<Populate>(&order))
+        return populate(deciding, *plan, now, user);
     const auto decided = std::visit(
         [&]<typename Kind>(const Kind& what) -> Deciding::Result {
             if constexpr (std::is_same_v<Kind, BanHost>)
@@ -503,6 +504,29 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
         for (const auto& [id, member] : membership_.all())
             if (has_little_room(member)) return refusals::kTooManyForOlder;
     sign(*decided, now, user);
+    return std::nullopt;
+}
+
+std::optional<Refusal> Keeping::populate(const Deciding& deciding, const Populate& plan, Now now,
+                                         std::string_view user) {
+    const bool lists_keeper =
+        std::ranges::count(plan.hosts, core_.self_id, &Populate::Host::id) > 0;
+    if (plan.hosts.size() + (lists_keeper ? 0 : 1) > Decisions::kHostsInMax)
+        return refusals::kTooManyHosts;
+    for (const Populate::Host& host : plan.hosts) {
+        sign({deciding.admit_first({host.id, host.name})}, now, user);
+        for (const std::string& role : host.roles) {
+            const auto decided = deciding.set_role({host.id, ""}, role, true, core_.self_id);
+            if (!decided) return decided.error();
+            sign(*decided, now, user);
+        }
+    }
+    for (const LimitTopics& rule : plan.rules) {
+        const auto decided = deciding.set_topics(rule);
+        if (!decided) return decided.error();
+        sign(*decided, now, user);
+    }
+    sign(deciding.list_and_close(), now, user);
     return std::nullopt;
 }
 

@@ -141,6 +141,8 @@ private:
     void restore(ByteView saved, Now now);
     SeenHost seen(const crypto::NodeId& host) const;
     std::vector<SeenHost> belonging() const;
+    std::optional<Refusal> populate(const Deciding& deciding, const Populate& plan, Now now,
+                                    std::string_view user);
     void look_who_has_come(Now now);
     void tell_who_keeps(Now now);
     std::vector<SeenHost> admitted_to_list() const;
@@ -166,8 +168,8 @@ private:
     std::optional<std::string> refused_topic_;
     std::optional<Instant> save_at_;
     bool is_save_due_ = false;
-    bool has_history_ = false;        // it has once held all decisions of this network
-    std::optional<Instant> look_at_;  // a keeper's
+    bool has_history_ = false;         // it has once held all decisions of this network
+    std::optional<Instant> look_at_;   // a keeper's
     std::optional<Instant> merge_at_;  // likewise
 };
 

@@ -55,6 +55,8 @@ std::optional<Refusal> Kept::publish(std::string_view topic, ByteView payload,
     // With its headers, so that it stays within the size that every release fetches.
     const std::size_t size = payload.size() + (options.letter ? options.letter->headers.size() : 0);
     if (size > KeptMessage::kPayloadSizeMax) return refusals::kKeptTooLarge;
+    if (options.letter && encode_letter(*options.letter).size() > UINT16_MAX)
+        return refusals::kKeptLetterTooLarge;
     // Which sweep() does not dare. Once a second is enough, as it goes through all that is held.
     const std::uint64_t second = now.wall.ms / 1000;
     if (links_.size() == 0 && std::exchange(dropped_second_, second) != second) drop_expired(now);
@@ -499,8 +501,34 @@ std::optional<Bytes> Kept::open(const KeptMessage& message, Bytes* headers) cons
                        message.payload, *core_.signer, headers);
 }
 
+std::optional<crypto::Uid> Kept::order_reported_on(std::string_view topic) {
+    constexpr std::string_view kIndex = "/0";
+    crypto::Uid uid;
+    const std::size_t digits = 2 * uid.bytes.size();
+    if (!topic.starts_with(config::kAclReportPrefix)) return std::nullopt;
+    topic.remove_prefix(config::kAclReportPrefix.size());
+    const auto bytes = crypto::from_hex(topic.substr(0, digits));
+    if (!bytes || topic.size() < digits || topic.substr(digits) != kIndex) return std::nullopt;
+    std::ranges::copy(*bytes, uid.bytes.begin());
+    return uid;
+}
+
 bool Kept::is_allowed(const KeptMessage& message) const {
-    return !keeping_.refusal(message.publisher, message.topic);
+    return !keeping_.refusal(message.publisher, is_reply(message) ? "" : message.topic);
+}
+
+// A report on a queued run, for the host whose order stands and has passed the ACLs.
+bool Kept::is_reply(const KeptMessage& message) const {
+    const auto uid = order_reported_on(message.topic);
+    const KeptStatement* const order = uid ? shelf_.find(*uid) : nullptr;
+    if (order == nullptr || !order->is_message() ||
+        keeping_.refusal(order->says.publisher, order->says.topic))
+        return false;
+    const crypto::NodeId& asker = order->says.publisher;
+    const Letter& letter = message.letter;
+    return letter.is_sealed ? letter.recipients == std::vector{first_bytes_of(asker)}
+                            : letter.to == std::vector{crypto::to_text(asker)} &&
+                                  letter.more_hosts.empty() && letter.named.empty();
 }
 
 bool Kept::is_due(const KeptStatement& message) const {
@@ -572,12 +600,12 @@ KeptReceipt Kept::receipt_of(const crypto::NodeId& host) const {
     // A receipt names the last message, and an older release has skipped the sealed ones before it.
     const Member* const member = membership_.find(host);
     const bool skips_sealed = member != nullptr && !member->opens_sealed();
-    return [receipt, host, skips_sealed,
-            is_here = host == core_.self_id](const KeptMessage& message) {
-        return is_here || host == message.publisher ||
-               (receipt != nullptr && receipt->covers(message) &&
-                !(skips_sealed && message.letter.is_sealed));
-    };
+    return
+        [receipt, host, skips_sealed, is_here = host == core_.self_id](const KeptMessage& message) {
+            return is_here || host == message.publisher ||
+                   (receipt != nullptr && receipt->covers(message) &&
+                    !(skips_sealed && message.letter.is_sealed));
+        };
 }
 
 KeptUse Kept::use(Now now) const {

@@ -82,6 +82,9 @@ public:
     const Shelf& shelf() const { return shelf_; }
     KeptRecords take_new_records() { return shelf_.take_new_records(); }
 
+    // The order that a message on this topic reports on; nullopt: it is no report.
+    static std::optional<crypto::Uid> order_reported_on(std::string_view topic);
+
     // To be delivered now, and marked as that. Good until the next input.
     std::vector<const KeptMessage*> take_due(Now now);
     // For who reads later; null: it stands no more.
@@ -123,6 +126,7 @@ private:
     KeptMessage own_head(std::uint64_t seq, std::uint64_t lifetime_ms, Now now) const;
     bool is_for_here(const KeptMessage& message) const;
     bool is_allowed(const KeptMessage& message) const;
+    bool is_reply(const KeptMessage& message) const;
     bool is_due(const KeptStatement& message) const;
     bool may_take(const KeptStatement& statement, Now now) const;
     void check(const Courier::Arrival& arrival, Now now);
@@ -156,11 +160,11 @@ private:
     std::vector<Event> news_;  // a command has no outputs, the next call has
     Shelf::Messages due_;
     std::set<crypto::Uid> unopened_;  // of those on the shelf: sealed for this host in name only
-    std::uint64_t published_ = 0;  // in this run
+    std::uint64_t published_ = 0;     // in this run
     std::optional<std::uint64_t>
         passed_on_;  // so many of them, when a neighbour last held the same
     std::uint64_t delivered_ = 0;
-    std::uint64_t swept_ms_ = 0;  // what ends before is over
+    std::uint64_t swept_ms_ = 0;        // what ends before is over
     std::uint64_t dropped_second_ = 0;  // when publish() last dropped what had expired
     std::uint64_t short_of_room_until_ms_ = 0;
     Instant deliver_by_{};         // though more is on its way

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/text/acl.h"
 #include "daemon/gossip/statements/decisions.h"
 
 namespace hearsay::gossip {
@@ -17,19 +18,19 @@ public:
 
     explicit TopicRules(const Decisions& decisions) : decisions_(decisions) {}
 
-    // Of each pattern that matches, one of its roles is needed.
-    bool allows(const std::vector<std::string>& roles, std::string_view topic);
+    bool allows(const std::vector<std::string>& roles, std::string_view topic) {
+        return demands_of(topic).are_met_by(roles);
+    }
     // The same for topics that need the same roles.
-    std::uint64_t hash_of_needed(std::string_view topic);
+    std::uint64_t hash_of_needed(std::string_view topic) { return demands_of(topic).hash(); }
     // Precondition of the next allows() after any decision: it holds on to what they say.
     void forget() { found_.clear(); }
 
 private:
-    using Needed = std::vector<const std::vector<std::string>*>;
-    const Needed& needed_for(std::string_view topic);
+    const config::TopicDemands& demands_of(std::string_view topic);
 
     const Decisions& decisions_;
-    std::map<std::string, Needed, std::less<>> found_;
+    std::map<std::string, config::TopicDemands, std::less<>> found_;
 };
 
 }  // namespace hearsay::gossip

@@ -53,9 +53,9 @@ struct KeepingSnapshot {
         DecidedBy by{};
         std::uint64_t since_ms = 0;  // Unix time; 0: not known
         std::vector<std::string> roles;
-        bool is_keeper = false;   // it has the keeper key, and decides
-        bool is_here = false;     // a living member
-        bool is_too_old = false;  // its version refuses nobody
+        bool is_keeper = false;        // it has the keeper key, and decides
+        bool is_here = false;          // a living member
+        bool is_too_old = false;       // its version refuses nobody
         bool has_little_room = false;  // its version drops rules in force when its table is full
         HasSecret secret{};
         std::string listed_name = {};  // as the keeper key has signed it; empty: it has not
@@ -87,7 +87,7 @@ struct KeepingSnapshot {
     // Since it started, this host has caught up with the decisions and kept messages of a
     // neighbour. Until then what it knows may be as old as its last stop.
     bool has_compared = false;
-    std::uint64_t invited_ms = 0;          // when an invitation was last made or ended
+    std::uint64_t invited_ms = 0;  // when an invitation was last made or ended
     Standing own = Standing::in;
     std::vector<Host> hosts;              // by name and id
     std::vector<Rule> rules;              // by pattern
@@ -96,6 +96,11 @@ struct KeepingSnapshot {
     // A message from here was refused here, for want of a role.
     std::optional<std::string> refused_topic;
 };
+
+inline constexpr std::size_t kAdmittedMax = 4096;
+inline constexpr std::size_t kRulesMax = 256;
+// Sorts them and drops repeats. A refusal: one is no role, or they are too many.
+std::optional<Refusal> put_in_order(std::vector<std::string>& roles);
 
 // What a person decides.
 struct BanHost {
@@ -122,6 +127,16 @@ struct Invite {
     bool is_passing = false;     // who joins with it is forgotten once it has gone
     std::uint64_t made_ms = 0;   // Unix time, if that is later than now
 };
+// The first decisions of a network that was just created. It admits only these hosts.
+struct Populate {
+    struct Host {
+        crypto::NodeId id;
+        std::string name;  // empty: none is confirmed
+        std::vector<std::string> roles;
+    };
+    std::vector<Host> hosts;  // each key and each name once
+    std::vector<LimitTopics> rules;
+};
 struct NoteKeyPutAway {};  // a person has a copy of the keeper key
 struct ChangeSecret {
     enum class Step : std::uint8_t {
@@ -131,7 +146,7 @@ struct ChangeSecret {
     };
     Step step{};
 };
-using Order =
-    std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite, NoteKeyPutAway, ChangeSecret>;
+using Order = std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite, NoteKeyPutAway,
+                           ChangeSecret, Populate>;
 
 }  // namespace hearsay::gossip

@@ -44,6 +44,8 @@ inline constexpr Refusal kNoRole{
     "no_role", "an ACL restricts this topic to other roles: see `hearsay network rules`"};
 
 // ---- kept messages
+inline constexpr Refusal kKeptLetterTooLarge{
+    "bad_headers", "the headers of a durable message do not fit beside so many recipients"};
 inline constexpr Refusal kKeptTooLarge{
     "payload_too_large",
     "a durable message (lifetime over an hour) has at most 65536 bytes (64 KiB) with its headers: "

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <random>
+#include <set>
+#include <sstream>
 
 #include "daemon/api/conversation.h"
 #include "tests/catch.h"
@@ -150,9 +152,42 @@ TEST_CASE("every operation is read by its name, and needs only keys that exist")
         ApiRequest request;
         parse_api_request(R"({"op":")" + std::string(op.name) + "\"}", api_operations(), request);
         CHECK(request.op == &op);
-        for (const std::string_view key : op.needed_keys)
-            CHECK((key.empty() || std::ranges::count(kApiKeys, key, &ApiKey::name) > 0));
+        std::istringstream keys(std::string(op.needed_keys) + " " + std::string(op.optional_keys));
+        for (std::string key; keys >> key;)
+            CHECK(std::ranges::count(kApiKeys, key, &ApiKey::name) > 0);
     }
+}
+
+// With a value of its type that is not the default.
+std::string member_for(const ApiKey& key) {
+    const auto value = []<typename T>(T ApiRequest::*field) -> std::string {
+        if constexpr (std::is_same_v<T, bool>) return ApiRequest{}.*field ? "false" : "true";
+        if constexpr (std::is_same_v<T, ApiKey::Text>) return R"("x")";
+        return std::is_same_v<T, ApiKey::List> ? R"(["x"])" : "7";
+    };
+    return ",\"" + std::string(key.name) + "\":" + std::visit(value, key.field);
+}
+
+TEST_CASE("an operation sees each key that it takes, and any other is only a warning") {
+    std::set<std::string_view> taken;
+    for (const ApiOperation& op : api_operations()) {
+        std::string line = R"({"op":")" + std::string(op.name) + "\"";
+        if (op.payloads != ApiOperation::Payloads::none) line += R"(,"size":0)";
+        for (const ApiKey& key : kApiKeys)
+            if (op.needs(key.name)) line += member_for(key);
+        const ApiRequest bare = good(line + "}");
+        CHECK(bare.warning.empty());
+        for (const ApiKey& key : kApiKeys) {
+            if (op.takes(key.name)) taken.insert(key.name);
+            if (op.needs(key.name) || (key.name == "sealed" && op.takes("sealed"))) continue;
+            CAPTURE(op.name, key.name);
+            ApiRequest more = good(line + member_for(key) + "}");
+            const std::string warning = std::exchange(more.warning, {});
+            CHECK((more != bare) == op.takes(key.name));
+            CHECK(warning.ends_with("\"" + std::string(key.name) + "\"") != op.takes(key.name));
+        }
+    }
+    for (const ApiKey& key : kApiKeys) CHECK(taken.contains(key.name));
 }
 
 TEST_CASE("ids come back as they were sent") {

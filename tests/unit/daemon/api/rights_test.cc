@@ -118,6 +118,7 @@ constexpr RightsRow kRightsRows[] = {
     {"network.pin", "", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
     {"network.trust", "", {"", "", "b", "", "b", "", "ab"}},
     {"network.replace", R"("token":"t")", {"", "", "b", "", "b", "", "ab"}},
+    {"network.plan", R"("topic":"t","roles":["ops"])", kKeepers},
     {"network.create", R"("name":"n")", kKeepers},
     {"network.open", R"("name":"n")", kKeepers},
     {"network.join", R"("token":"t")", kKeepers},

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// What the ACLs of a network mean, for the daemon and for the programs that check them again.
+namespace hearsay::config {
+
+// A queued run is answered under this prefix and its id: api::kReportPrefix.
+inline constexpr std::string_view kAclReportPrefix = "hearsay/ran/";
+// Followed by "ROLE/PATTERN". Such an ACL restricts a role to some topics, where any other
+// restricts topics to some roles. Releases up to 0.3.0 store and relay it as one that matches
+// nothing.
+inline constexpr std::string_view kAclLimitPrefix = "hearsay/only/";
+// api::kRespondersKey, which a restricted role may always set: askers of 0.3.0 would take a host
+// without it for one that has no responder.
+inline constexpr std::string_view kAclRespondersKey = "hearsay/answers";
+
+struct RoleLimit {
+    std::string_view role;
+    std::string_view pattern;
+};
+std::string acl_subject(const RoleLimit& limit);
+// Points into `subject`. nullopt: it is an ordinary pattern.
+std::optional<RoleLimit> role_limit_in(std::string_view subject);
+
+// What all ACLs together demand of a host that publishes on one topic, or sets one key: a role of
+// each ACL that matches, and, if any of its roles is restricted, one whose limits have the topic.
+// It points into the ACLs that were added.
+class TopicDemands {
+public:
+    void add(std::string_view subject, const std::vector<std::string>& roles,
+             std::string_view topic);
+    bool are_met_by(std::span<const std::string> roles) const;
+    // The same for topics on which the same hosts may publish.
+    std::size_t hash() const;
+
+private:
+    std::vector<const std::vector<std::string>*> needed_;
+    std::vector<std::string_view> restricted_;
+    std::vector<std::string_view> permitted_;  // of the restricted ones
+};
+
+// `acls` has pairs of a subject and its roles.
+template <typename Acls>
+bool acls_allow(const Acls& acls, std::span<const std::string> roles, std::string_view topic) {
+    TopicDemands demands;
+    for (const auto& [subject, listed] : acls) demands.add(subject, listed, topic);
+    return demands.are_met_by(roles);
+}
+
+}  // namespace hearsay::config

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "daemon/api/lines/request.h"
+#include "daemon/gossip/told/keeping.h"
+#include "daemon/messaging/port/error.h"
+
+namespace hearsay::host {
+
+// The hosts and ACLs that one connection has named with `network.plan`, for its next
+// `network.create`. Nothing is decided until then, so a client that is interrupted leaves nothing
+// behind. It holds no more than a network can.
+class PlannedNetwork {
+public:
+    std::optional<ApiError> add(const ApiRequest& request);
+    // nullopt: nothing was planned.
+    std::optional<gossip::Populate> take();
+
+private:
+    std::optional<ApiError> add_host(const std::string& key, const std::string& name,
+                                     const std::vector<std::string>& roles);
+
+    gossip::Populate plan_;
+    std::set<crypto::NodeId> keys_;
+    std::set<std::string> names_;  // in lower case
+};
+
+}  // namespace hearsay::host
