@@ -50,23 +50,18 @@ Conclusion conclusion_of(const api::Status& status, int wanted) {
                              std::to_string(links) + (links == 1 ? " link" : " links")};
 }
 
-// They do not change the verdict.
+// A sentence for each finding that does not change the verdict.
 api::Texts advice_in(const api::Status* status) {
-    api::Texts lines;
-    if (status == nullptr) return lines;
+    api::Texts sentences;
+    if (status == nullptr) return sentences;
     for (const api::Finding& finding :
          status->health.findings.value_or(std::vector<api::Finding>())) {
         if (!finding.is_advice) continue;
-        lines.push_back(finding.text);
-        for (const std::string& command : finding.commands) lines.push_back("  " + command);
+        std::string& sentence = sentences.emplace_back(finding.text);
+        for (const std::string& command : finding.commands)
+            sentence += (&command == finding.commands.data() ? ": `" : ", `") + command + "`";
     }
-    return lines;
-}
-
-// In the output of a plugin, '|' would begin the performance data.
-std::string without_bars(std::string text) {
-    std::ranges::replace(text, '|', '/');
-    return text;
+    return sentences;
 }
 
 // `status`: null when the daemon gave none.
@@ -91,10 +86,12 @@ std::string without_bars(std::string text) {
         std::string performance;
         for (const auto& [name, value] : figures.items())
             performance += " " + name + "=" + value.dump();
-        std::printf("%s - %s%s%s\n", kWords[code], without_bars(found.text).c_str(),
-                    performance.empty() ? "" : " |", performance.c_str());
-        // Monitors take further lines as the long output.
-        for (const std::string& line : advice) std::puts(without_bars(printable(line)).c_str());
+        // Scripts rely on one line, as in `hearsay check | cut -d' ' -f1`.
+        std::string text = found.text;
+        for (const std::string& sentence : advice) text += "; advice: " + printable(sentence);
+        std::ranges::replace(text, '|', '/');  // it would begin the performance data
+        std::printf("%s - %s%s%s\n", kWords[code], text.c_str(), performance.empty() ? "" : " |",
+                    performance.c_str());
     }
     throw Stop{code, ""};
 }

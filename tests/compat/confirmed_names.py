@@ -71,7 +71,8 @@ def check_invited(old, new):
         assert_delivered(keeper, db1, "--sealed")
         upgrade(keeper, new)
         command = f"network accept {key_of(db1)[:16]}"
-        assert command in keeper.run("check")
+        line, = keeper.run("check").splitlines()
+        assert line.startswith("OK - ") and command in line, line
         keeper.stop()  # as by a reboot after the upgrade
         assert "db1" in json.loads(keeper.start().run("check", "--json"))["advice"][0]
         db1.call("connect", address=keeper.daemon.address())
