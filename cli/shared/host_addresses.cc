@@ -40,6 +40,15 @@ bool is_at_one_of(const api::Member& member, const std::vector<Endpoint>& endpoi
     });
 }
 
+// Debian resolves a host's own name to 127.0.1.1, where no daemon listens. A loopback address that
+// is written out may be a tunnel to another machine, unless Ansible is told not to connect.
+bool is_this_host(const HostEntry& entry, const std::vector<Endpoint>& endpoints) {
+    const bool is_written_out =
+        entry.address == "localhost" || config::parse_endpoint(entry.address, std::uint16_t{0});
+    return (entry.is_local || !is_written_out) &&
+           std::ranges::any_of(endpoints, &Endpoint::is_loopback);
+}
+
 std::string without_domain(const std::string& name) {
     return config::small_letters(name.substr(0, name.find('.')));
 }
@@ -87,7 +96,8 @@ private:
     Members at(const HostEntry& entry, const Members& named) const {
         const std::vector<Endpoint> endpoints = endpoints_at(entry.address);
         const auto is_there = [&](const api::Member& member) {
-            return is_at_one_of(member, endpoints);
+            return is_at_one_of(member, endpoints) ||
+                   (member.is_self && is_this_host(entry, endpoints));
         };
         Members there = named;
         std::erase_if(there, [&](const api::Member* member) { return !is_there(*member); });

@@ -13,6 +13,7 @@ namespace hearsay::client {
 namespace {
 
 constexpr const char* kAddressVariable = "ansible_host";
+constexpr const char* kConnectionVariable = "ansible_connection";
 constexpr const char* kMatchVariable = "hearsay_match";
 
 std::vector<std::string> names_in(const std::string& word) {
@@ -50,7 +51,7 @@ void take_variables(std::string_view text, const std::string& owner,
                     std::map<std::string, std::map<std::string, std::string>>& variables) {
     if (const auto value = value_in(text, "ansible_ssh_host"))  // its name before Ansible 2.0
         variables[owner][kAddressVariable] = *value;
-    for (const char* const variable : {kAddressVariable, kMatchVariable})
+    for (const char* const variable : {kAddressVariable, kConnectionVariable, kMatchVariable})
         if (const auto value = value_in(text, variable)) variables[owner][variable] = *value;
 }
 
@@ -175,7 +176,9 @@ std::vector<HostEntry> HostGroups::entries_of(const std::string& group) const {
         if (!groups.contains(own_group)) continue;
         std::vector<HostEntry> each;
         for (const std::string& name : names_in(entry.word))
-            each.push_back({name, entry.line, address_of(name, entry.line)});
+            each.push_back(
+                {name, entry.line, address_of(name, entry.line),
+                 values_of(kConnectionVariable, name) == std::set<std::string>{"local"}});
         // A range may have gaps and a name must exist, so a range stays one where it can.
         if (std::ranges::all_of(each, [](const HostEntry& one) { return one.address.empty(); }))
             each = {entry};

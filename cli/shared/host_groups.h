@@ -14,6 +14,7 @@ struct HostEntry {
     std::size_t line = 0;
     // Where Ansible would reach it, as an address or a DNS name. Empty: only the word counts.
     std::string address = {};
+    bool is_local = false;  // ansible_connection=local
 };
 
 // A mistake in a list of hosts: `text` goes on from "line 3 ".

@@ -1,6 +1,7 @@
 """An Ansible inventory in --to-file selects the machines that Ansible would reach, or is refused."""
 import json
 import pathlib
+import subprocess
 import unittest
 
 from support.harness import Case, key_of
@@ -53,6 +54,19 @@ class HostFile(Case):
             self.file.write_text(f"db1 ansible_host={STAGING}\n")
             self.assertEqual(self.a.command(verb[0], "--to-file", str(self.file), *verb[1:]).returncode, 2)
         self.assertEqual(self.a.call("runs")["runs"], [])
+
+    def test_this_host_may_have_a_loopback_address_that_is_no_tunnel(self):
+        self.assertEqual(self.selected("alpha ansible_host=127.0.1.1 ansible_connection=local\n"), ["alpha"])
+        self.assert_refused("alpha ansible_host=127.0.1.1 ansible_port=2222\n", "the member alpha is at")
+        self.assert_refused("db1 ansible_host=127.0.1.1 ansible_connection=local\n", "which is the member alpha")
+        hosts = pathlib.Path(self.folder, "etc-hosts")
+        hosts.write_text("127.0.1.1 alpha.example.test\n")
+        with_hosts = ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+        if subprocess.run([*with_hosts, "true"], check=False).returncode != 0:
+            self.skipTest("no mount namespace can be made")
+        self.file.write_text("alpha ansible_host=alpha.example.test\n")
+        listed = subprocess.check_output([*with_hosts, *self.a.command_line("members", "--json", "--to-file", self.file)])
+        self.assertEqual([member["name"] for member in json.loads(listed)["members"]], ["alpha"])
 
     def test_variable_files_beside_the_inventory_count(self):
         for name in ("host_vars/db1.yml", "host_vars/db1/main.yml", "group_vars/db", "group_vars/all.yaml"):
