@@ -149,6 +149,7 @@ Stop nobody_answers(const std::string& topic) {
 void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
     check_recipients(options.is_sealed, options.to);
+    warn_of_host_as_payload(globals, options.question, options.to);
     if (options.is_dry_run) {
         Visit visit(globals);
         return print_selection(

@@ -305,6 +305,7 @@ void add_publish(CLI::App& app, Globals& globals) {
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         publish_options(chosen);  // says what is wrong with them before the daemon is needed
         check_recipients(chosen.is_sealed, chosen.to);
+        warn_of_host_as_payload(globals, chosen.payload, chosen.to);
         if (chosen.is_dry_run) return print_audience(globals, chosen);
         chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
     });

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <map>
-#include <optional>
 #include <set>
 
 #include "cli/shared/arguments.h"
@@ -196,6 +195,20 @@ void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
         // Among exceptions there may be a host that has been forgotten since.
         if (!meant && !(are_arguments && tail.option.starts_with("--except"))) return;
     }
+}
+
+void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,
+                             const std::vector<std::string>& words) {
+    constexpr std::size_t kSelectorSizeMax = 255;
+    if (!payload || payload->size() > kSelectorSizeMax ||
+        !follows_exception(globals.words, *payload))
+        return;
+    SelectionProbe probe(globals);
+    const auto meant = probe.meant_by("--except", *payload);
+    if (meant && changes_selection("--except", probe.keys_of(words), *meant))
+        warn_once(printable(*payload) +
+                  " is the payload, and is not left out; write --except before each selector, and "
+                  "-- before the payload");
 }
 
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,

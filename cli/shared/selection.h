@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,10 @@ void refuse_mistake(const std::string& mistake);
 // of its option. `are_arguments`: of a script; otherwise the first is the program.
 void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
                              const std::vector<std::string>& words, bool are_arguments);
+// Warns if `payload` may be meant as a further exception, as db2 in `publish t --except db1 db2`.
+// That is no reason to refuse: a message often names a host, and its topic is plainly given.
+void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,
+                             const std::vector<std::string>& words);
 // The reply of the operation `select`.
 api::Selection select_hosts(Visit& visit, const std::vector<std::string>& words,
                             bool is_kept = false);

@@ -73,6 +73,14 @@ class CommandLine(RunCase):
             self.assertEqual(self.run_line("--to", "db1", "--except-exactly", word, "true"), (0, {"db1": ""}), word)
         self.assertEqual(self.run_line("--to", "db*", "--except-exactly", "pool=cpu", "true"), (0, {"db2": ""}))
 
+    def test_a_payload_that_could_be_an_exception_is_sent_with_a_warning(self):
+        for line, is_warned in (("t --except db1 db2", True), ("t --except=db1 db*", True),
+                                ("t --except db1 db1", False), ("t --except db1 now", False),
+                                ("t db2 --except db1", False), ("t --except db1 -- db2", False)):
+            sent, asked = (self.a.command(verb, *line.split()) for verb in ("publish", "ask"))
+            self.assertEqual((sent.returncode, "is the payload" in sent.stderr, "is the payload" in asked.stderr),
+                             (0, is_warned, is_warned), line)
+
     def selection(self, draw):
         """Groups of words to put anywhere in a line, and the hosts that they leave."""
         groups, added, left = [], set(), {"alpha", *TAGS}
