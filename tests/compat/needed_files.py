@@ -1,0 +1,81 @@
+"""Commands that need shared files, between this tree and a release."""
+import json
+import tempfile
+
+from full_host import network
+from release import Build
+from support.waiting import eventually
+
+
+def results_in(done):
+    return [line for line in map(json.loads, done.stdout.splitlines()) if line["event"] == "result"]
+
+
+def share(sender, target, text):
+    (sender.folder / "step").write_text(text + "\n")
+    sender.run("share", sender.folder / "step", "--to", target.name)
+
+
+def applying(target):
+    return ["--to", target.name, "--", "sh", "-c", f"cat {target.folder}/files/step >> {target.folder}/applied"]
+
+
+def queue(sender, target, *options):
+    result, = results_in(sender.command("run", "--json", "--later", "7d", *options, *applying(target)))
+    assert result["status"] == "later", result
+    return result["run"]
+
+
+def outcome(sender, run):
+    def ended():
+        result, = results_in(sender.command("run", "--json", "--results", run))
+        return result["status"] in ("ok", "failed") and result
+    return eventually(ended, f"run {run} to end")
+
+
+def switch_off(target, sender):
+    target.stop()
+    sender.wait_for(target, "left")
+
+
+def switch_on(target, sender):
+    target.start().start_files()
+    target.start_runs(sender.call("key")["node"])
+
+
+def check_old_target(sender, target):
+    share(sender, target, "first")
+    direct, = results_in(sender.command("run", "--json", "--needs", "step", *applying(target)))
+    assert direct["status"] == "too_old", direct
+    switch_off(target, sender)
+    stated, free = queue(sender, target, "--needs", "step"), queue(sender, target, "--needs-nothing")
+    switch_on(target, sender)
+    assert (outcome(sender, stated)["status"], outcome(sender, free)["status"]) == ("failed", "ok")
+    assert (target.folder / "applied").read_text() == "first\n"
+
+
+def check_old_sender(sender, target):
+    switch_off(target, sender)
+    runs = []
+    for text in ("first", "second"):
+        share(sender, target, text)
+        runs.append(queue(sender, target))
+    switch_on(target, sender)
+    statuses = [outcome(sender, run)["status"] for run in runs]
+    if sender.build.has_headers:  # its orders list their files
+        assert (statuses, (target.folder / "applied").read_text()) == (["failed", "ok"], "second\n"), statuses
+    else:
+        assert statuses[1] == "ok" and (target.folder / "applied").read_text().endswith("second\n"), statuses
+
+
+def needed_files(old: Build, new: Build) -> str:
+    if not old.seals:
+        return "runs with files are compared from 0.2.0 on"
+    with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
+        for host, other in (hosts, reversed(hosts)):
+            host.start_files()
+            host.start_runs(other.call("key")["node"])
+        if not old.checks_needs:
+            check_old_target(*hosts)
+        check_old_sender(*reversed(hosts))
+    return "the old host ran nothing with --needs, and the new one its orders with the right version"
