@@ -96,15 +96,23 @@ void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_m
 void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own_key) {
     const std::string name = offer.at("name");
     const std::string hash = offer.at("root");
-    const auto is_replaced = [&](const api::RunFile& file) {
-        return file.name == name && file.hash != hash;
+    // An order knows a sealed file only by its offer. The first of `earlier` may be the same.
+    const auto earlier = offer.value("earlier", std::vector<std::string>());
+    const auto replaces_version_of = [&](const api::RunOrder& order) {
+        bool differs = false;  // from the newest, which it lists last
+        for (const api::RunFile& file : order.files) {
+            if (file.name == name) differs = file.hash != hash;
+            if (const auto place = std::ranges::find(earlier, file.id); place != earlier.end())
+                differs = place - earlier.begin() >= offer.value("same_earlier", 0);
+        }
+        return differs;
     };
     const auto kept =
         visit.ask<api::Kept>({{"topics", Json::array({api::kRunTopic})}, {"payloads", true}});
     for (const api::KeptMessage& message : kept.messages) {
         if (message.publisher != own_key || message.waiting.empty()) continue;
         const auto order = api::RunOrder::read(api::decoded(message.payload_base64));
-        if (order && std::ranges::any_of(order->files, is_replaced))
+        if (order && replaces_version_of(*order))
             warn_once(
                 "run " + message.id + " was queued with another version of " + printable(name) +
                 ", and will fail on hosts that get this one first; it has not reached " +

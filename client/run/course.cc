@@ -122,6 +122,10 @@ const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& 
         runs::QueuedOrder::publish(client_, plan_, to, hosts_, has_records_));
     plan_.order.id = order.id;
     disk_error_ = order.unsaved;
+    if (order.unlisted_files > 0)
+        warn("the order has no room for the oldest " + std::to_string(order.unlisted_files) +
+             " of this host's shares, so it may run with a later version of those; "
+             "add --needs or --needs-nothing");
     return order;
 }
 

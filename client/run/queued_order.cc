@@ -41,6 +41,7 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     order.id.clear();
     order.is_recorded = is_recorded;
     if (!order.needs) order.files = standing_offers(daemon);
+    const std::size_t offered = order.files.size();
     while (!order.needs && order.files.size() > kFilesListedMin &&
            order.text().size() > kOrderWithFilesMax)
         order.files.erase(order.files.begin());
@@ -67,7 +68,9 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
             order.hosts,
             labels_by_key(texts_at(reply, "away"), texts_at(reply, "away_ids")),
             texts_at(reply, "too_old"),
-            unsaved};
+            unsaved,
+            {},
+            offered - order.files.size()};
 }
 
 std::optional<QueuedOrder> QueuedOrder::find(Client& daemon, const std::string& id) {

@@ -25,6 +25,7 @@ struct QueuedOrder {
     std::vector<std::string> too_old;             // labels of hosts that it cannot reach
     std::optional<Error> unsaved = {};  // it has been sent, but is not on this host's disk
     api::RunConditions conditions = {};
+    std::size_t unlisted_files = 0;  // the oldest offers, for which the order had no room
 
     // `to` empty: all hosts.
     static QueuedOrder publish(Client& daemon, const Plan& plan, const std::vector<std::string>& to,

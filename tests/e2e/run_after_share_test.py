@@ -45,8 +45,7 @@ class AfterShare(FilesAndRunsCase):
             for step in ("one", "two"):
                 done = self.share(f"{name}:{step}", *words, name=name, to=self.beta_key)
                 runs[name, step] = self.queue_run(*self.install(name))
-            if not words:
-                self.assertIn(f"run {runs[name, 'one']} was queued with another version of {name}", done.stderr)
+            self.assertIn(f"run {runs[name, 'one']} was queued with another version of {name}", done.stderr)
         self.come_back()
         for (name, step), run in runs.items():
             status, why = self.outcome(run)
@@ -62,10 +61,18 @@ class AfterShare(FilesAndRunsCase):
         self.share("secret", "--sealed", name="key", to=self.beta_key)
         with_new = self.queue_run(*self.install())
         self.assertNotIn(with_new, self.share("new").stderr)
-        self.share("secret", "--sealed", name="key", to=self.beta_key)
+        self.assertNotIn(with_new, self.share("secret", "--sealed", name="key", to=self.beta_key).stderr)
         self.come_back()
         self.assertEqual((self.outcome(with_old)[0], self.outcome(with_new)[0], self.written()),
                          ("failed", "ok", ["new"]))
+
+    def test_of_two_offers_that_stand_for_the_host_only_the_newer_counts(self):
+        self.share("for all", to="*")
+        self.share("new")
+        run = self.queue_run(*self.install())
+        self.assertNotIn(run, self.share("new").stderr)
+        self.come_back()
+        self.assertEqual((self.outcome(run), self.written()), (("ok", ""), ["new"]))
 
     def test_it_fails_if_its_version_cannot_come_and_the_host_has_another(self):
         self.share("withdrawn")
@@ -113,6 +120,13 @@ class AfterShare(FilesAndRunsCase):
         self.come_back()
         self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
                          (["failed", "ok", "ok"], ["two", "two"]))
+
+    def test_it_warns_of_shares_that_do_not_fit_into_the_order(self):
+        for number in range(17):
+            self.share("text", name=f"file{number}")
+        for words, is_warned in ((["x" * 40_000], True), ([], False)):
+            done = self.a.command("run", "--to", "beta", "--later", "7d", "true", *words)
+            self.assertEqual("no room for the oldest 2 of" in done.stderr, is_warned, done.stderr)
 
     def test_a_host_that_takes_no_files_waits_for_none(self):
         self.share("new")

@@ -77,7 +77,15 @@ std::vector<NeededFile> earlier_shares(client::Client& daemon, const Event& even
         if (std::ranges::count(kept.messages, file.id, &api::KeptMessage::id) == 0 &&
             is_addressed_here(daemon, file, own_key))
             needed.push_back({file});
-    for (NeededFile& file : needed) file.ordered_ms = event.created_ms;
+    // An offer for all hosts still stands beside a newer one for some.
+    std::map<std::string, std::string> newest;
+    for (NeededFile& need : needed) {
+        need.ordered_ms = event.created_ms;
+        newest[need.file.name] = std::max(newest[need.file.name], need.file.created);
+    }
+    std::erase_if(needed, [&](const NeededFile& need) {
+        return !need.file.name.empty() && need.file.created < newest[need.file.name];
+    });
     return needed;
 }
 
