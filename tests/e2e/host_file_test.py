@@ -65,7 +65,7 @@ class HostFile(Case):
         if subprocess.run([*with_hosts, "true"], check=False).returncode != 0:
             self.skipTest("no mount namespace can be made")
         self.file.write_text("alpha ansible_host=alpha.example.test\n")
-        listed = subprocess.check_output([*with_hosts, *self.a.command_line("members", "--json", "--to-file", self.file)])
+        listed = subprocess.check_output(with_hosts + self.a.command_line("members", "--json", "--to-file", self.file))
         self.assertEqual([member["name"] for member in json.loads(listed)["members"]], ["alpha"])
 
     def test_variable_files_beside_the_inventory_count(self):

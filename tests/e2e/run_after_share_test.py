@@ -121,13 +121,6 @@ class AfterShare(FilesAndRunsCase):
         self.assertEqual(([self.outcome(run)[0] for run in runs], self.written()),
                          (["failed", "ok", "ok"], ["two", "two"]))
 
-    def test_it_warns_of_shares_that_do_not_fit_into_the_order(self):
-        for number in range(17):
-            self.share("text", name=f"file{number}")
-        for words, is_warned in ((["x" * 40_000], True), ([], False)):
-            done = self.a.command("run", "--to", "beta", "--later", "7d", "true", *words)
-            self.assertEqual("no room for the oldest 2 of" in done.stderr, is_warned, done.stderr)
-
     def test_a_host_that_takes_no_files_waits_for_none(self):
         self.share("new")
         run = self.queue_run(*self.install())

@@ -29,6 +29,14 @@ class Scenarios:
         self.assertRegex(outcomes[2][1], "image: .*files.room")
         self.assertIn("app.pkg has been replaced", outcomes[3][1])
 
+    def test_it_warns_of_shares_that_do_not_fit_into_the_order(self):
+        self.go_off()
+        for number in range(17):
+            self.share("text", name=f"file{number}")
+        for words, is_warned in ((["x" * 40_000], True), ([], False)):
+            done = self.a.command("run", "--to", "beta", "--later", "7d", "true", *words)
+            self.assertEqual("no room for the oldest 2 of" in done.stderr, is_warned, done.stderr)
+
     def test_a_direct_run_waits_for_a_file_that_is_moving_and_for_no_other(self):
         self.there.configure(rate="64KiB")
         self.share("x" * (1 << 20) + " end", "--no-wait")

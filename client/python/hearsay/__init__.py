@@ -1883,8 +1883,12 @@ class _Promise:
         more: dict[str, Any] = {"recorded": self.is_recorded}
         if self._plan.needs is None:
             files = more["files"] = [file for file, _ in self._standing_offers()]
+            offered = len(files)
             while len(files) > 16 and len(self._plan.order("", files=files)) > _KEPT_SIZE_MAX // 2:  # room to seal it
                 del files[0]
+            if len(files) < offered:
+                _log.warning("the order has no room for the oldest %d of this host's shares, so it may run with a "
+                             "later version of those; state them with `needs`", offered - len(files))
         order = self._plan.order("", hosts=promised, **more)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
             order = self._plan.order("", **more)
