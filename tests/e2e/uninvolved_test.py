@@ -1,6 +1,7 @@
 """What a host that has no part in a run or a share says about it changes nothing. reserved_test.py has the other
 records that one host reads from another."""
 import signal
+import time
 import unittest
 
 from support.bad_days import DAY
@@ -8,7 +9,7 @@ from support.harness import key_of
 from support.python_client import hearsay
 from support.runs import RunCase
 from support.sharing import PIECE, SharingCase, noise
-from support.waiting import eventually
+from support.waiting import PATIENCE, eventually
 
 FAILED = b'{"status":"failed","exit":3}\n'
 
@@ -45,27 +46,23 @@ class Reports(RunCase):
 
 class Keys(SharingCase):
     def test_a_sealed_share_arrives_although_others_announce_the_keys_of_both_ends(self):
-        hosts = sorted(self.hosts(a={}, b={}, c={}, d={}), key=lambda host: key_of(host.daemon))
-        # Whichever announcement is read first or last, it is not the true one.
-        sender, receiver, others = hosts[1], hosts[2], (hosts[0], hosts[3])
+        sender, receiver, other = self.hosts(a={}, b={}, c=None)
 
-        def announced():
-            return {one["host"]: one["value"] for one in receiver.daemon.call("get", keys=["hearsay/files"])["values"]}
-        eventually(lambda: len(announced()) == 4, "all keys")
-        for other in others:
-            other.kill()
-        eventually(lambda: len(announced()) == 2, "their own keys to go")
+        def announced(at):
+            return {one["host"]: one["value"] for one in at.daemon.call("get", keys=["hearsay/files"])["values"]}
         for seed, victim in enumerate((sender, receiver)):
-            claim = "1 " + announced()[key_of(victim.daemon)].split()[1]
-            for other in others:
-                other.daemon.call("set", key="hearsay/files", value=claim)
+            key = key_of(victim.daemon)
+            true_one = eventually(lambda: announced(victim).get(key), "its key")
+            claim = "1 " + true_one.split()[1]
+            other.daemon.call("set", key="hearsay/files", value=claim)
+            # The oldest announcement is read last, so the true one is made again. Any event makes its service look.
+            victim.daemon.call("set", key="hearsay/files", value="", while_connected=True)
+            eventually(lambda: victim.daemon.call("tags.set", tags=[f"at={time.time()}"])
+                       and announced(victim).get(key) == true_one, "its key again")
             for host in (sender, receiver):
-                eventually(lambda: [one["value"] for one in host.daemon.call("get")["values"]].count(claim) == 2,
-                           "both announcements")
-                host.kill()  # so that it reads them now
-                host.start()
+                eventually(lambda: {claim, true_one} <= set(announced(host).values()), "both announcements")
             original = self.original(f"secret{seed}", noise(2 * PIECE, seed))
-            sender.do("share", original, "--sealed", "--to", key_of(receiver.daemon), seconds=40)
+            sender.do("share", original, "--sealed", "--to", key_of(receiver.daemon), seconds=PATIENCE)
             self.assert_has(receiver, original)
 
 
