@@ -50,7 +50,7 @@ void BusyTopics::Volumes::halve() {
     total /= 2;
 }
 
-unsigned BusyTopics::Volumes::quietness(std::uint32_t name) const {
+unsigned BusyTopics::Volumes::steps_below_busiest(std::uint32_t name) const {
     const Set& set = sets[name % sets.size()];
     const auto* const cell = std::ranges::find(set, name, &Cell::name);
     std::uint64_t bytes = cell == set.end() ? 0 : cell->bytes;
@@ -65,8 +65,12 @@ void BusyTopics::note(std::string_view topic, std::size_t bytes, Instant now) {
         halved_at_ = now;
         topics_.halve();
         families_.halve();
+        for (std::uint64_t& noted : bytes_from_step_) noted /= 2;
     }
-    add(key_of_topic(topic), bytes);
+    const TopicKey key = key_of_topic(topic);
+    const unsigned steps = steps_below_busiest(key);
+    for (unsigned step = 0; step <= steps; ++step) bytes_from_step_[step] += bytes;
+    add(key, bytes);
 }
 
 void BusyTopics::add(TopicKey key, std::size_t bytes) {
@@ -79,9 +83,20 @@ void BusyTopics::remove(TopicKey key, std::size_t bytes) {
     families_.remove(key.family, bytes);
 }
 
-unsigned BusyTopics::quietness(TopicKey key) const {
+unsigned BusyTopics::steps_below_busiest(TopicKey key) const {
     const bool are_few = kFewTopics * topics_.most >= topics_.total;
-    return std::max(families_.quietness(key.family), are_few ? topics_.quietness(key.topic) : 0);
+    return std::max(families_.steps_below_busiest(key.family),
+                    are_few ? topics_.steps_below_busiest(key.topic) : 0);
+}
+
+// Beside a flood on few topics the first step always counts, so that an alarm overtakes it.
+unsigned BusyTopics::quietness(TopicKey key) const {
+    const unsigned steps = steps_below_busiest(key);
+    const bool are_few = kFewTopics * families_.most >= families_.total;
+    unsigned counted = are_few ? std::min(steps, 1U) : 0;
+    for (unsigned step = counted + 1; step <= steps; ++step)
+        if (kRarer * bytes_from_step_[step] <= bytes_from_step_[counted]) counted = step;
+    return counted;
 }
 
 }  // namespace hearsay::gossip

@@ -24,7 +24,7 @@ TopicKey key_of_topic(std::string_view topic);
 // `camera/1`.
 //
 // Bound: 32 KiB, for about a thousand topics and as many families. Beyond, the smallest make room
-// and count as quiet. A quiet topic is never taken for busy.
+// and count as quiet.
 class BusyTopics {
 public:
     // A topic or family is one step quieter than one that has so many times its bytes.
@@ -33,6 +33,9 @@ public:
     // Topics are compared by themselves while the largest has this part of all bytes. That is
     // twice as many topics as a store tells apart (StoreShares::kGroupsMax).
     static constexpr std::uint64_t kFewTopics = 128;
+    // A step counts if the topics beyond it carry at most this part of the bytes beyond the last
+    // one that did. Under Zipf's law each quiet step carries about a fifth, so they count as one.
+    static constexpr std::uint64_t kRarer = 8;
     static constexpr Duration kHalfLife = std::chrono::seconds(1);
 
     // For a rate: what is noted fades.
@@ -41,7 +44,9 @@ public:
     void add(TopicKey key, std::size_t bytes);
     void remove(TopicKey key, std::size_t bytes);
 
-    // In steps below the busiest.
+    unsigned steps_below_busiest(TopicKey key) const;
+    // For a rate: the same, without the steps that are not worth batches of their own. A long tail
+    // of quiet topics is a flood itself, and parting it would only cost signatures.
     unsigned quietness(TopicKey key) const;
     bool is_busy(std::string_view topic) const { return quietness(key_of_topic(topic)) == 0; }
 
@@ -62,11 +67,13 @@ private:
         void add(std::uint32_t name, std::size_t bytes);
         void remove(std::uint32_t name, std::size_t bytes);
         void halve();
-        unsigned quietness(std::uint32_t name) const;
+        unsigned steps_below_busiest(std::uint32_t name) const;
     };
 
     Volumes topics_;
     Volumes families_;
+    // What was noted of topics that were at least so many steps below the busiest then.
+    std::array<std::uint64_t, kQuietnessMax + 1> bytes_from_step_{};
     Instant halved_at_{};
 };
 

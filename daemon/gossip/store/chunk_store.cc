@@ -275,7 +275,7 @@ bool StoreShares::spare(StoredBatch& batch) {
     }
     unsigned tier = 0;
     for (const TopicBytes& each : batch.topics)
-        tier = std::max(tier, share.topics->quietness(each.key));
+        tier = std::max(tier, share.topics->steps_below_busiest(each.key));
     if (tier <= from.tier) return false;
     unlink(batch);
     link(batch, share, {from.lifetime_class, 0, static_cast<std::uint8_t>(tier)});

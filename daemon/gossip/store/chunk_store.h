@@ -52,7 +52,7 @@ public:
     struct GroupKey {
         std::uint8_t lifetime_class = 0;  // each covers a factor of two
         std::uint16_t topic = 0;
-        std::uint8_t tier = 0;  // BusyTopics::quietness(), of batches that were spared
+        std::uint8_t tier = 0;  // BusyTopics::steps_below_busiest(), of batches that were spared
         auto operator<=>(const GroupKey&) const = default;
     };
     struct Group {
