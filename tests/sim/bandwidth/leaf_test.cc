@@ -135,6 +135,59 @@ TEST_CASE("a leaf that got all it wanted has no gap when its hubs restart", "[si
     }
 }
 
+// Leaves publish too, and behind firewalls they are cut off meanwhile. What they do not want
+// outlives that: of a message that has expired, nobody can tell them the topic.
+TEST_CASE("hubs that restart in any order give no leaf a gap", "[sim][leaf][hubs]") {
+    const std::uint64_t seeds = number_from_environment("HEARSAY_SIM_SEEDS", 25);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + seeds; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("restarts", seed);
+        const std::size_t hubs = 1 + random.below(3);
+        Options options = ethernet(hubs + 1 + random.below(5), seed);
+        const bool are_firewalled = random.below(3) == 0;
+        const bool are_slow = random.below(3) == 0;
+        for (std::size_t leaf = hubs; leaf < options.nodes; ++leaf) {
+            make_leaf(options, leaf, {"alarm/*"});
+            options.host(leaf).is_firewalled = are_firewalled;
+            if (are_slow) options.bottlenecks.set_access(leaf, {2 * kMbit, 20ms});
+        }
+        Scenario run(options);
+        const Stop stop = random.below(3) == 0 ? Stop::crash_members_kept : Stop::clean;
+        // A publisher that crashes takes its last message with it, of which a leaf may have heard.
+        const std::size_t lowest = stop == Stop::clean ? 0 : hubs;
+        std::vector<std::size_t> alarms;
+        for (int i = 0; i < 2; ++i) {
+            Flow unwanted{.publisher = lowest + random.below(options.nodes - lowest),
+                          .interval = random.between(20ms, 300ms),
+                          .duration = random.between(3s, 15s)};
+            if (random.below(4) == 0) unwanted.to = {0};
+            run.workload.start(unwanted);
+            alarms.push_back(run.workload.start({.publisher = unwanted.publisher,
+                                                 .topic = "alarm/disk",
+                                                 .interval = 330ms,
+                                                 .after = 50ms,
+                                                 .duration = unwanted.duration}));
+        }
+        run.network.run_for(random.between(3s, 4s));
+        const std::size_t at_once = random.below(2) == 0 ? hubs : 1;
+        for (std::size_t first = 0; first < hubs; first += at_once) {
+            for (std::size_t i = 0; i < at_once; ++i) run.workload.kill(first + i, stop);
+            REQUIRE(run.network.run_until(
+                [&] { return run.network.running_count() == options.nodes - at_once; }, 5s));
+            run.network.run_for(random.between(100ms, 12s));
+            for (std::size_t i = 0; i < at_once; ++i) run.network.restart(first + i);
+            run.network.run_for(random.between(300ms, 3s));
+        }
+        run.network.run_for(30s);
+        for (std::size_t leaf = hubs; leaf < options.nodes; ++leaf) {
+            CAPTURE(hubs, at_once, leaf, are_firewalled, are_slow);
+            for (const std::size_t flow : alarms)
+                REQUIRE(run.workload.figures(flow, leaf).lost == 0);
+            REQUIRE(run.workload.gaps(leaf).empty());
+        }
+    }
+}
+
 TEST_CASE("a wider filter fetches what still lives", "[sim][slow_links][leaf]") {
     Scenario run(with_leaf(4, {"alarm/*"}));
     const std::size_t logs = run.workload.start(logs_at(20'000, 10s));
