@@ -71,18 +71,26 @@ void AutoLeaf::handle_have(const Link& from, const wire::Have& have, Instant now
     if (!is_watching() || (core_.is_auto_leaf && from.tracks_streams())) return;
     for (const wire::StreamRanges& told : have.streams) {
         if (told.ranges.empty()) continue;
-        const StreamKey key{told.publisher, told.epoch};
-        const std::uint64_t last = told.ranges.back().last;
-        const Stream* const stream = parts_.streams.find(key);
-        if (core_.is_auto_leaf || stream == nullptr || !stream->settled.is_settled(last))
-            detours_.note_ahead(from, key, last, now);
+        note_if_ahead(from, {told.publisher, told.epoch}, told.ranges.back().last, now);
     }
+}
+
+void AutoLeaf::note_if_ahead(const Link& from, const StreamKey& key, std::uint64_t number,
+                             Instant now) {
+    const Stream* const stream = parts_.streams.find(key);
+    if (core_.is_auto_leaf || stream == nullptr || !stream->settled.is_settled(number))
+        detours_.note_ahead(from, key, number, now);
 }
 
 // A leaf without a hub may list what it has fetched from here.
 void AutoLeaf::handle_listing(const Link& from, const Listing& listing, Instant now) {
     if (core_.is_auto_leaf && !from.is_leaf() && listing.inquiry == 0)
         detours_.note_ahead(from, listing.stream, listing.last(), now);
+    if (core_.is_auto_leaf || !is_watching() || listing.inquiry != Detours::kInquiryId) return;
+    // One run for the whole inquiry says that it has nothing, or that it does not know.
+    if (listing.runs.size() == 1) return;
+    for (const auto& [state, range] : listing.runs)
+        if (state != Listing::State::absent) note_if_ahead(from, listing.stream, range.last, now);
 }
 
 void AutoLeaf::forget_slowness() {
@@ -102,6 +110,8 @@ std::string_view AutoLeaf::handle_timeout(Instant now) {
         why = reason_to_return(now);
     else if (should_become_leaf(now))
         why = "this host is now a leaf: it slowed publishers with messages that nobody reads here";
+    else if (slow_seconds_ + 1 >= patience_ && is_slow_bystander(now))
+        detours_.inquire(parts_.streams);
     if (!why.empty()) change_mode(now);
     return why;
 }
@@ -123,12 +133,19 @@ AutoLeaf::Census AutoLeaf::count_members() const {
     return census;
 }
 
-bool AutoLeaf::should_become_leaf(Instant now) const {
-    if (!core_.config.flood.auto_leaf || slow_seconds_ < patience_ || now < leaf_allowed_at_ ||
-        now - slow_at_ > 2 * QueueWatch::kPeriod || now - detours_.proven_at() > kProofLife)
+// Precondition: slow_seconds_ > 0.
+bool AutoLeaf::is_slow_bystander(Instant now) const {
+    if (!core_.config.flood.auto_leaf || now < leaf_allowed_at_ ||
+        now - slow_at_ > 2 * QueueWatch::kPeriod)
         return false;
     const auto [all, unwanted] = *parts_.filters.weights;
-    if (unwanted == 0 || unwanted < all / 4) return false;
+    return unwanted > 0 && unwanted >= all / 4;
+}
+
+bool AutoLeaf::should_become_leaf(Instant now) const {
+    if (slow_seconds_ < patience_ || !is_slow_bystander(now) ||
+        now - detours_.proven_at() > kProofLife)
+        return false;
     const Census census = count_members();
     return census.hubs >= std::max(kHubsMin, hubs_for(kHubsMin * census.leaves));
 }

@@ -58,7 +58,9 @@ private:
 
     bool is_watching() const { return core_.is_auto_leaf || slow_seconds_ > 0; }
     Census count_members() const;
+    bool is_slow_bystander(Instant now) const;
     bool should_become_leaf(Instant now) const;
+    void note_if_ahead(const Link& from, const StreamKey& key, std::uint64_t number, Instant now);
     std::string_view reason_to_return(Instant now);
     void follow_readers(Instant now);
     void change_mode(Instant now);

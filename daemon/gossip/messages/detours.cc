@@ -1,5 +1,7 @@
 #include "daemon/gossip/messages/detours.h"
 
+#include <bit>
+
 namespace hearsay::gossip {
 
 void Detours::restart(Instant from) {
@@ -21,6 +23,30 @@ void Detours::note_ahead(const Link& link, const StreamKey& stream, std::uint64_
         witness = {number, link.mask(), now};
     else if (witness.holders != 0 && number >= witness.number)
         witness.holders |= link.mask();
+}
+
+// About one stream, the one that most neighbours have shown.
+void Detours::inquire(Streams& streams) {
+    const auto best = std::ranges::max_element(
+        witnesses_, {}, [](const auto& entry) { return std::popcount(entry.second.holders); });
+    if (best == witnesses_.end() || best->second.holders == 0) return;
+    const Stream* const stream = streams.find(best->first);
+    const std::uint64_t top = stream == nullptr ? 0 : stream->settled.top();
+    if (top >= Progress::kNumberMax) return;
+    const LinkMask holders = best->second.holders;
+    // A queue on the way from the publisher alone may be that of its uplink.
+    Duration line_delay{};
+    links_.for_each([&](const Link& link) {
+        if ((holders & link.mask()) != 0 && link.id() != best->first.publisher)
+            line_delay = std::max(line_delay, link.queueing_delay());
+    });
+    if (line_delay < kLineDelayMin) return;
+    const Inquiry inquiry{best->first, kInquiryId, {top + 1, Progress::kNumberMax}};
+    links_.for_each([&](Link& link) {
+        const bool is_near = link.queueing_delay() <= line_delay / kNearer;
+        if ((holders & link.mask()) == 0 && is_near && link.tracks_streams() && !link.is_leaf())
+            link.queue_extra(wire::Extra::inquiry, encode_inquiry(inquiry));
+    });
 }
 
 void Detours::handle_link_down(std::size_t slot) {

@@ -60,6 +60,32 @@ TEST_CASE("slow bystanders give a publisher its rate back", "[sim][slow_links][a
     CHECK(run.network.counter_total(Counter::became_leaf) == slow);
 }
 
+// One of them relays to the others, so those are never ahead of it.
+TEST_CASE("bystanders on one shared line give a publisher its rate back",
+          "[sim][slow_links][auto_leaf][shared_line]") {
+    const std::uint64_t seeds = number_from_environment("HEARSAY_SIM_SEEDS", 3);
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + seeds; ++seed) {
+        INFO(replay_hint(seed));
+        crypto::Random random = plan_random("line", seed);
+        const std::size_t servers = 2 + random.below(9);
+        const std::size_t idle = seed % 3 == 1 ? 3 : 2 + random.below(4);
+        CAPTURE(servers, idle);
+        Options options = with_bystanders(servers + idle, 0, {}, seed);
+        for (std::size_t node = servers; node < options.nodes; ++node)
+            options.bottlenecks.set_site(node, 1);
+        options.bottlenecks.link_sites(0, 1, {2 * kMbit, random.between(0ms, 20ms)});
+        Scenario run(options);
+        run.workload.start(bulk_at(600'000, 25s));
+        run.network.run_for(25s);
+        const std::size_t logs = run.workload.start(bulk_at(600'000, load_time(5)));
+        run.workload.start(alarms_for(load_time(5)));
+        run.network.run_for(load_time(5));
+        CHECK(leaf_count(run.network) == idle);
+        CHECK(run.workload.figures(logs, 1).rate >= 0.95 * 600'000);
+        run.check_no_loss();
+    }
+}
+
 TEST_CASE("a bystander tries ever more rarely, and returns when it can",
           "[sim][slow_links][auto_leaf]") {
     Scenario run(with_bystanders(3, 1, {kMbit}));
