@@ -40,10 +40,11 @@ class Orders(OrdersCase):
     def test_a_script_and_a_directory_have_only_the_rights_of_the_tables_user(self):
         self.service.write_file("run", '[[run]]\nfrom = ["@ops"]\nuser = "nobody"\n')
         eventually(lambda: self.finish("start", "true")["user"] == "nobody", "the new table")
-        for folder in (self.folder, self.b.folder):  # as /run is
-            os.chmod(folder, 0o711)
-        report = self.finish("exec", "job", script=b"id -un; cat /dev/stdin", stdin=b"input")
-        self.assertEqual(report["body"], b"nobody\ninput")
+        for mode, name in ((0o700, b"63"), (0o711, b"job")):  # as /root is, and as /run is
+            for folder in (self.folder, self.b.folder):
+                os.chmod(folder, mode)
+            report = self.finish("exec", "job", script=b'id -un; cat /dev/stdin; basename "$0"', stdin=b"input ")
+            self.assertEqual(report["body"], b"nobody\ninput " + name + b"\n")
         self.assertIn(b"Permission denied", self.finish("exec", "pwd", chdir=str(self.b.state))["body"])
 
     def test_live_output_comes_at_once_and_whole_in_bounded_memory(self):

@@ -60,6 +60,15 @@ bool is_mounted_noexec(const std::string& path) {
     return statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_NOEXEC) != 0;
 }
 
+// Whether a directory on the way to `folder` certainly keeps that user out, as /root does.
+bool is_closed_to(uid_t user, std::filesystem::path folder) {
+    for (struct stat status{}; folder.has_relative_path(); folder = folder.parent_path())
+        if (stat(folder.c_str(), &status) == 0 && status.st_uid != user &&
+            (status.st_mode & (S_IXGRP | S_IXOTH)) == 0)
+            return user != 0;
+    return false;
+}
+
 // Whether it names a program or function that changes the user and keeps descriptors open.
 bool may_change_user(std::string_view text) {
     constexpr std::array<std::string_view, 16> kChangers{
@@ -134,14 +143,19 @@ void ScriptFile::write(const std::string& name, const std::string& text, const s
         require_stored(mkdir(closed.c_str(), S_IRWXU) == 0);
         const std::string file = closed + "/" + name;
         write_script(file, text, 0555);
-        passed_ = os::FileDescriptor(open(file.c_str(), O_RDONLY | O_CLOEXEC));
-        const std::string target = "/proc/self/fd/" + std::to_string(os::kPassedDescriptor);
-        require_stored(passed_.is_open() && symlink(target.c_str(), path_.c_str()) == 0);
+        require_stored(symlink(pass(file).c_str(), path_.c_str()) == 0);
     } else {
         write_script(path_, text, S_IRUSR | S_IXUSR);
         require_stored(owner == nullptr || chown(path_.c_str(), owner->pw_uid, owner->pw_gid) == 0);
     }
     require_stored(chmod(directory_.c_str(), kSearchOnly) == 0);
+    if (owner != nullptr && is_closed_to(owner->pw_uid, directory_)) path_ = pass(path_);
+}
+
+std::string ScriptFile::pass(const std::string& file) {
+    passed_ = os::FileDescriptor(open(file.c_str(), O_RDONLY | O_CLOEXEC));
+    require_stored(passed_.is_open());
+    return "/proc/self/fd/" + std::to_string(os::kPassedDescriptor);
 }
 
 }  // namespace hearsay::handlers

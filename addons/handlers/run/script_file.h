@@ -13,7 +13,8 @@ namespace hearsay::handlers {
 // Only the command's user can read it, since `ps` shows its path to everybody. A script that root
 // hands to another user, as `runuser -u nobody -- sh "$0"` does, is reached through an inherited
 // descriptor instead: its path is then a link to that. Not all scripts are, because sudo,
-// systemd-run and many libraries close descriptors.
+// systemd-run and many libraries close descriptors. A user who cannot enter the service's folders
+// gets the descriptor too.
 class ScriptFile {
 public:
     // Where scripts go.
@@ -39,6 +40,8 @@ public:
 private:
     void make_directory(const Folders& folders);
     void write(const std::string& name, const std::string& text, const std::string& user);
+    // Returns the path by which the command reaches `file` through its inherited descriptor.
+    std::string pass(const std::string& file);
 
     std::string directory_;
     std::string path_;
