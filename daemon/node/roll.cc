@@ -95,11 +95,15 @@ std::vector<Bytes> Roll::offline_since(std::uint64_t day, const gossip::Snapshot
     std::set<crypto::NodeId> living;
     for (const gossip::MemberSnapshot& member : snapshot.members)
         if (!member.is_gone()) living.insert(member.id);
+    std::vector<std::pair<std::uint64_t, crypto::NodeId>> offline;
+    for (const auto& [id, host] : hosts_)
+        if (host.day >= day && !host.is_replaced && !living.contains(id))
+            offline.emplace_back(host.day, id);
+    std::ranges::sort(offline, std::greater<>());  // there may be no room for all
     std::vector<Bytes> parts;
-    for (const auto& [id, host] : hosts_) {
-        if (host.day < day || host.is_replaced || living.contains(id)) continue;
+    for (const auto& [last_day, id] : offline) {
         Bytes entry;
-        write(entry, id, host);
+        write(entry, id, hosts_.at(id));
         if (entry.size() > kRollPartSizeMax) continue;  // larger than any presence
         if (parts.empty() || parts.back().size() + entry.size() > kRollPartSizeMax) {
             if (parts.size() == kRollPartsToldMax) break;
@@ -111,11 +115,10 @@ std::vector<Bytes> Roll::offline_since(std::uint64_t day, const gossip::Snapshot
 }
 
 bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
-    const std::size_t before = hosts_.size();
+    bool has_news = false;
     auto count = static_cast<std::size_t>(std::ranges::count_if(
         hosts_, [](const auto& entry) { return entry.second.is_secondhand; }));
     for (auto& [id, host] : Roll(part).hosts_) {
-        if (count >= kSecondhandMax || hosts_.size() >= kCountMax) break;
         const auto is_text = [](const config::Tag& tag) {
             return config::is_valid_tag_key(tag.key) && config::printable(tag.value) == tag.value;
         };
@@ -123,12 +126,19 @@ bool Roll::learn(ByteView part, const IsUnlisted& is_unwanted, WallTime now) {
             !std::ranges::all_of(host.tags, is_text))
             continue;
         host.day = std::min(host.day, now.ms / kDayMs);
+        if (count >= kSecondhandMax) {
+            if (!evict_older(host.day, true)) continue;
+        } else if (hosts_.size() < kCountMax) {
+            ++count;
+        } else if (!evict_older(host.day, true)) {
+            continue;  // a neighbour's word pushes out no host that was seen here
+        }
         host.is_secondhand = true;
         host.is_inherited = false;
         hosts_[id] = std::move(host);
-        ++count;
+        has_news = true;
     }
-    return hosts_.size() > before;
+    return has_news;
 }
 
 void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted, WallTime now,
@@ -178,7 +188,8 @@ void Roll::note(const gossip::Snapshot& snapshot, const IsUnlisted& is_unlisted,
 
 void Roll::note_member(const gossip::MemberSnapshot& member, std::uint64_t today) {
     const bool is_new = !hosts_.contains(member.id);
-    if (is_new && (member.name.empty() || !make_room(today))) return;
+    if (is_new && member.name.empty()) return;
+    if (is_new && hosts_.size() >= kCountMax && !evict_older(today, false)) return;
     Host& host = hosts_[member.id];
     host.has_left = member.state == gossip::MemberState::left;
     if (is_new || !member.is_gone()) {
@@ -194,11 +205,12 @@ void Roll::note_member(const gossip::MemberSnapshot& member, std::uint64_t today
     host.reads_more_hosts = member.reads_more_hosts;
 }
 
-bool Roll::make_room(std::uint64_t today) {
-    if (hosts_.size() < kCountMax) return true;
-    const auto oldest =
-        std::ranges::min_element(hosts_, {}, [](const auto& entry) { return entry.second.day; });
-    if (oldest->second.day >= today) return false;
+bool Roll::evict_older(std::uint64_t day, bool is_only_secondhand) {
+    const auto day_of = [&](const auto& entry) {
+        return is_only_secondhand && !entry.second.is_secondhand ? UINT64_MAX : entry.second.day;
+    };
+    const auto oldest = std::ranges::min_element(hosts_, {}, day_of);
+    if (day_of(*oldest) >= day) return false;
     hosts_.erase(oldest);
     return true;
 }

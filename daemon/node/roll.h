@@ -17,7 +17,8 @@ namespace hearsay::host {
 // A host that came and went while this one was offline is learnt from neighbours. Their word is not
 // signed by that host, so it only gets the host named as offline.
 //
-// Bound: kCountMax hosts; the one that has been offline longest makes room.
+// Bounds: kCountMax hosts, kSecondhandMax of them from neighbours. Of each, the one that has been
+// offline longest makes room.
 class Roll {
 public:
     // A replaced key is worth a warning for as long as a message for it can live.
@@ -71,7 +72,8 @@ private:
 
     static void write(Bytes& bytes, const crypto::NodeId& id, const Host& host);
     void note_member(const gossip::MemberSnapshot& member, std::uint64_t today);
-    bool make_room(std::uint64_t today);
+    // The one that has been offline longest, if that is since before `day`.
+    bool evict_older(std::uint64_t day, bool is_only_secondhand);
 
     std::map<crypto::NodeId, Host> hosts_;
     std::uint64_t first_day_ = 0;  // of note() since the start

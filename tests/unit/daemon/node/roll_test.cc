@@ -36,6 +36,41 @@ TEST_CASE("a host that is off is expected until it is forgotten or banned", "[ro
     CHECK(roll.with_absent({}).members.size() == 2);
 }
 
+// So many hosts, numbered from `first`, that are alive together.
+gossip::Snapshot pods(std::size_t first, std::size_t count) {
+    gossip::Snapshot snapshot;
+    for (std::size_t number = first; number < first + count; ++number) {
+        gossip::MemberSnapshot& member = snapshot.members.emplace_back();
+        member.id.bytes[0] = static_cast<std::uint8_t>(number >> 8);
+        member.id.bytes[1] = static_cast<std::uint8_t>(number);
+        member.name = "pod" + std::to_string(number);
+    }
+    return snapshot;
+}
+
+bool has_pod(const Roll& roll, std::size_t number) {
+    return std::ranges::any_of(roll.all(), [&](const RememberedHost& host) {
+        return host.member.name == "pod" + std::to_string(number);
+    });
+}
+
+TEST_CASE("a roll that the years have filled takes the newest hosts, seen or told", "[roll]") {
+    Roll full;
+    Roll told;
+    std::uint64_t day = 20'000;
+    for (std::size_t first = 0; first <= Roll::kCountMax; first += 512, ++day) {
+        full.note(pods(first, 512), nobody_is_unlisted, {day * kRollDayMs});
+        for (const Bytes& part : full.offline_since(0, {}))
+            told.learn(part, nobody_is_unlisted, {day * kRollDayMs});
+    }
+    CHECK(full.all().size() == Roll::kCountMax);
+    CHECK(told.all().size() == Roll::kSecondhandMax);
+    for (const Roll* roll : {&full, &told}) {
+        CHECK(has_pod(*roll, Roll::kCountMax + 511));
+        CHECK_FALSE(has_pod(*roll, 0));
+    }
+}
+
 gossip::MemberSnapshot bench1_as(std::uint8_t key, gossip::MemberState state) {
     gossip::MemberSnapshot member;
     member.id.bytes[0] = key;
