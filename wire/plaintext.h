@@ -57,6 +57,9 @@ enum class Extra : std::uint8_t {
     // filter may change a neighbour between leaf and full host.
     too_slow = 46,
     mixing_notice = 47,  // see gossip::Mixing
+    // The record of a member that has failed or left, with its age (gossip::PastRecord). The bit
+    // also says that its sender passes a presence on as a chunk only while it lists it as living.
+    past_record = 52,
 };
 constexpr std::uint64_t bit_of(Extra extra) {
     return std::uint64_t{1} << static_cast<std::uint8_t>(extra);
@@ -68,7 +71,8 @@ inline constexpr std::uint64_t kExtrasRead =
     bit_of(Extra::value_buckets) | bit_of(Extra::value_parts) | bit_of(Extra::short_paths) |
     bit_of(Extra::secret_wanted) | bit_of(Extra::secret) | bit_of(Extra::fragment) |
     bit_of(Extra::kept_digest) | bit_of(Extra::living_digest) | bit_of(Extra::routes) |
-    bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints);
+    bit_of(Extra::too_slow) | bit_of(Extra::mixing_notice) | bit_of(Extra::hints) |
+    bit_of(Extra::past_record);
 // In Extra::hints: the ack may wait 50 ms instead of 5.
 inline constexpr std::uint8_t kHintAckMayWait = 1;
 // Likewise: the packet before was a size probe, whose absence is no loss.

@@ -556,13 +556,13 @@ bool Engine::is_unlisted(const crypto::NodeId& host) const {
 
 Bytes Engine::save_members(Now) const {
     SavedState state;
-    state.members = parts_->membership.remembered();
+    state.members = parts_->overlay.remembered();
     return encode_state(state);
 }
 
 Bytes Engine::save(Now) const {
     SavedState state;
-    state.members = parts_->membership.remembered();
+    state.members = parts_->overlay.remembered();
     state.has_streams = true;
     state.repeats_until_ms = parts_->deliverer.repeats_until_ms();
     const auto awaited = parts_->deliverer.history().awaited();

@@ -88,8 +88,8 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
       intake(core, message_parts(), spread, deliverer),
       repair(core, message_parts(), intake, spread),
       handshakes(core, desk),
-      overlay(core, links, membership, handshakes, now.monotonic),
       beacons(core, now.monotonic),
+      overlay(core, links, membership, handshakes, now.monotonic, &beacons),
       sweep(core, links, membership, handshakes),
       scan(core, links, handshakes, overlay, beacons, now.monotonic),
       sources({}, core.hash_key),
@@ -263,7 +263,8 @@ void Engine::Parts::settle(Now now) {
         overlay.handle_answer(at, now.monotonic);
         sweep.handle_answer(at, now.monotonic);
     }
-    for (const Identity& identity : handshakes.take_identities()) sweep.handle_identity(identity);
+    for (const Identity& identity : handshakes.take_identities())
+        sweep.handle_identity(identity, now.monotonic);
     enforce_decisions(now);
     if (decided != keeping.decisions().digest()) {
         decided = keeping.decisions().digest();
@@ -277,6 +278,7 @@ void Engine::Parts::settle(Now now) {
         sweep.handle_departure(now.monotonic);
     for (const crypto::NodeId& id : membership.take_news())
         learn_addresses(id, now.monotonic);
+    for (const Membership::Reaped& reaped : membership.take_reaped()) overlay.handle_reaped(reaped);
     if (core.epoch != last_epoch) intake.start_own_stream();
     last_epoch = core.epoch;
     for (const Publication& publication : membership.take_publications())
@@ -612,6 +614,9 @@ void Engine::Parts::watch_clock(Now now) {
     constexpr Duration kAgainAfter = 1min;
     const bool is_skewed = gossip::is_clock_skewed(core, links);
     if (const auto step_ms = clock_watch.look(now, is_skewed)) {
+        // Behind older releases, a presence with a wrong date is taken for one of the past.
+        if (std::chrono::milliseconds(std::abs(*step_ms)) > core.config.flood.clock_skew_max)
+            membership.own().assert_alive(now.monotonic);
         board.handle_clock_change(*step_ms, now);
         kept.handle_clock_change(now);
     }
@@ -640,6 +645,7 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         return failure_reports.handle_extra(link, extra, bytes, now.monotonic);
     if (extra == wire::Extra::roll_wanted || extra == wire::Extra::roll)
         return handle_roll(link, extra, bytes);
+    if (extra == wire::Extra::past_record) return handle_past_record(link, bytes, now);
     if (extra == wire::Extra::routes) return overlay.handle_routes(link, bytes, now.monotonic);
     if (extra >= wire::Extra::kept_digest) return kept.handle_extra(link, extra, bytes, now);
     if (extra >= wire::Extra::value) return board.handle_extra(link, extra, bytes, now);
@@ -658,6 +664,16 @@ void Engine::Parts::handle_extra(Link& link, wire::Extra extra, ByteView bytes, 
         ByteWriter(day).u64(*roll_since_day);
         link.queue_extra(wire::Extra::roll_wanted, std::move(day));
     }
+}
+
+void Engine::Parts::handle_past_record(Link& from, ByteView bytes, Now now) {
+    if (from.service() == Link::Service::nothing) return;
+    const auto past = decode_past_record(bytes);
+    if (!past) return core.count(Counter::refused_malformed_frames);
+    const wire::BatchHeader& header = past->chunk.header;
+    // A neighbour lives, whatever others say.
+    if (header.kind == wire::Kind::presence && links.find(header.publisher) != nullptr) return;
+    if (membership.expect(*past, now.monotonic)) intake.handle_chunk(from, past->chunk, now);
 }
 
 void Engine::Parts::handle_roll(const Link& from, wire::Extra extra, ByteView bytes) {

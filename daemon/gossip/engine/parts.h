@@ -53,6 +53,7 @@ struct Engine::Parts {
     void handle_have(Link& from, const wire::Have& have, Now now);
     void follow_mode(Now now);
     void handle_forget(Link& from, ByteView bytes, Instant now);
+    void handle_past_record(Link& from, ByteView bytes, Now now);
     void handle_roll(const Link& from, wire::Extra extra, ByteView bytes);
     bool follow_forget(const crypto::NodeId& id, std::uint64_t epoch, LinkMask known_by);
     void follow_early_forgets(Instant now);
@@ -120,8 +121,8 @@ struct Engine::Parts {
     Gaps gaps{core, message_parts(), repair, deliverer.history()};
     AutoLeaf auto_leaf{core, message_parts(), repair};
     Handshakes handshakes;
-    Overlay overlay;
     Beacons beacons;
+    Overlay overlay;
     Sweep sweep;
     Scan scan;
     SourceBuckets sources;

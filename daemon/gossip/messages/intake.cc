@@ -159,9 +159,21 @@ Intake::Gate Intake::check_message(Link& from, const wire::Chunk& chunk, Now now
     return Gate::pass;
 }
 
+// See Membership, rule 8.
+bool Intake::is_vouched_for(const wire::BatchHeader& record, const Link* from) const {
+    return parts_.links.find(record.publisher) != nullptr ||
+           (from != nullptr && from->reads(wire::Extra::past_record));
+}
+
 Intake::Gate Intake::check_record(Link& from, const wire::Chunk& chunk, Instant now) {
     if (parts_.membership.is_ignored(chunk.header, now)) {
         core_.count(Counter::refused_publisher_rate);
+        return Gate::refused;
+    }
+    const wire::BatchHeader& header = chunk.header;
+    if (header.kind != wire::Kind::suspect && !is_vouched_for(header, &from) &&
+        parts_.membership.has_expired({header.publisher, header.epoch, header.seq})) {
+        core_.count(Counter::refused_stale_record);
         return Gate::refused;
     }
     switch (parts_.membership.standing_of(chunk.header)) {
@@ -504,6 +516,12 @@ void Intake::accept_record(PendingBatch& pending, Now now) {
     const ParkedChunk& chunk = pending.chunks.front();
     const Record record{pending.header, pending.uid, pending.signature, pending.tree.root(),
                         chunk.bytes};
+    const bool is_vouched = is_vouched_for(record.header, parts_.links.find(pending.first_link));
+    if (const auto age = parts_.membership.age_if_past(record, is_vouched, now)) {
+        if (!parts_.membership.accept_past(record, *age, now))
+            core_.count(Counter::refused_bad_record);
+        return;
+    }
     const bool is_superfluous = parts_.membership.is_superfluous(record);
     if (!parts_.membership.accept(record, now, parts_.keeping.is_heard(record.header.publisher))) {
         core_.count(Counter::refused_bad_record);

@@ -24,11 +24,12 @@ std::string_view name_of(LearntFrom source) {
 }  // namespace
 
 Overlay::Overlay(Core& core, Links& links, Membership& membership, Handshakes& handshakes,
-                 Instant now)
+                 Instant now, const Beacons* beacons)
     : core_(core),
       links_(links),
       membership_(membership),
       handshakes_(handshakes),
+      beacons_(beacons),
       tend_at_(now),
       dial_failed_at_(now),
       explore_at_(now + core_.random.between(0s, kExploreInterval)) {}
@@ -70,7 +71,7 @@ bool Overlay::has_chosen_too_many() const {
 bool Overlay::needs_tending() const {
     if (is_small()) return false;
     if (links_.acts_as_leaf()) return links_.size() != kHubs;
-    if (leaf_count() > leaves_max()) return true;
+    if (leaf_count() > leaves_max() || !thinned_sides_.empty()) return true;
     const auto [chosen, accepted] = counts();
     // The usual case, without counting twice more: this is asked after every datagram.
     if (chosen == kChosen && accepted > 0) return accepted > kAccepted;
@@ -85,7 +86,7 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     if (is_new) {
         candidate.source = source;
         hint_count_ += is_hint(candidate) ? 1U : 0U;
-        candidate.next_try = now;
+        candidate.next_try = candidate.added_at = now;
         due_.emplace(now, at);
         if (candidates_.size() > kCandidatesMax) forget_worst_candidate();
         if (!candidates_.contains(at)) return;
@@ -98,6 +99,7 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     // Whoever asks by hand has changed their mind about a disconnect.
     if (source == LearntFrom::operator_ && candidate.id) {
         avoided_.erase(*candidate.id);
+        shunned_.erase(*candidate.id);
         if (core_.is_leaf()) full_.erase(*candidate.id);  // it closed that link itself
     }
     // Of two members that hear of each other, the one with the higher key dials first, so that
@@ -154,16 +156,18 @@ void Overlay::schedule(const Endpoint& at, Candidate& candidate, Instant next_tr
 
 void Overlay::handle_link_up(const crypto::NodeId& id, const Endpoint& at) {
     sites_.mark_links();
+    lost_.remove(at);
     const auto found = candidates_.find(at);
     if (found == candidates_.end()) return;
     found->second.id = id;
-    found->second.failures = 0;
+    found->second.failures = found->second.times_self = 0;
 }
 
 void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant now) {
     const crypto::NodeId& id = closed.id;
     tend_at_ = std::min(tend_at_, now);
     sites_.handle_link_down(closed.slot);
+    if (has_several_sides()) thinned_sides_.insert(side_of(closed.at));
     if (!closed.is_surplus) {
         links_lost_ = now - link_lost_at_ < core_.config.link.dead_after ? links_lost_ + 1 : 1;
         link_lost_at_ = watch_at_ = now;
@@ -176,11 +180,25 @@ void Overlay::handle_link_down(const ClosedLink& closed, bool has_left, Instant 
         full_[id] = now + kFullHubTime;
     if (is_small()) add(closed.at, LearntFrom::presence, id, now);
     for (auto& [place, candidate] : candidates_)
-        if (candidate.id == id) {
+        if (candidate.times_self > 0 && is_named(candidate) && links_.size() == 0) {
+            schedule(place, candidate, std::min(candidate.next_try, now + kBackoffFirst));
+        } else if (candidate.id == id) {
             candidate.failures = 0;
             schedule(place, candidate,
                      now + (has_left ? kBackoffMax : core_.random.between(100ms, 1s)));
         }
+}
+
+void Overlay::handle_reaped(const Membership::Reaped& reaped) {
+    for (const Endpoint& at : reaped.whereabouts.addresses)
+        if (at.is_dialable()) lost_.add({at, reaped.whereabouts.id, reaped.known_for});
+}
+
+std::vector<Whereabouts> Overlay::remembered() const {
+    std::vector<Whereabouts> all = membership_.remembered();
+    for (const LostPlaces::Place& place : lost_.all())
+        if (membership_.find(place.owner) == nullptr) all.push_back({place.owner, {place.at}});
+    return all;
 }
 
 void Overlay::dial_all(Instant now) {
@@ -192,7 +210,7 @@ void Overlay::handle_failed_dial(const FailedDial& failed, Instant now) {
     if (found == candidates_.end()) return;
     Candidate& candidate = found->second;
     if (failed.why == FailedDial::Why::self) {
-        schedule(failed.at, candidate, now + kSelfPause);
+        schedule(failed.at, candidate, now + pause_after_self(candidate));
         return;
     }
     candidate.failures = std::min(candidate.failures + 1, 16U);
@@ -203,30 +221,43 @@ void Overlay::handle_failed_dial(const FailedDial& failed, Instant now) {
     schedule(failed.at, candidate, now + core_.random.between(pause / 2, pause));
 }
 
+Duration Overlay::pause_after_self(Candidate& candidate) const {
+    if (!is_named(candidate)) return kSelfPause;
+    const Duration pause = kBackoffFirst * (1U << std::min(candidate.times_self, 10U));
+    candidate.times_self = std::min(candidate.times_self + 1, 16U);
+    return std::min(pause, links_.size() == 0 ? kSeedBackoffMax : kSelfPause);
+}
+
 void Overlay::avoid(const crypto::NodeId& id, bool is_refused, Instant now) {
     std::erase_if(avoided_, [&](const auto& entry) { return entry.second.until <= now; });
     if (avoided_.size() < kAvoidedMax) avoided_[id] = {now + kAvoidTime, is_refused};
 }
 
-void Overlay::shun(const crypto::NodeId& id) { avoided_[id] = {Instant::max(), false}; }
+void Overlay::shun(const crypto::NodeId& id) {
+    avoided_.erase(id);
+    shunned_.insert(id);
+}
 
 void Overlay::welcome(const crypto::NodeId& id, Instant now) {
-    if (avoided_.erase(id) == 0) return;
+    if (avoided_.erase(id) + shunned_.erase(id) == 0) return;
     for (auto& [place, candidate] : candidates_)
         if (candidate.id == id) schedule(place, candidate, now);
 }
 
 bool Overlay::is_avoided(const crypto::NodeId& id, Instant now) const {
     const auto found = avoided_.find(id);
-    return found != avoided_.end() && found->second.until > now;
+    return (found != avoided_.end() && found->second.until > now) || shunned_.contains(id);
 }
 
 bool Overlay::is_refused(const crypto::NodeId& id, Instant now) const {
-    return is_avoided(id, now) && avoided_.at(id).is_refused;
+    const auto found = avoided_.find(id);
+    return found != avoided_.end() && found->second.until > now && found->second.is_refused;
 }
 
 void Overlay::note_reached(const crypto::NodeId& id, const Endpoint& at) {
-    if (is_asked_for(at)) avoided_.erase(id);
+    if (!is_asked_for(at)) return;
+    avoided_.erase(id);
+    shunned_.erase(id);
 }
 
 bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Instant now) const {
@@ -292,6 +323,7 @@ void Overlay::handle_timeout(Now now) {
     if (sites_.is_on() && plan_at_ <= now.monotonic) follow_sites(now.monotonic);
     if (tend_at_ <= now.monotonic) tend(now);
     if (dial_failed_at_ <= now.monotonic) dial_failed(now.monotonic);
+    if (dial_lost_at_ <= now.monotonic) dial_lost(now.monotonic);
     if (explore_at_ <= now.monotonic) explore(now.monotonic);
 }
 
@@ -302,6 +334,10 @@ void Overlay::dial_due(Instant now) {
         const bool has_failed = comes_back(candidate) && candidate.failures >= kHintTries;
         if (has_failed || is_spent(candidate)) {
             forget(candidates_.find(at));
+            continue;
+        }
+        if (is_lost(candidate, now)) {
+            give_up(at);
             continue;
         }
         if (is_pointless(at, candidate, now) || !is_wanted(candidate, now) || links_.is_full()) {
@@ -320,11 +356,40 @@ void Overlay::dial_due(Instant now) {
     }
 }
 
+// By time, since a place that no rule asks for is not dialled and has no failures to count.
+bool Overlay::is_lost(const Candidate& candidate, Instant now) const {
+    if (is_named(candidate) || comes_back(candidate) || links_.size() == 0) return false;
+    const Member* const owner = candidate.id ? membership_.find(*candidate.id) : nullptr;
+    if (owner != nullptr && !owner->is_gone()) return false;
+    return now - std::max(candidate.added_at, owner != nullptr ? owner->since : Instant::min()) >=
+           kLostAfter;
+}
+
+void Overlay::give_up(const Endpoint& at) {
+    const auto found = candidates_.find(at);
+    if (const auto& id = found->second.id) {
+        const Member* const owner = membership_.find(*id);
+        lost_.add({at, *id, owner != nullptr ? owner->heard - owner->known_since : 0s});
+    }
+    forget(found);
+}
+
+void Overlay::dial_lost(Instant now) {
+    if (lost_.all().empty()) return;
+    dial_lost_at_ = now + (links_.size() == 0 ? kBackoffFirst : kLostPause);
+    const LostPlaces::Place place = lost_.next();
+    const Member* const owner = membership_.find(place.owner);
+    if ((owner != nullptr && !owner->is_gone()) || links_.is_linked_at(place.at) ||
+        shunned_.contains(place.owner) ||
+        std::ranges::count(membership_.own().says().addresses, place.at) > 0)
+        lost_.remove(place.at);
+    else if (!is_avoided(place.owner, now) && !links_.is_full() && core_.outbox.has_room())
+        handshakes_.dial(place.at, 2, now);
+}
+
 unsigned Overlay::hellos_for(const Candidate& candidate) const {
     if (is_hint(candidate)) return 1;
-    return candidate.source == LearntFrom::seed || candidate.source == LearntFrom::operator_
-               ? Handshakes::kHellosToSeed
-               : 4;
+    return is_named(candidate) ? Handshakes::kHellosToSeed : 4;
 }
 
 std::vector<const Member*> Overlay::draw_to_dial(MemberState state, std::size_t count,
@@ -370,6 +435,7 @@ void Overlay::tend(Now now) {
     if (links_.acts_as_leaf()) return tend_hubs(now);
     if (is_small()) return core_.is_leaf() ? choose(now.monotonic) : void();
     find_dependents();
+    rejoin_sides(now.monotonic);
     choose(now.monotonic);
     choose_kin(now.monotonic);
     trim(now);
@@ -425,6 +491,7 @@ std::optional<Instant> Overlay::next_deadline() const {
     if (sites_.is_on()) next = earliest(next, plan_at_);
     if (!is_small()) next = earliest(next, explore_at_);
     if (membership_.failed_count() > 0) next = earliest(next, dial_failed_at_);
+    if (!lost_.all().empty()) next = earliest(next, dial_lost_at_);
     if (!due_.empty() && handshakes_.has_room()) next = earliest(next, due_.begin()->first);
     return next;
 }
@@ -501,7 +568,7 @@ void Overlay::make_room(Now now) {
 Link* Overlay::spare_accepted(Instant now) {
     Link* newest = nullptr;
     links_.for_each([&](Link& link) {
-        if (link.is_chosen() || now - link.opened_at < kSurplusTime || is_needed_kin(link)) return;
+        if (link.is_chosen() || now - link.opened_at < kSurplusTime || is_needed(link)) return;
         if (!is_counted(link)) return;
         if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
     });
@@ -540,8 +607,11 @@ Link* Overlay::oldest_accepted() {
 // What grew beyond the rules, as when the tenth member came or many join at one seed. Who has just
 // come is not counted yet: who only explored closes the link in time, and no friend has to go.
 void Overlay::trim(Now now) {
-    while (count_settled_accepted(now.monotonic) > kAccepted && core_.outbox.has_room())
-        close_full(*spare_accepted(now.monotonic), now);
+    while (count_settled_accepted(now.monotonic) > kAccepted && core_.outbox.has_room()) {
+        Link* const spare = spare_accepted(now.monotonic);
+        if (spare == nullptr) break;
+        close_full(*spare, now);
+    }
     while (leaf_count() > leaves_max() && core_.outbox.has_room()) {
         Link* const leaf = spare_leaf(now.monotonic);
         if (now.monotonic - leaf->opened_at < kSurplusTime) break;
@@ -555,7 +625,7 @@ void Overlay::close_newest_chosen(Now now) {
     Link* newest = nullptr;
     links_.for_each([&](Link& link) {
         if (!link.is_chosen() || now.monotonic - link.opened_at < kSurplusTime) return;
-        if (is_asked_for(link.at()) || is_needed_kin(link) || !is_counted(link)) return;
+        if (is_asked_for(link.at()) || is_needed(link) || !is_counted(link)) return;
         if (newest == nullptr || link.opened_at > newest->opened_at) newest = &link;
     });
     if (newest != nullptr) close_full(*newest, now);
@@ -695,6 +765,48 @@ void Overlay::follow_sites(Instant now) {
         if (links_.find(id) == nullptr && !is_avoided(id, now) &&
             !(core_.is_leaf() && has_no_room(id, now)))
             dial_member(*membership_.find(id), now);
+}
+
+// ---- between networks ---------------------------------------------------------------------------
+// Rule 9.
+
+std::uint32_t Overlay::side_of(const Endpoint& at) const {
+    const Interface* const interface = beacons_->interface_of(at);
+    return interface != nullptr ? interface->index : 0;
+}
+
+bool Overlay::has_several_sides() const {
+    return beacons_ != nullptr &&
+           std::ranges::adjacent_find(beacons_->interfaces(), std::not_equal_to<>(),
+                                      &Interface::index) != beacons_->interfaces().end();
+}
+
+std::size_t Overlay::count_on_side(std::uint32_t side) const {
+    std::size_t count = 0;
+    links_.for_each([&](const Link& link) {
+        count += !link.is_leaf() && side_of(link.at()) == side ? 1U : 0U;
+    });
+    return count;
+}
+
+bool Overlay::is_needed(const Link& link) const {
+    return is_needed_kin(link) ||
+           (has_several_sides() && count_on_side(side_of(link.at())) <= kRelaysMin);
+}
+
+// Where there is no link left, also who has just had no room: rule 3 makes it take this node.
+void Overlay::rejoin_sides(Instant now) {
+    for (const std::uint32_t side : std::exchange(thinned_sides_, {})) {
+        const std::size_t count = count_on_side(side);
+        if (count >= kRelaysMin) continue;
+        const auto fits = [&](const Member& member) {
+            return !member.is_gone() && !member.is_linked && member.reached_at.port != 0 &&
+                   side_of(member.reached_at) == side && !member.has_flag(wire::kFlagLeaf) &&
+                   !is_avoided(member.id, now) && (count == 0 || !has_no_room(member.id, now));
+        };
+        for (const Member* member : membership_.draw(kRelaysMin - count, fits))
+            if (core_.outbox.has_room()) handshakes_.dial(member->reached_at, 4, now);
+    }
 }
 
 // ---- kin ----------------------------------------------------------------------------------------

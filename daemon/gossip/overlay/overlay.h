@@ -5,6 +5,8 @@
 
 #include "daemon/gossip/neighbour/handshakes.h"
 #include "daemon/gossip/neighbour/links.h"
+#include "daemon/gossip/overlay/beacons.h"
+#include "daemon/gossip/overlay/lost_places.h"
 #include "daemon/gossip/overlay/sites.h"
 #include "daemon/gossip/statements/membership.h"
 
@@ -40,10 +42,14 @@ namespace hearsay::gossip {
 //      from behind a firewall.
 //   8. When half of a node's neighbours fall silent or go together, most members may be dead. It
 //      then sends stateless HELLOs to many at once, and dials those that answer.
+//   9. A node with several interfaces may be the only way between their networks. It does not close
+//      its last kRelaysMin links on any of them, and replaces those that others close.
 //
 // A candidate is a place that was named to us, with whoever named it: a seed for ever, a member's
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
 // HELLO per kHintPause, however many beacons name it). Failed dials back off up to kBackoffMax.
+// While this node has a link, a place that no person has named and whose owner is not alive is
+// given up after kLostAfter. A few of those are dialled in turn for ever (LostPlaces).
 //
 // Bounds: kCandidatesMax places; a full table lets the one go that failed most and is no seed.
 class Overlay {
@@ -63,8 +69,13 @@ public:
     static constexpr Duration kBackoffFirst = std::chrono::seconds(1);
     static constexpr Duration kBackoffMax = std::chrono::seconds(30);
     static constexpr Duration kSeedBackoffMax = std::chrono::seconds(10);
+    static constexpr Duration kLostAfter = std::chrono::minutes(2);  // a reboot. A guess
+    static constexpr Duration kLostPause = std::chrono::seconds(5);  // 1 s without a link
     static constexpr Duration kAvoidTime = std::chrono::minutes(1);
     static constexpr Duration kFullTime = std::chrono::seconds(20);
+    // For a place that has led to this node itself. One that a person has named may be a load
+    // balancer, so there the pause only doubles up to this, and up to kSeedBackoffMax without a
+    // link.
     static constexpr Duration kSelfPause = std::chrono::minutes(10);
     static constexpr Duration kExploreInterval = std::chrono::seconds(30);
     static constexpr std::size_t kExploreTogether = 30;  // of all nodes in that time
@@ -87,7 +98,9 @@ public:
     // Where there are none all members are looked at for them: a millisecond for 50,000, a guess.
     static constexpr Duration kKinInterval = std::chrono::seconds(5);
 
-    Overlay(Core& core, Links& links, Membership& membership, Handshakes& handshakes, Instant now);
+    // `beacons` knows the interfaces. Null: there is only one.
+    Overlay(Core& core, Links& links, Membership& membership, Handshakes& handshakes, Instant now,
+            const Beacons* beacons = nullptr);
 
     // `id`, if known, saves dialling a place whose owner is linked already.
     void add(const Endpoint& at, LearntFrom source, std::optional<crypto::NodeId> id, Instant now);
@@ -97,13 +110,18 @@ public:
     void handle_link_up(const crypto::NodeId& id, const Endpoint& at);
     // Dialled again soon, unless it said that it leaves.
     void handle_link_down(const ClosedLink& closed, bool has_left, Instant now);
+    void handle_reaped(const Membership::Reaped& reaped);
+    // Everybody worth dialling after a restart.
+    std::vector<Whereabouts> remembered() const;
     // Core::is_auto_leaf has changed.
     void handle_mode_changed(Now now);
     // Somebody at this address has answered a stateless HELLO.
     void handle_answer(const Endpoint& at, Instant now);
     void handle_routes(const Link& from, ByteView bytes, Instant now);
     // Whether there is any address or member to dial.
-    bool knows_anybody() const { return !candidates_.empty() || !membership_.all().empty(); }
+    bool knows_anybody() const {
+        return !candidates_.empty() || !membership_.all().empty() || !lost_.all().empty();
+    }
     // Every address is due now, whatever its back-off.
     void dial_all(Instant now);
     void handle_failed_dial(const FailedDial& failed, Instant now);
@@ -138,6 +156,8 @@ private:
         std::optional<crypto::NodeId> id;
         std::optional<crypto::NodeId> named;  // by a beacon, which may come from a spoofed address
         unsigned failures = 0;
+        unsigned times_self = 0;  // in a row that it has led to this node
+        Instant added_at;
         Instant next_try;
         std::optional<Instant> tried_at;
     };
@@ -149,6 +169,13 @@ private:
     bool comes_back(const Candidate& candidate) const {
         return is_hint(candidate) || candidate.source == LearntFrom::scan;
     }
+    static bool is_named(const Candidate& candidate) {
+        return candidate.source == LearntFrom::seed || candidate.source == LearntFrom::operator_;
+    }
+    bool is_lost(const Candidate& candidate, Instant now) const;
+    void give_up(const Endpoint& at);
+    void dial_lost(Instant now);
+    Duration pause_after_self(Candidate& candidate) const;
     unsigned hellos_for(const Candidate& candidate) const;
     struct LinkCounts {
         std::size_t chosen = 0;
@@ -191,6 +218,13 @@ private:
     std::vector<const Member*> draw_kin(std::uint16_t flag, std::size_t count, Instant now) const;
     std::size_t kin_count(std::uint16_t flag) const;
     bool is_needed_kin(const Link& link) const;
+    // The index of the interface on whose network that is; 0: beyond a router.
+    std::uint32_t side_of(const Endpoint& at) const;
+    bool has_several_sides() const;
+    std::size_t count_on_side(std::uint32_t side) const;
+    void rejoin_sides(Instant now);
+    // By rule 5 or 9.
+    bool is_needed(const Link& link) const;
     void dial_failed(Instant now);
     void explore(Instant now);
     bool dial_member(const Member& member, Instant now);
@@ -209,6 +243,8 @@ private:
     Links& links_;
     Membership& membership_;
     Handshakes& handshakes_;
+    const Beacons* beacons_;
+    std::set<std::uint32_t> thinned_sides_;  // a link there was closed since the last tend()
     std::map<Endpoint, Candidate> candidates_;
     std::size_t hint_count_ = 0;  // of the candidates
     std::set<std::pair<Instant, Endpoint>> due_;
@@ -217,6 +253,9 @@ private:
         bool is_refused = false;
     };
     std::map<crypto::NodeId, Avoided> avoided_;
+    std::set<crypto::NodeId> shunned_;  // as many as the keeper has banned
+    LostPlaces lost_;
+    Instant dial_lost_at_;
     std::map<Endpoint, Instant> hinted_;  // addresses that had a HELLO for a hint, until when
     std::map<crypto::NodeId, Instant> full_;
     struct Turned {

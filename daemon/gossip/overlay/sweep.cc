@@ -147,7 +147,7 @@ bool Sweep::go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Insta
     if (probe.again_at > now) return true;
     const Member* const member = membership_.find(id);
     const Link* const link = links_.find(id);
-    if (member == nullptr || member->is_gone() || (link != nullptr && link->is_heard(now)))
+    if (member == nullptr || !member->is_probed() || (link != nullptr && link->is_heard(now)))
         return false;
     if (is_counted && (probe.tries_left == 0 || probe.addresses.empty())) {
         watched_.erase(id);  // if it refutes this, only the way from here is gone
@@ -174,11 +174,11 @@ void Sweep::handle_answer(const Endpoint& at, Instant now) {
     }
 }
 
-void Sweep::handle_identity(const Identity& identity) {
+void Sweep::handle_identity(const Identity& identity, Instant now) {
     if (const auto found = probes_.find(identity.id); found != probes_.end()) {
         const Member* const member = membership_.find(identity.id);
         if (member != nullptr && found->second.is_of_walk) note_living(*member);
-        membership_.note_proof(identity.id);
+        membership_.note_proof(identity.id, now);
         probes_.erase(found);
     }
     for (auto& [id, probe] : probes_) std::erase(probe.addresses, identity.at);

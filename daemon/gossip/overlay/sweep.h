@@ -27,7 +27,7 @@ namespace hearsay::gossip {
 //      reports failures (FailureReports).
 //   3. kWatchDelay after their link was closed in order, if it may have been their last. An
 //      operator can keep them from new links, so that is repeated for kWatchTime.
-//   4. when they are due for a recheck (Accusations, rule 3).
+//   4. when they are due for a recheck (Accusations, rule 3; Membership::kProbedWithin).
 //
 // Bounds: kProbesMax probes at a time, and as many watched members.
 class Sweep {
@@ -56,7 +56,7 @@ public:
     void handle_link_down(const ClosedLink& closed, Instant now);
     // Somebody at this address has answered a HELLO.
     void handle_answer(const Endpoint& at, Instant now);
-    void handle_identity(const Identity& identity);
+    void handle_identity(const Identity& identity, Instant now);
     // This node was not running, so answers may have come too late.
     void note_slept(Duration length);
 

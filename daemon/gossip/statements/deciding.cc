@@ -117,11 +117,17 @@ bool Deciding::has_room(About about, const crypto::NodeId& host, std::size_t mos
     return decisions_.count(about) < most || decisions_.find(about, subject_of(host)) != nullptr;
 }
 
-std::size_t Deciding::room_for_hosts() const {
+std::vector<const SeenHost*> Deciding::fitting_hosts() const {
     const std::size_t fullest =
         std::max(decisions_.count(About::host), decisions_.count(About::roles));
-    return std::min(Decisions::kHostsInMax - std::min(Decisions::kHostsInMax, count_in()),
-                    kListedMax - std::min(kListedMax, fullest));
+    const std::size_t in = count_in();
+    std::vector<const SeenHost*> hosts;
+    for (const SeenHost& host : seen_)
+        if (decisions_.find(About::host, subject_of(host.id)) == nullptr &&
+            fullest + hosts.size() < kListedMax &&
+            (host.is_here || in + hosts.size() < Decisions::kHostsInMax))
+            hosts.push_back(&host);
+    return hosts;
 }
 
 bool Deciding::fits_little_room(const std::vector<Decision>& decided) const {
@@ -135,16 +141,14 @@ bool Deciding::fits_little_room(const std::vector<Decision>& decided) const {
 
 std::vector<Decision> Deciding::list_seen() const {
     std::vector<Decision> listed;
-    std::size_t room = room_for_hosts();
-    for (const SeenHost& host : seen_) {
-        if (decisions_.find(About::host, subject_of(host.id)) != nullptr || room == 0) continue;
+    for (const SeenHost* const fitting : fitting_hosts()) {
+        const SeenHost& host = *fitting;
         Decision decision = about(About::host, subject_of(host.id));
         decision.number = 0;
         decision.name = name_to_sign(host);
         if (host.since_ms != 0) decision.decided_ms = host.since_ms;
         listed.push_back(std::move(decision));
         list_roles(host, listed);
-        --room;
     }
     return listed;
 }
@@ -184,7 +188,8 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     const bool has_name = is_listed && known->says.number > 0 && known->says.name == host.name &&
                           owners == std::vector{host.id};
     if (is_listed && (has_name || host.name.empty())) return std::vector<Decision>{};
-    if (!is_listed && count_in() >= Decisions::kHostsInMax) return refusals::kTooManyHosts;
+    if (!is_listed && !host.is_here && count_in() >= Decisions::kHostsInMax)
+        return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
     std::vector<Decision> decisions{admit_first(host)};
     list_roles(host, decisions);
@@ -213,7 +218,7 @@ Deciding::Result Deciding::invite(const Invite& invitation) const {
         std::count_if(seen_.begin(), seen_.end(), [&](const SeenHost& host) {
             return decisions_.find(About::host, subject_of(host.id)) == nullptr;
         }));
-    if (unlisted > room_for_hosts())
+    if (unlisted > fitting_hosts().size())
         return count_in() + unlisted > Decisions::kHostsInMax ? refusals::kTooManyHosts
                                                               : refusals::kListFull;
     std::vector<Decision> decisions = list_and_close();

@@ -10,18 +10,21 @@ struct SeenHost {
     crypto::NodeId id;
     std::string name;
     std::uint64_t since_ms = 0;  // Unix time
+    bool is_here = false;        // a living member
 };
 
 // What a keeper has to sign for each thing that a person decides. Nothing to sign: it is so
 // already.
 //
 // The first ban or invitation closes the network: everybody who was ever seen is listed with it, or
-// they would be put out by somebody else's ban.
+// they would be put out by somebody else's ban. Decisions::kHostsInMax keeps out no host that is
+// here: a list that the dead have filled takes the living all the same.
 class Deciding {
 public:
     using Result = hearsay::Result<std::vector<Decision>, Refusal>;
 
-    // `seen`: whoever belongs by now and may not be listed yet. `now_ms`: Unix time.
+    // `seen`: whoever belongs by now and may not be listed yet, in the order in which they get
+    // room. `now_ms`: Unix time.
     Deciding(const Decisions& decisions, std::vector<SeenHost> seen, std::uint64_t now_ms)
         : decisions_(decisions), seen_(std::move(seen)), now_ms_(now_ms) {}
 
@@ -53,7 +56,8 @@ public:
 
 private:
     bool has_room(About about, const crypto::NodeId& host, std::size_t most) const;
-    std::size_t room_for_hosts() const;
+    // Those of seen_ that are not listed yet and find room.
+    std::vector<const SeenHost*> fitting_hosts() const;
     void close(std::vector<Decision>& decisions) const;
     void end_invitations(std::vector<Decision>& decisions) const;
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;

@@ -1,6 +1,7 @@
 #include "daemon/gossip/statements/keeping.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "base/byte_io.h"
@@ -13,7 +14,7 @@ namespace hearsay::gossip {
 namespace {
 
 // What is saved: items of type u8 | size u16 | bytes.
-enum class Item : std::uint8_t { keeper = 1, decision = 2, seen = 3, network = 4 };
+enum class Item : std::uint8_t { keeper = 1, decision = 2, seen = 3, network = 4, last_seen = 5 };
 
 void write_item(ByteWriter& writer, Item item, ByteView bytes) {
     writer.u8(static_cast<std::uint8_t>(item));
@@ -66,12 +67,16 @@ Bytes Keeping::save() const {
     decisions_.for_each([&](const SignedDecision& decision) {
         write_item(writer, Item::decision, decision.encode());
     });
-    for (const auto& [id, host] : seen_) {
+    for (const auto& [id, host] : seen_.all()) {
         Bytes item;
         ByteWriter(item).bytes(id.view());
         ByteWriter(item).u64(host.since_ms);
         ByteWriter(item).bytes(bytes_of(host.name));
         write_item(writer, Item::seen, item);
+        if (host.last_ms == host.since_ms) continue;
+        item.resize(crypto::NodeId::kSize);
+        ByteWriter(item).u64(host.last_ms);
+        write_item(writer, Item::last_seen, item);
     }
     return saved;
 }
@@ -93,10 +98,12 @@ void Keeping::restore(ByteView saved, Now now) {
             if (!keeper_) adopt(crypto::NodeId::from(bytes), now);
             is_of_keeper = keeper_ == crypto::NodeId::from(bytes);
         }
-        if (item == Item::seen && signer_ != nullptr) {
+        if ((item == Item::seen || item == Item::last_seen) && signer_ != nullptr) {
             const auto id = fields.fixed<crypto::NodeId>();
-            const std::uint64_t since_ms = fields.u64();
-            if (fields.ok()) seen_[id] = {std::string(text_of(fields.rest())), since_ms};
+            const std::uint64_t at_ms = fields.u64();
+            if (fields.ok() && item == Item::seen)
+                seen_.restore(id, {std::string(text_of(fields.rest())), at_ms, at_ms});
+            if (fields.ok() && item == Item::last_seen) seen_.restore_last(id, at_ms);
         }
         if (item != Item::decision || !is_of_keeper) continue;
         if (auto decision = SignedDecision::parse(bytes)) decisions_.add(std::move(*decision));
@@ -264,7 +271,20 @@ void Keeping::note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by)
 void Keeping::send_differing(Link& link, std::size_t, std::uint64_t buckets) {
     if (!may_have_list(link)) return;
     for (const SignedDecision* decision : decisions_.list(buckets))
-        if (!link.queue_extra(wire::Extra::decision, decision->encode())) return;
+        if (!pass_on(link, *decision)) return;
+}
+
+// False: the link has no room. A host that has the closing and not its own admission takes itself
+// for shut out and refuses to publish. A list that overflows the link's queue comes in rounds and
+// in any order, so its closing goes only behind that admission.
+bool Keeping::pass_on(Link& link, const SignedDecision& decision) const {
+    if (decision.says.about == About::closing &&
+        decision.says.limit > ExtraQueue::kWaitingMax / 2) {
+        const SignedDecision* const admission = decisions_.admission_of(link.id());
+        if (admission == nullptr) return true;
+        if (!link.queue_extra(wire::Extra::decision, admission->encode())) return false;
+    }
+    return link.queue_extra(wire::Extra::decision, decision.encode());
 }
 
 // What is known, outweighed or nobody's is refused before its signature costs anything.
@@ -294,15 +314,14 @@ void Keeping::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     auto checked = checks_.take(key);
     if (!checked) return;
     if (!is_valid) return core_.count(Counter::refused_bad_decision);
-    take(std::move(checked->statement), checked->known_by, now);
+    take(checked->statement, checked->known_by, now);
 }
 
-void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
-    const Bytes bytes = decision.encode();
-    const Decision says = decision.says;
+void Keeping::take(const SignedDecision& decision, LinkMask known_by, Now now) {
+    const Decision& says = decision.says;
     const RolesBefore before = roles_before(says);
     const Rights had = rights_given_by(says);
-    if (!decisions_.add(std::move(decision))) return;
+    if (!decisions_.add(decision)) return;
     if (says.about == About::roles) {
         tell_overruled(says, before, now);
         if (signer_ != nullptr && known_by != 0) merge_at_ = now.monotonic + kMergePause;
@@ -316,8 +335,7 @@ void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
     if (signer_ != nullptr && says.about == About::admission) look_at_ = now.monotonic;
     links_.for_each([&](Link& link) {
         link.told = {};
-        if ((known_by & link.mask()) == 0 && may_have_list(link))
-            link.queue_extra(wire::Extra::decision, bytes);
+        if ((known_by & link.mask()) == 0 && may_have_list(link)) pass_on(link, decision);
     });
 }
 
@@ -442,14 +460,20 @@ void Keeping::tell_who_keeps(Now now) {
     sign({here}, now);
 }
 
+bool Keeping::is_here(const crypto::NodeId& host) const {
+    const Member* const member = membership_.find(host);
+    return host == core_.self_id || (member != nullptr && !member->is_gone());
+}
+
 SeenHost Keeping::seen(const crypto::NodeId& host) const {
-    const auto known = seen_.find(host);
-    SeenHost result{host, {}, known == seen_.end() ? 0 : known->second.since_ms};
+    const auto known = seen_.all().find(host);
+    const bool is_known = known != seen_.all().end();
+    SeenHost result{host, {}, is_known ? known->second.since_ms : 0, is_here(host)};
     if (host == core_.self_id) result.name = core_.self.name;
     const Member* member = membership_.find(host);
     if (member != nullptr) result.name = member->presence().name;
     if (!result.name.empty()) return result;
-    if (known != seen_.end()) result.name = known->second.name;
+    if (is_known) result.name = known->second.name;
     const SignedDecision* decided = decisions_.admission_of(host);
     if (result.name.empty() && decided != nullptr) result.name = decided->says.name;
     if (result.name.empty()) result.name = decisions_.listed_name(host);
@@ -462,16 +486,15 @@ std::vector<SeenHost> Keeping::belonging() const {
     std::vector<SeenHost> hosts;
     if (!decisions_.is_closed()) {
         hosts.push_back(seen(core_.self_id));
-        for (const auto& [id, host] : seen_)
+        for (const auto& [id, host] : seen_.all())
             if (id != core_.self_id) hosts.push_back(seen(id));
     }
     decisions_.for_each(About::admission, [&](const SignedDecision& admission) {
         const crypto::NodeId host = key_of(admission.says);
-        const Member* member = membership_.find(host);
-        const bool is_here = member != nullptr && !member->is_gone();
-        if (!is_passing(admission.says) || is_here)
-            hosts.push_back({host, admission.says.name, admission.says.decided_ms});
+        if (!is_passing(admission.says) || is_here(host))
+            hosts.push_back({host, admission.says.name, admission.says.decided_ms, is_here(host)});
     });
+    std::stable_partition(hosts.begin(), hosts.end(), std::mem_fn(&SeenHost::is_here));
     return hosts;
 }
 
@@ -486,7 +509,8 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
             if constexpr (std::is_same_v<Kind, BanHost>)
                 return deciding.ban(seen(what.host));
             else if constexpr (std::is_same_v<Kind, AcceptHost>)
-                return deciding.accept({what.host, what.name.value_or(seen(what.host).name)});
+                return deciding.accept(
+                    {what.host, what.name.value_or(seen(what.host).name), 0, is_here(what.host)});
             else if constexpr (std::is_same_v<Kind, SetRole>)
                 return deciding.set_role(seen(what.host), what.role, what.has_it, core_.self_id);
             else if constexpr (std::is_same_v<Kind, LimitTopics>)
@@ -554,10 +578,9 @@ std::vector<SeenHost> Keeping::admitted_to_list() const {
     std::vector<SeenHost> hosts;
     for (std::size_t newer = 0; newer < admissions.size(); ++newer) {
         const Decision& says = *admissions[newer];
-        const Member* member = membership_.find(key_of(says));
-        const bool stays =
-            newer >= Decisions::kAdmissionsMax / 2 && member != nullptr && !member->is_gone();
-        if (stays || !is_passing(says)) hosts.push_back({key_of(says), says.name, says.decided_ms});
+        const bool stays = newer >= Decisions::kAdmissionsMax / 2 && is_here(key_of(says));
+        if (stays || !is_passing(says))
+            hosts.push_back({key_of(says), says.name, says.decided_ms, stays});
     }
     return hosts;
 }
@@ -572,12 +595,11 @@ void Keeping::look_who_has_come(Now now) {
         sign(Deciding(decisions_, {seen(core_.self_id)}, now.wall.ms).list_seen(), now);
     if (decisions_.is_closed())
         return sign(Deciding(decisions_, admitted_to_list(), now.wall.ms).list_seen(), now);
-    for (const auto& [id, member] : membership_.all()) {
-        if (seen_.contains(id) || member.spoken == nullptr) continue;
-        if (seen_.size() >= Decisions::kHostsInMax) return;
-        seen_[id] = {member.presence().name, now.wall.ms};
-        save_at_ = save_at_.value_or(now.monotonic + kSavePause);
-    }
+    bool has_changed = seen_.note(membership_, now.wall);
+    // Just after a start, the oldest servers are as absent as the oldest pods.
+    if (now.monotonic - membership_.own().started() >= Membership::kHearsayTime)
+        has_changed |= seen_.evict(membership_, now.wall);
+    if (has_changed) save_at_ = save_at_.value_or(now.monotonic + kSavePause);
 }
 
 // ---- showing ------------------------------------------------------------------------------------
@@ -626,7 +648,7 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     const Member* member = membership_.find(id);
     host.is_keeper = decisions_.find(About::keeper, subject_of(id)) != nullptr;
     host.has_little_room = member != nullptr && has_little_room(*member);
-    host.is_here = id == core_.self_id || (member != nullptr && !member->is_gone());
+    host.is_here = is_here(id);
     host.is_too_old = member != nullptr && !obeys_keeper(*member);
     return host;
 }
@@ -640,7 +662,7 @@ KeepingSnapshot Keeping::snapshot() const {
     result.own = own_standing();
     result.refused_topic = refused_topic_;
     std::set<crypto::NodeId> hosts{core_.self_id};
-    for (const auto& [id, host] : seen_) hosts.insert(id);
+    for (const auto& [id, host] : seen_.all()) hosts.insert(id);
     for (const auto& [id, member] : membership_.all())
         if (!is_hidden(member)) hosts.insert(id);
     std::size_t keepers = 0;

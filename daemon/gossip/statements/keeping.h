@@ -6,6 +6,7 @@
 #include "daemon/gossip/statements/comparison.h"
 #include "daemon/gossip/statements/deciding.h"
 #include "daemon/gossip/statements/membership.h"
+#include "daemon/gossip/statements/seen_hosts.h"
 #include "daemon/gossip/statements/topic_rules.h"
 
 namespace hearsay::gossip {
@@ -108,17 +109,13 @@ public:
     std::optional<Instant> next_deadline() const;
 
 private:
-    struct Seen {
-        std::string name;
-        std::uint64_t since_ms = 0;
-    };
-
     bool is_compared_with(const Link& link) const override;
     std::uint64_t digest(const Link&) const override { return decisions_.digest(); }
     Sums bucket_sums(const Link&) const override { return decisions_.bucket_hashes(); }
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
     bool may_have_list(const Link& link) const;
+    bool pass_on(Link& link, const SignedDecision& decision) const;
     void serve(Link& link) const;
     void show_own_pass(Link& link) const;
     void show_why_not(Link& link) const;
@@ -126,7 +123,7 @@ private:
     void handle_decision(Link& from, ByteView bytes, Now now);
     void note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by);
     void adopt(const crypto::NodeId& keeper, Now now);
-    void take(SignedDecision decision, LinkMask known_by, Now now);
+    void take(const SignedDecision& decision, LinkMask known_by, Now now);
     using Rights = std::pair<Standing, std::vector<std::string>>;
     Rights rights_given_by(const Decision& says) const;
     bool is_news(const Decision& says, const Rights& before, Now now) const;
@@ -144,6 +141,7 @@ private:
     std::optional<Refusal> populate(const Deciding& deciding, const Populate& plan, Now now,
                                     std::string_view user);
     void look_who_has_come(Now now);
+    bool is_here(const crypto::NodeId& host) const;
     void tell_who_keeps(Now now);
     std::vector<SeenHost> admitted_to_list() const;
     bool has_little_room(const Member& member) const;
@@ -158,7 +156,7 @@ private:
     std::optional<SignedDecision> pass_;
     Decisions decisions_;
     TopicRules rules_{decisions_};
-    std::map<crypto::NodeId, Seen> seen_;  // by a keeper, while the network is open
+    SeenHosts seen_;
     std::array<std::optional<crypto::NodeId>, kLinksMax> follows_;  // as each has told last
     Comparison comparison_{core_, links_, *this, kTerms};
     Checks<std::string, SignedDecision> checks_;  // by their bodies

@@ -43,8 +43,10 @@ struct Member {
     bool was_linked = false;               // ever: such members are kept before others
     bool is_forgotten = false;             // gone, and by somebody's wish in no list any more
     bool reads_mixed = false;              // as its newest record says; unknown counts as no
+    bool is_secondhand = false;            // it had gone before this node heard of it
     std::uint8_t presence_hops = 0;        // links its newest presence crossed on its way, a hint
     Instant presence_at;                   // when that came; zero: none yet
+    Instant signed_at;                     // its newest record: see Membership, rule 7
     Instant known_since;
     Instant since;                         // the state last changed
     Instant heard;                         // newest record or link
@@ -65,10 +67,12 @@ struct Member {
     }
     bool is_accused() const { return suspicion != nullptr && !suspicion->accusations.empty(); }
     bool is_gone() const { return state == MemberState::failed || state == MemberState::left; }
+    bool is_probed() const { return !is_gone() || (is_secondhand && state == MemberState::failed); }
     void become(MemberState next, Instant now) {
         if (state != next) since = now;
         state = next;
         is_forgotten = is_forgotten && is_gone();
+        is_secondhand = is_secondhand && is_gone();
     }
 };
 

@@ -6,6 +6,38 @@ namespace hearsay::gossip {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+Duration lifetime_of(const Record& record) {
+    return std::chrono::milliseconds(record.header.lifetime_ms);
+}
+
+// By its date and this host's clock. One that is more than a day off, either way, counts as a day.
+Duration age_by_date(const Record& record, WallTime now) {
+    const std::uint64_t created = record.header.created_ms;
+    constexpr auto kMostMs = static_cast<std::uint64_t>(Membership::kReapAfter / 1ms);
+    const Duration apart = std::chrono::milliseconds(
+        std::min(std::max(now.ms, created) - std::min(now.ms, created), kMostMs));
+    return created <= now.ms ? apart : -apart;
+}
+
+// The leave has replaced it in the records, and it still says who that was.
+bool is_last_presence(const wire::BatchHeader& header, const Member& member) {
+    return header.kind == wire::Kind::presence && member.state == MemberState::left &&
+           header.epoch == member.epoch && header.seq < member.version &&
+           (member.spoken == nullptr || member.spoken->epoch() != member.epoch);
+}
+
+Whereabouts whereabouts_of(const Member& member) {
+    Whereabouts entry{member.id, {}};
+    if (member.reached_at.port != 0) entry.addresses.push_back(member.reached_at);
+    for (const Endpoint& at : member.presence().addresses)
+        if (at != member.reached_at) entry.addresses.push_back(at);
+    return entry;
+}
+
+}  // namespace
+
 Membership::Membership(Core& core, Records& records, Instant now)
     : core_(core),
       records_(records),
@@ -31,6 +63,8 @@ Membership::Standing Membership::standing_of(const wire::BatchHeader& header) co
     const Record* held = records_.find(header.publisher);
     if (held == nullptr) return Standing::news;
     if (is_newer(header.epoch, header.seq, held->epoch(), held->version())) return Standing::news;
+    const Member* const member = find(header.publisher);
+    if (member != nullptr && is_last_presence(header, *member)) return Standing::news;
     const bool is_same = header.epoch == held->epoch() && header.seq == held->version();
     return is_same ? Standing::known : Standing::stale;
 }
@@ -70,15 +104,12 @@ bool Membership::accept_presence(const Record& record, Now now) {
     const bool has_restarted = was_known && member->epoch != record.epoch();
     if (has_restarted && !member->is_gone()) ++departures_;
     if (member->suspicion != nullptr && has_restarted) member->suspicion->accuse_again_at = {};
-    if (has_restarted || has_returned) note_proof(id);
+    if (has_restarted || has_returned) clear_doubt(*member);
     member->epoch = record.epoch();
     member->version = record.version();
-    member->heard = now.monotonic;
-    member->lapse_at = now.monotonic + std::chrono::milliseconds(record.header.lifetime_ms);
-    Record kept = record;
-    kept.presence = std::move(*presence);
-    member->spoken = records_.put(std::move(kept));
-    member->reads_mixed = member->has_feature(kFeatureReadsMixed);
+    note_signed(*member, record, now);
+    member->lapse_at = now.monotonic + lifetime_of(record);
+    take_presence(*member, record, std::move(*presence));
     const bool is_back = refutes && (!was_known || member->state == MemberState::failed ||
                                      member->state == MemberState::left);
     if (refutes) accusations_.accept_refutation(*member, now.monotonic);
@@ -90,6 +121,22 @@ bool Membership::accept_presence(const Record& record, Now now) {
     else if (is_changed)
         tell(core_, EventKind::member_updated, *member);
     return true;
+}
+
+void Membership::take_presence(Member& member, const Record& record, Presence presence) {
+    Record kept = record;
+    kept.presence = std::move(presence);
+    member.spoken = is_last_presence(record.header, member)
+                        ? std::make_shared<const Record>(std::move(kept))
+                        : records_.put(std::move(kept));
+    member.reads_mixed = member.has_feature(kFeatureReadsMixed);
+}
+
+// Of a current record. Its date is used where it can be true, since all hosts see the same one.
+void Membership::note_signed(Member& member, const Record& record, Now now) {
+    const Duration age = age_by_date(record, now.wall);
+    member.heard = now.monotonic;
+    member.signed_at = now.monotonic - (age > 0s && age <= lifetime_of(record) ? age : 0s);
 }
 
 bool Membership::accept_suspect(const Record& record, Now now, bool is_admitted) {
@@ -124,12 +171,8 @@ bool Membership::accept_leave(const Record& record, Now now) {
     }
     Member* member = get(id, now.monotonic);
     if (member == nullptr) return true;
-    // Hosts of 0.3.0 say it only in their presence.
-    member->reads_mixed = (record.header.flags & wire::kFlagLeftReadingMixed) != 0 ||
-                          (member->reads_mixed && member->epoch == record.epoch());
-    member->epoch = record.epoch();
-    member->version = record.version();
-    member->heard = now.monotonic;
+    take_goodbye(*member, record);
+    note_signed(*member, record, now);
     records_.put(record);
     accusations_.forgive(*member);
     if (member->state != MemberState::left) tell(core_, EventKind::member_left, *member);
@@ -137,13 +180,123 @@ bool Membership::accept_leave(const Record& record, Now now) {
     return true;
 }
 
-Member* Membership::get(const crypto::NodeId& id, Instant now) {
+void Membership::take_goodbye(Member& member, const Record& leave) {
+    // Hosts of 0.3.0 say it only in their presence.
+    member.reads_mixed = (leave.header.flags & wire::kFlagLeftReadingMixed) != 0 ||
+                         (member.reads_mixed && member.epoch == leave.epoch());
+    member.epoch = leave.epoch();
+    member.version = leave.version();
+}
+
+// ---- records of the past: rules 7 and 8 ---------------------------------------------------------
+
+bool Membership::expect(const PastRecord& past, Instant now) {
+    const wire::BatchHeader& header = past.chunk.header;
+    if (past.age >= kReapAfter || standing_of(header) != Standing::news ||
+        has_expired({header.publisher, header.epoch, header.seq}))
+        return false;
+    ages_.put(past.chunk.signature, past.age, now);
+    return true;
+}
+
+bool Membership::has_expired(const wire::RecordVersion& record) const {
+    const Expired* const expired = expired_.find(record.member);
+    return expired != nullptr &&
+           !is_newer(record.epoch, record.version, expired->epoch, expired->version);
+}
+
+bool Membership::vouches_for(const Member& member, Instant now) {
+    return !member.is_gone() && member.spoken != nullptr &&
+           now - member.heard <= lifetime_of(*member.spoken);
+}
+
+bool Membership::follows_another(const crypto::NodeId& id, Instant now) const {
+    if (const Member* const member = find(id))
+        return now - std::max(member->heard, member->known_since) <= kFollowsWithin;
+    const Expired* const expired = expired_.find(id);
+    return expired != nullptr && now - expired->came_at <= kFollowsWithin;
+}
+
+std::optional<Duration> Membership::age_if_past(const Record& record, bool is_vouched_for,
+                                                Now now) const {
+    const crypto::NodeId& id = record.header.publisher;
+    if (record.header.kind == wire::Kind::suspect || id == core_.self_id) return std::nullopt;
+    if (const Member* const member = find(id)) {
+        if (is_last_presence(record.header, *member)) return now.monotonic - member->signed_at;
+        // Or a neighbour could keep a refutation from counting.
+        if (vouches_for(*member, now.monotonic)) return std::nullopt;
+    }
+    if (const Duration* const told = ages_.find(record.signature)) return *told;
+    // What waited in the socket during a long sleep was vouched for before it.
+    if (is_vouched_for && !is_slept_through(now.monotonic)) return std::nullopt;
+    const Duration age = age_by_date(record, now.wall);
+    const Duration leeway = core_.config.flood.clock_skew_max;
+    if ((age >= -leeway && age <= lifetime_of(record) + leeway && age < kReapAfter) ||
+        follows_another(id, now.monotonic))
+        return std::nullopt;
+    return age < 0s ? kReapAfter : age;  // a date in the future gives no age to expire by
+}
+
+bool Membership::accept_past(const Record& record, Duration age, Now now) {
+    const bool is_leave = record.header.kind == wire::Kind::leave;
+    auto presence = is_leave ? std::nullopt : decode_presence(record.body);
+    if (is_leave ? !record.body.empty() : !presence) return false;
+    const crypto::NodeId& id = record.header.publisher;
+    const bool was_known = members_.contains(id);
+    if (!was_known && age >= kReapAfter) {
+        expired_.put(id, {record.epoch(), record.version(), now.monotonic}, now.monotonic);
+        return true;
+    }
+    Member* const member = get(id, now.monotonic, MemberState::failed);
+    if (member == nullptr) return true;
+    if (is_last_presence(record.header, *member)) {
+        take_presence(*member, record, std::move(*presence));
+        return true;
+    }
+    const Instant signed_at = now.monotonic - age;
+    if (!was_known) member->signed_at = member->heard = member->since = signed_at;
+    member->signed_at = std::max(member->signed_at, signed_at);
+    member->is_secondhand |= !was_known;
+    if (is_leave) {
+        take_goodbye(*member, record);
+        records_.put(record);
+        accusations_.forgive(*member);
+        if (!member->is_gone()) tell(core_, EventKind::member_left, *member);
+        set_state(*member, MemberState::left, member->is_gone() ? signed_at : now.monotonic);
+        return true;
+    }
+    member->epoch = record.epoch();
+    member->version = record.version();
+    member->lapse_at = std::max(member->lapse_at, signed_at + lifetime_of(record));
+    take_presence(*member, record, std::move(*presence));
+    const bool had_left = member->state == MemberState::left;  // and has run again since
+    set_state(*member, had_left ? MemberState::failed : member->state, signed_at);
+    if (!member->is_gone() ||
+        (member->is_probed() && std::chrono::abs(age_by_date(record, now.wall)) < kProbedWithin))
+        accusations_.plan_recheck(*member, now.monotonic);
+    return true;
+}
+
+void Membership::reap(Member& member, Instant now) {
+    expired_.put(member.id, {member.epoch, member.version, member.heard}, now);
+    reaped_.push_back({whereabouts_of(member), member.heard - member.known_since});
+    forget(member);
+}
+
+// ---- the table ----------------------------------------------------------------------------------
+
+Member* Membership::get(const crypto::NodeId& id, Instant now, MemberState first_state) {
     if (const auto found = members_.find(id); found != members_.end()) return &found->second;
     if (members_.size() + 1 >= core_.config.limits.members && !make_room(now)) return nullptr;
     Member& member = members_[id];
     member.id = id;
     member.known_since = member.since = now;
-    member.heard = now;
+    member.heard = member.signed_at = now;
+    member.state = first_state;
+    if (first_state == MemberState::failed) {
+        ++failed_count_;
+        return &member;
+    }
     ++alive_others_;
     living_.add(id);
     return &member;
@@ -196,7 +349,7 @@ void Membership::set_state(Member& member, MemberState state, Instant now) {
 // When the member changes though nobody speaks of it: it has lapsed, or is forgotten. Mostly that
 // only moves away, each time it is heard of, so no order is kept of it.
 Instant Membership::lapse_of(const Member& member) {
-    if (member.is_gone()) return member.since + kReapAfter;
+    if (member.is_gone()) return member.signed_at + kReapAfter;
     return member.is_linked ? Instant::max() : member.lapse_at;
 }
 
@@ -214,7 +367,7 @@ void Membership::handle_link_up(const crypto::NodeId& id, std::size_t slot, cons
     member.was_linked = true;
     member.reached_at = at;
     member.heard = now;
-    note_proof(id);
+    clear_doubt(member);
     accusations_.forgive(member);
     const bool is_back = member.state == MemberState::failed;
     if (member.state != MemberState::left) set_state(member, MemberState::alive, now);
@@ -235,8 +388,7 @@ void Membership::handle_link_down(const crypto::NodeId& id, std::size_t slot, bo
     member.lapse_at =
         std::max(member.lapse_at, now + OwnPresence::kRefreshesMissed * own_.refresh_interval());
     sweep_at_ = std::min(sweep_at_, lapse_of(member));
-    const bool is_slept_through = now < awake_at_ && now < judge_at_;
-    if (is_silent && !is_slept_through) accuse(id, now, Silence::link);
+    if (is_silent && !is_slept_through(now)) accuse(id, now, Silence::link);
     accusations_.act_on(member, alive_count(), now);
 }
 
@@ -273,11 +425,23 @@ void Membership::accuse(const crypto::NodeId& id, Instant now, Silence silence) 
         accusations_.accuse(member, silence, alive_count(), now);
 }
 
-void Membership::note_proof(const crypto::NodeId& id) {
+void Membership::note_proof(const crypto::NodeId& id, Instant now) {
     const auto found = members_.find(id);
-    if (found == members_.end() || found->second.suspicion == nullptr) return;
-    found->second.suspicion->probe_counts_at = {};
-    found->second.suspicion->is_hearsay = false;
+    if (found == members_.end()) return;
+    Member& member = found->second;
+    clear_doubt(member);
+    if (!member.is_gone() || !member.is_probed()) return;
+    member.heard = now;
+    member.lapse_at = now + OwnPresence::kRefreshesMissed * own_.refresh_interval();
+    set_state(member, MemberState::alive, now);
+    news_.push_back(id);
+    tell(core_, EventKind::member_joined, member);
+}
+
+void Membership::clear_doubt(Member& member) {
+    if (member.suspicion == nullptr) return;
+    member.suspicion->probe_counts_at = {};
+    member.suspicion->is_hearsay = false;
 }
 
 void Membership::handle_failure_report(const Suspect& report, Instant now) {
@@ -303,6 +467,8 @@ void Membership::note_slept(Duration length, Instant now) {
 
 void Membership::handle_timeout(Instant now) {
     own_.handle_timeout(now);
+    ages_.expire(now);
+    expired_.expire(now);
     if (now < judge_at_) return;
     if (alone_at_ && *alone_at_ <= now) fail_everybody(now);
     while (Member* const member = accusations_.next_failed(alive_count(), now)) {
@@ -339,7 +505,7 @@ void Membership::sweep(Instant now) {
     sweep_at_ = std::max(sweep_at_, now + kSweepPause);
     for (Member* member : due) {
         if (member->is_gone())
-            forget(*member);
+            reap(*member, now);
         else
             fail(*member, {}, "not heard of any more", now);
     }
@@ -355,10 +521,7 @@ std::optional<Instant> Membership::next_deadline() const {
 std::vector<Whereabouts> Membership::remembered() const {
     std::vector<Whereabouts> result;
     for (const auto& [id, member] : members_) {
-        Whereabouts entry{id, {}};
-        if (member.reached_at.port != 0) entry.addresses.push_back(member.reached_at);
-        for (const Endpoint& at : member.presence().addresses)
-            if (at != member.reached_at) entry.addresses.push_back(at);
+        Whereabouts entry = whereabouts_of(member);
         if (!entry.addresses.empty() && member.state != MemberState::left)
             result.push_back(std::move(entry));
     }

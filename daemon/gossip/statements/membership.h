@@ -5,6 +5,7 @@
 
 #include "daemon/gossip/statements/accusations.h"
 #include "daemon/gossip/statements/own_presence.h"
+#include "daemon/gossip/statements/past_records.h"
 
 namespace hearsay::gossip {
 
@@ -23,6 +24,12 @@ namespace hearsay::gossip {
 //   6. A presence does not say that its member still lives. So a member that was learnt of within
 //      kHearsayTime, that a neighbour reports as failed, and that answers no probe, has failed
 //      without an accusation: the others know it already.
+//   7. A member that is gone expires kReapAfter after it signed its last record. That age travels
+//      with the record (PastRecord), so it expires everywhere at once and nobody fetches it back.
+//   8. A record makes a member alive only if it is current: a neighbour vouches for it, or its date
+//      is within its lifetime, or it follows one that came within kFollowsWithin. Any other is of
+//      the past: it is listed as failed or left, raises no event, and is not relayed. Releases up
+//      to 0.3.0 vouch for nothing and offer expired records for ever, so those are remembered.
 class Membership {
 public:
     static constexpr Duration kAloneAfter = std::chrono::seconds(5);
@@ -33,6 +40,16 @@ public:
     // Fetching the records of a large network, and some rounds of comparing. A guess.
     static constexpr Duration kHearsayTime = std::chrono::seconds(10);
     static constexpr Duration kReapAfter = std::chrono::hours(24);
+    // A living member signs again within this time, so one with a wrong clock is found out.
+    static constexpr Duration kFollowsWithin = std::chrono::milliseconds(wire::kLifetimeMsMax);
+    // A member that is said to have failed, though it signed this lately, is probed: one neighbour
+    // shall not hide a newcomer. A little more than OwnPresence::kRefreshInterval.
+    static constexpr Duration kProbedWithin = std::chrono::minutes(2);
+    // Ages of records whose signature is being checked: as many as VerifyDesk takes, and for
+    // longer.
+    static constexpr std::size_t kAgesMax = 4096;
+    static constexpr Duration kAgeKeptFor = std::chrono::seconds(10);
+    static constexpr std::size_t kExpiredMax = 16'384;  // 3 MB
     // All members are looked at for those that have lapsed or been gone for long, so often at most.
     static constexpr Duration kSweepPause = std::chrono::seconds(1);
 
@@ -50,6 +67,20 @@ public:
     // A verified record. False when its body is none.
     // `is_admitted`: a host that waits for admission, or is banned, accuses nobody.
     bool accept(const Record& record, Now now, bool is_admitted = true);
+
+    // Rules 7 and 8. Before its signature is checked; false: it is of no use.
+    bool expect(const PastRecord& past, Instant now);
+    // Whether this record, or a newer one, has expired here.
+    bool has_expired(const wire::RecordVersion& record) const;
+    // Of a verified record: its age if it is of the past, and then is for accept_past().
+    // `is_vouched_for`: its publisher is a neighbour, or the sender passes on only current ones.
+    std::optional<Duration> age_if_past(const Record& record, bool is_vouched_for, Now now) const;
+    // False when its body is none.
+    bool accept_past(const Record& record, Duration age, Now now);
+    // It lives, and this node has not just slept through the lifetime of its presence.
+    static bool vouches_for(const Member& member, Instant now);
+    bool remembers_expired() const { return expired_.size() > 0; }
+
     // Of a record, before it is accepted: nobody needs to hear of it from us.
     bool is_superfluous(const Record& record) const;
 
@@ -63,7 +94,7 @@ public:
     // Silent where it should have answered: says so to everybody.
     void accuse(const crypto::NodeId& id, Instant now, Silence silence = Silence::probe);
     // The member has answered a probe with its key.
-    void note_proof(const crypto::NodeId& id);
+    void note_proof(const crypto::NodeId& id, Instant now);
     // A neighbour lists that state of a member as failed.
     void handle_failure_report(const Suspect& report, Instant now);
     // For Sweep: see Accusations, rule 3.
@@ -76,6 +107,12 @@ public:
     std::vector<crypto::NodeId> take_news() { return std::exchange(news_, {}); }
     // Members that have failed, left or restarted since the last call.
     std::size_t take_departures() { return std::exchange(departures_, 0); }
+    // A member that has expired, and for how long it was known to live.
+    struct Reaped {
+        Whereabouts whereabouts;
+        Duration known_for{};
+    };
+    std::vector<Reaped> take_reaped() { return std::exchange(reaped_, {}); }
     Publications take_publications() { return std::exchange(publications_, {}); }
 
     // This node was not running for so long: what others said meanwhile is still to be heard, and
@@ -104,7 +141,16 @@ private:
     bool accept_presence(const Record& record, Now now);
     bool accept_suspect(const Record& record, Now now, bool is_admitted);
     bool accept_leave(const Record& record, Now now);
-    Member* get(const crypto::NodeId& id, Instant now);
+    static void take_goodbye(Member& member, const Record& leave);
+    void take_presence(Member& member, const Record& record, Presence presence);
+    void note_signed(Member& member, const Record& record, Now now);
+    bool follows_another(const crypto::NodeId& id, Instant now) const;
+    bool is_slept_through(Instant now) const { return now < awake_at_ && now < judge_at_; }
+    static void clear_doubt(Member& member);
+    // Null: there is no room. `first_state`: of a new one.
+    Member* get(const crypto::NodeId& id, Instant now,
+                MemberState first_state = MemberState::alive);
+    void reap(Member& member, Instant now);
     bool make_room(Instant now);
     void forget(Member& member);
     void set_state(Member& member, MemberState state, Instant now);
@@ -131,6 +177,14 @@ private:
     Instant judge_at_{};               // nobody fails or is accused earlier
     Instant awake_at_{};               // kWaking after a long sleep
     std::vector<crypto::NodeId> news_;
+    std::vector<Reaped> reaped_;
+    FadingMap<crypto::Signature, Duration> ages_{kAgeKeptFor, kAgesMax};
+    struct Expired {
+        std::uint64_t epoch = 0;
+        std::uint64_t version = 0;
+        Instant came_at;
+    };
+    FadingMap<crypto::NodeId, Expired> expired_{kReapAfter, kExpiredMax};
 };
 
 // From a random bucket on, by a step that comes to every one of them before it returns.

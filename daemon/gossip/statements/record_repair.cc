@@ -30,9 +30,8 @@ void RecordRepair::handle_have(Link& from, const wire::Have& have, Instant now) 
 
 void RecordRepair::answer(Link& to, std::span<const crypto::NodeId> members, Instant now) {
     for (const crypto::NodeId& member : members) {
-        if (!answers_.take(to, now)) return;
-        if (const Record* record = records_.find(member))
-            send_record(to, *record, now);
+        const Record* const record = records_.find(member);
+        if (!(record != nullptr ? offer(to, *record, now) : answers_.take(to, now))) return;
     }
 }
 
@@ -74,8 +73,7 @@ void RecordRepair::compare_hashes(Link& from, const wire::Have& have, Instant no
             continue;
         }
         peer.holds_until[i] = std::max(peer.holds_until[i], lacked->holds_until);
-        for (const Record* record : lacked->records)
-            if (answers_.take(from, now)) send_record(from, *record, now);
+        for (const Record* record : lacked->records) offer(from, *record, now);
     }
     if (unclear == 0) return;
     const bool is_torn = apart >= kTornApart;
@@ -111,6 +109,8 @@ void RecordRepair::list(Link& to, std::uint64_t buckets, std::size_t frames_max)
         expanded = 0;
         ++frames;
     };
+    // An older release would answer with all that has expired here, in every round.
+    const bool only_pulls = membership_.remembers_expired() && !to.reads(wire::Extra::past_record);
     const std::size_t start = peer.list_from;
     for (std::size_t i = 0; i < wire::kRecordBuckets; ++i) {
         const std::size_t bucket = (start + i) % wire::kRecordBuckets;
@@ -127,7 +127,7 @@ void RecordRepair::list(Link& to, std::uint64_t buckets, std::size_t frames_max)
         }
         peer.list_from = (bucket + 1) % wire::kRecordBuckets;
         // A bucket too long for one frame is never `expanded`: both sides then only pull.
-        if (is_whole && listed.size() <= wire::kRecordsPerFrameMax)
+        if (is_whole && listed.size() <= wire::kRecordsPerFrameMax && !only_pulls)
             expanded |= std::uint64_t{1} << bucket;
     }
     if (!records.empty() || expanded != 0) send();
@@ -141,9 +141,9 @@ void RecordRepair::compare_versions(Link& from, const wire::Have& have, Instant 
         const Record* mine = records_.find(theirs.member);
         if (mine == nullptr ||
             is_newer(theirs.epoch, theirs.version, mine->epoch(), mine->version())) {
-            wanted.push_back(theirs.member);
+            if (!membership_.has_expired(theirs)) wanted.push_back(theirs.member);
         } else if (is_newer(mine->epoch(), mine->version(), theirs.epoch, theirs.version)) {
-            if (answers_.take(from, now)) send_record(from, *mine, now);
+            offer(from, *mine, now);
         }
     }
     if (!wanted.empty()) want(from, wanted);
@@ -151,8 +151,7 @@ void RecordRepair::compare_versions(Link& from, const wire::Have& have, Instant 
         if ((have.expanded >> bucket & 1) == 0) continue;
         for (const wire::RecordVersion& record : records_.list(bucket)) {
             if (listed.contains(record.member)) continue;
-            if (!answers_.take(from, now)) return;
-            send_record(from, *records_.find(record.member), now);
+            if (!offer(from, *records_.find(record.member), now)) return;
         }
     }
 }
@@ -171,6 +170,33 @@ void RecordRepair::want(Link& from, std::span<const crypto::NodeId> members) {
     wire::Want frame;
     frame.records = members;
     from.queue_control(frame);
+}
+
+bool RecordRepair::offer(Link& to, const Record& record, Instant now) {
+    const Member* const member = membership_.find(record.header.publisher);
+    // Until a neighbour has told what it reads, it may be one that takes a chunk as vouched for.
+    const bool is_older =
+        !to.reads_extras() || (to.reads(wire::Extra::reads) && !to.reads(wire::Extra::past_record));
+    if (member == nullptr || member->id == to.id() || is_older ||
+        Membership::vouches_for(*member, now)) {
+        if (!answers_.take(to, now)) return false;
+        send_record(to, record, now);
+    } else if (member->is_gone() && to.reads(wire::Extra::past_record)) {
+        send_past(to, record, *member, now);
+    }
+    return true;
+}
+
+// With a leave goes the presence before it: the name, and what that host can read.
+void RecordRepair::send_past(Link& to, const Record& record, const Member& member, Instant now) {
+    const Duration age = now - member.signed_at;
+    const bool has_presence = record.header.kind == wire::Kind::leave && member.spoken != nullptr &&
+                              member.spoken->epoch() == record.epoch();
+    if (age >= Membership::kReapAfter || !peers_[to.slot()].past.take(has_presence ? 2 : 1, now))
+        return;
+    if (has_presence)
+        to.queue_extra(wire::Extra::past_record, encode_past_record(*member.spoken, age));
+    to.queue_extra(wire::Extra::past_record, encode_past_record(record, age));
 }
 
 void RecordRepair::send_record(Link& to, const Record& record, Instant now) {

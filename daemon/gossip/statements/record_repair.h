@@ -27,6 +27,10 @@ public:
     // Sent to one neighbour that lacks it; what is lost is found missing again. Who joins a large
     // network is sent thousands at once.
     static constexpr Duration kSendTime = std::chrono::seconds(2);
+    // Records of the past, a second and link. No window holds extras back, and the burst leaves
+    // half of their queue to others.
+    static constexpr double kPastRate = 256;
+    static constexpr double kPastBurst = ExtraQueue::kWaitingMax / 2.0;
 
     RecordRepair(Core& core, Links& links, ChunkStore& store, Records& records,
                  Membership& membership, AnswerBudget& answers);
@@ -47,6 +51,7 @@ public:
 private:
     struct Peer {
         std::optional<TokenBucket> lists;
+        TokenBucket past{kPastRate, kPastBurst};
         Instant told_at{};                // our hashes
         std::optional<Instant> again_at;  // tell them once more
         // Of each bucket: which of our changes it has for certain, see Records::Lacked.
@@ -54,6 +59,9 @@ private:
         std::size_t list_from = 0;  // the next bucket to list
     };
 
+    // In the way that suits its member's state. False: the neighbour may ask for no more now.
+    bool offer(Link& to, const Record& record, Instant now);
+    void send_past(Link& to, const Record& record, const Member& member, Instant now);
     void send_record(Link& to, const Record& record, Instant now);
     void tell(Link& link, Instant now);
     bool is_to_be_listed_whole(const Peer& peer, std::size_t bucket) const;

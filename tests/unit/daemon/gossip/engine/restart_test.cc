@@ -208,8 +208,8 @@ TEST_CASE("who comes after a death learns of it, though nobody tells it again",
         });
         return found == snapshot.members.end() ? MemberState::left : found->state;
     };
-    CHECK(lan.run_until([&] { return state_of(4) == MemberState::alive; }, 3s));
-    CHECK(lan.run_until([&] { return state_of(4) == MemberState::failed; }, 20s));
+    CHECK_FALSE(lan.run_until([&] { return state_of(4) == MemberState::alive; }, 3s));
+    CHECK(state_of(4) == MemberState::failed);
     CHECK(state_of(2) == MemberState::alive);
 }
 

@@ -49,6 +49,11 @@ TEST_CASE("a record can be sent long after it has left the store", "[flood]") {
     const std::array members{scene.author.id()};
     wire::Want want;
     want.records = members;
+    // It has lapsed, so not to a neighbour that would take it as vouched for.
+    scene.link(3).set_extras_read(wire::kExtrasRead);
+    scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
+    CHECK(scene.chunks_to(3, 1h).empty());
+    scene.link(3).set_extras_read(wire::kExtrasRead & ~wire::bit_of(wire::Extra::past_record));
     scene.repair.handle_want(scene.link(3), want, after(1h).monotonic);
     const auto chunks = scene.chunks_to(3, 1h);
     REQUIRE(chunks.size() == 1);

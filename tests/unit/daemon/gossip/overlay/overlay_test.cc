@@ -24,7 +24,7 @@ struct Scene {
           desk(ground.core),
           handshakes(ground.core, desk),
           membership(ground.core, records, kStart),
-          overlay(ground.core, links, membership, handshakes, kStart) {}
+          overlay(ground.core, links, membership, handshakes, kStart, &beacons) {}
 
     void add(unsigned number, LearntFrom source, bool with_id = false) {
         overlay.add(place(number), source,
@@ -71,6 +71,7 @@ struct Scene {
     Handshakes handshakes;
     Records records;
     Membership membership;
+    Beacons beacons{ground.core, kStart};
     Overlay overlay;
     Duration now{};
     Hellos hellos;
@@ -166,12 +167,81 @@ TEST_CASE("a failed dial that was another's idea is survived", "[overlay]") {
 
 TEST_CASE("a place where this node found itself is left alone for long", "[overlay]") {
     Scene scene;
-    scene.add(2, LearntFrom::seed);
+    scene.add(2, LearntFrom::remembered);
     scene.overlay.handle_failed_dial({place(2), FailedDial::Why::self, 0}, kStart);
     scene.run_for(Overlay::kSelfPause - 1s, 100ms);
     CHECK(scene.to(2).empty());
     scene.run_for(2s);
     CHECK_FALSE(scene.to(2).empty());
+}
+
+TEST_CASE("a seed that leads to this node is asked again soon while there is no link",
+          "[overlay]") {
+    Scene scene;
+    const bool is_linked = GENERATE(false, true);
+    if (is_linked) scene.link_up(3);
+    scene.add(2, LearntFrom::seed);
+    const int times = GENERATE(1, 20);
+    for (int i = 0; i < times; ++i)
+        scene.overlay.handle_failed_dial({place(2), FailedDial::Why::self, 0}, kStart);
+    scene.run_for((times == 1 ? Overlay::kBackoffFirst : Overlay::kSeedBackoffMax) + 1s, 100ms);
+    CHECK(scene.to(2).empty() == (is_linked && times > 1));
+}
+
+TEST_CASE("thousands of bans leave room to avoid another host", "[overlay]") {
+    Scene scene;
+    for (unsigned i = 3; i < 3 + 2 * Overlay::kAvoidedMax; ++i) scene.overlay.shun(node_of(i));
+    scene.overlay.avoid(node_of(2), true, kStart);
+    CHECK(scene.overlay.is_refused(node_of(2), kStart));
+    CHECK(scene.overlay.is_avoided(node_of(3), kStart + 1000h));
+}
+
+TEST_CASE("a table full of remembered dead hosts empties, and a few are dialled on", "[overlay]") {
+    Scene scene;
+    scene.link_up(2);
+    for (unsigned i = 3; i < 3 + Overlay::kCandidatesMax; ++i)
+        scene.add(i, LearntFrom::remembered, true);
+    CHECK_FALSE(scene.overlay.is_small());
+    scene.run_for(Overlay::kLostAfter + 1min, 500ms);
+    CHECK(scene.overlay.is_small());
+    CHECK(scene.overlay.remembered().size() == LostPlaces::kCountMax);
+    scene.hellos.clear();
+    scene.run_for(2 * LostPlaces::kCountMax * Overlay::kLostPause, 500ms);
+    CHECK(scene.hellos.size() == LostPlaces::kCountMax);
+}
+
+TEST_CASE("a node between two networks keeps links on both", "[overlay]") {
+    Scene scene;
+    std::vector<Interface> interfaces(2);  // places 8 to 15, and 16 to 23
+    for (unsigned i = 0; i < 2; ++i) {
+        interfaces[i].index = 2 + i;
+        interfaces[i].address = place(8 + 8 * i).with_port(0);
+        interfaces[i].prefix_size = 29;
+    }
+    scene.beacons.set_interfaces(interfaces, kStart);
+    scene.add_members(23);
+    for (unsigned i = 10; i <= 21; ++i) {  // those of the second network are the newest
+        scene.link_up(i, false);
+        scene.membership.handle_link_up(node_of(i), i, place(i), kStart + scene.now);
+        scene.run_for(10ms);
+    }
+    scene.run_for(3s);
+    CHECK(scene.links.size() == Overlay::kAccepted);
+    REQUIRE((scene.is_linked(16) && scene.is_linked(17)));
+
+    for (const unsigned i : {16U, 17U})
+        scene.links.handle_close(*scene.links.find(node_of(i)), wire::CloseReason::full);
+    for (const ClosedLink& closed : scene.links.take_closed()) {
+        scene.membership.handle_link_down(closed.id, closed.slot, false, kStart + scene.now);
+        scene.overlay.note_full(closed.id, kStart + scene.now);
+        scene.overlay.handle_link_down(closed, false, kStart + scene.now);
+    }
+    scene.hellos.clear();
+    scene.turn();
+    const auto is_on_second = [](const auto& sent) {
+        return sent.first >= place(16) && sent.first <= place(21);
+    };
+    CHECK(std::ranges::count_if(scene.hellos, is_on_second) >= 1);
 }
 
 TEST_CASE("places nobody can dial are not taken", "[overlay]") {

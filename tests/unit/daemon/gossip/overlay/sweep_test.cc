@@ -71,7 +71,7 @@ struct Scene {
             for (const auto& sent : ground.take().sent) {
                 ++hellos[sent.to];
                 if (const auto found = answers.find(sent.to); found != answers.end())
-                    sweep.handle_identity({sent.to, node_of(found->second)});
+                    sweep.handle_identity({sent.to, node_of(found->second)}, kStart + now);
             }
         }
         now = end;

@@ -464,6 +464,10 @@ TEST_CASE("where a table is full the keeper refuses, but for the ban of a listed
     fill(About::host, Decisions::kHostsInMax + 1, false);
     keeper.hosts = {seen(3)};
     CHECK(keeper.deciding().invite({host_of(50), {}}).error() == refusals::kTooManyHosts);
+    CHECK(keeper.deciding().accept(seen(3)).error() == refusals::kTooManyHosts);
+    keeper.hosts[0].is_here = true;  // the dead keep no living host out
+    CHECK(keeper.deciding().accept(keeper.hosts[0]));
+    CHECK(keeper.deciding().list_seen().size() == 1);
     fill(About::host, Decisions::kHostsKept, true);
     CHECK(keeper.deciding().accept(seen(3)).error() == refusals::kListFull);
     CHECK(keeper.deciding().ban(seen(3)).error() == refusals::kListFull);

@@ -269,14 +269,14 @@ TEST_CASE("a failed member that speaks again has joined again", "[membership]") 
     CHECK(scene.events().count(EventKind::member_joined) == 1);
 }
 
-TEST_CASE("a failed member is forgotten after a day", "[membership]") {
+TEST_CASE("a failed member is forgotten a day after its last record", "[membership]") {
     Scene scene;
     scene.join(2);
     scene.timeout(120s);
-    scene.timeout(120s + Membership::kReapAfter - 1ms);
+    scene.timeout(Membership::kReapAfter - 1ms);
     CHECK(scene.membership.find(node_of(2)) != nullptr);
     CHECK(scene.records.size() == 1);
-    scene.timeout(120s + Membership::kReapAfter);
+    scene.timeout(Membership::kReapAfter);
     CHECK(scene.membership.find(node_of(2)) == nullptr);
     CHECK(scene.records.size() == 0);
 }
