@@ -29,6 +29,18 @@ foreach(NAME sim_tests sim_bandwidth)
   set_target_properties(${NAME} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 endforeach()
 
+# Networks that last: a program of its own, for the same reason.
+file(GLOB YEARS_SOURCES CONFIGURE_DEPENDS years/*.cc)
+add_executable(sim_years ${YEARS_SOURCES})
+target_link_libraries(sim_years PRIVATE sim_world hearsay_catch)
+hearsay_test_sources(sim_years)
+set_target_properties(sim_years PROPERTIES UNITY_BUILD ON)
+add_test(NAME sim_years COMMAND sim_years)
+set_tests_properties(sim_years PROPERTIES LABELS sim TIMEOUT 1800)
+add_test(NAME sim_years_long COMMAND sim_years "[two_years]")
+set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
+  ENVIRONMENT HEARSAY_SIM_PASSING=10000)
+
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
   add_test(NAME ${NAME} COMMAND sim_tests "${CASES}")

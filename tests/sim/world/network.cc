@@ -169,6 +169,19 @@ std::optional<gossip::Refusal> Network::decide(std::size_t index, const gossip::
     return refused;
 }
 
+std::optional<gossip::Refusal> Network::invite(std::size_t index, bool is_passing) {
+    invitation_ = std::make_unique<CheapSigner>(crypto_secret_, random_.next());
+    return decide(index, gossip::Invite{invitation_->id(), {}, 0, is_passing});
+}
+
+std::optional<gossip::Refusal> Network::set_value(std::size_t index,
+                                                  const gossip::ValueOrder& order) {
+    Node& node = *nodes_[index];
+    const auto refused = node.engine->set_value(order, now_of(node));
+    settle(node);
+    return refused;
+}
+
 void Network::partition(const std::vector<std::vector<std::size_t>>& groups) {
     std::uint32_t number = 0;
     for (const auto& group : groups) {
@@ -279,6 +292,9 @@ void Network::add_node_at(std::size_t lan, std::vector<std::size_t> seeds,
         node->signer = std::make_unique<CheapSigner>(crypto_secret_, key);
     node->signer = std::make_unique<ObservedSigner>(std::move(node->signer), on_signed);
     node->id = node->signer->id();
+    if (invitation_ != nullptr)
+        node->pass = gossip::make_pass(*invitation_, network_.id, node->id, node->name(),
+                                       now_of(*node).wall.ms);
     node->settings = options_.host(index);
     node->settings.config.discovery.beacon = options_.topology == Topology::beacons;
     node->lan = lan;
@@ -308,7 +324,9 @@ void Network::start(Node& node) {
 
     gossip::EngineSetup setup;
     setup.config = node.settings.config;
-    setup.network = network_.clone();
+    if (!node.secrets) node.secrets = network_.clone();
+    setup.network = node.secrets->clone();
+    setup.keeping.pass = node.pass;
     setup.signer = node.signer.get();
     setup.sealer = node.liar != nullptr ? &node.liar->sealer() : sealer_.get();
     setup.codecs = node.codecs.get();

@@ -56,6 +56,8 @@ public:
     void run_for(Duration duration);
     // Until `is_done`, asked every 10 ms of virtual time, or `limit` has passed: false.
     bool run_until(const std::function<bool()>& is_done, Duration limit);
+    // Nothing runs meanwhile: to the nodes it is as if all had been suspended together.
+    void skip(Duration duration) { now_ += duration; }
     void at(Duration from_now, Action action) { queue_.add(now_ + from_now, std::move(action)); }
 
     // ---- messages
@@ -85,6 +87,9 @@ public:
     void set_readers(std::size_t node, std::set<std::string> patterns);
     // Precondition: the node has the keeper key.
     std::optional<gossip::Refusal> decide(std::size_t node, const gossip::Order& order);
+    // The same for an invitation, with which all hosts come that are added from now on.
+    std::optional<gossip::Refusal> invite(std::size_t node, bool is_passing);
+    std::optional<gossip::Refusal> set_value(std::size_t node, const gossip::ValueOrder& order);
 
     // ---- faults
     Bottlenecks& bottlenecks() { return options_.bottlenecks; }
@@ -99,6 +104,8 @@ public:
     void restart(std::size_t node);
     // A planted bug: the stopped node starts as if it had never run.
     void forget_state(std::size_t node);
+    // What the stopped node has on its disk, to be looked at, changed or thrown away.
+    Kept& disk(std::size_t node) { return nodes_[node]->saved; }
     void pause(std::size_t node) { nodes_[node]->is_paused = true; }
     void resume(std::size_t node);
     void set_clock_offset(std::size_t node, std::int64_t ms) { nodes_[node]->clock_offset_ms = ms; }
@@ -191,6 +198,7 @@ private:
     void send(Node& node, const gossip::Transmit& transmit);
     void send_to(Node& from, const Node& to, ByteView datagram);
     void verify(Node& node, const gossip::VerifyJob& job);
+    void follow_secrets(Node& node);
     void settle(Node& node);
     Instant wake_time(const Node& node, Instant at) const;
     bool has_more(const Arrival& than) const;
@@ -206,6 +214,7 @@ private:
     std::uint64_t crypto_secret_;
     crypto::Network network_;
     std::unique_ptr<crypto::Signer> keeper_;  // null: nobody keeps the network
+    std::unique_ptr<crypto::Signer> invitation_;  // the newest; null: none
     std::unique_ptr<crypto::Verifier> verifier_;
     std::unique_ptr<crypto::Sealer> sealer_;
     RecordStore records_;

@@ -229,9 +229,19 @@ void Network::answer(Node& node) {
     }
 }
 
+// As the daemon does it. New hosts get the keeper's.
+void Network::follow_secrets(Node& node) {
+    auto decided = node.engine->take_network();
+    if (!decided) return;
+    node.engine->set_network(*decided);
+    if (options_.keepers.contains(node.index)) network_ = decided->clone();
+    node.secrets = std::move(decided);
+}
+
 // After every use of an engine: ends a process that has said goodbye, sets the timer, and now and
 // then looks for contradictions.
 void Network::settle(Node& node) {
+    follow_secrets(node);
     if (options_.turn > 0ns && !node.is_paused) answer(node);
     if (node.is_leaving && (node.engine->has_left() || now_ >= node.leave_limit)) {
         Kept kept{node.engine->save(now_of(node)), {}, node.engine->save_decisions()};

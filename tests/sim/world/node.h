@@ -46,6 +46,8 @@ struct Node {
     // On disk.
     Kept saved;
     Kept saved_before;  // what was there before that
+    Bytes pass;         // of the invitation that it came with
+    std::optional<crypto::Network> secrets;  // from its first start on
     std::uint64_t epoch = 0;
     bool last_stop_was_crash = false;
     bool last_stop_was_rollback = false;

@@ -1,0 +1,125 @@
+"""Networks that have run for long. tests/sim/years has the same at full length."""
+import select
+import signal
+import socket
+import threading
+import time
+import unittest
+
+from support.harness import Case, alive
+from support.waiting import eventually
+from support.years import Calendar, Events, add_seen_hosts, let_hosts_pass
+
+
+class Balancer:
+    """A UDP load balancer on loopback. Its first flow goes to the first port, and those a second later to the other."""
+
+    def __init__(self, first, later):
+        self.ports = first, later
+        self.front = self.new_socket()
+        self.address = "127.0.0.1:%d" % self.front.getsockname()[1]
+        self.is_over = False
+        self.thread = threading.Thread(target=self.forward)
+        self.thread.start()
+
+    @staticmethod
+    def new_socket():
+        sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        sock.bind(("127.0.0.1", 0))
+        return sock
+
+    def forward(self):
+        began = caller = None
+        with self.front, self.new_socket() as back:
+            while not self.is_over:
+                for sock in select.select([self.front, back], [], [], 0.05)[0]:
+                    data, source = sock.recvfrom(65536)
+                    if sock is back:
+                        self.front.sendto(data, caller)
+                        continue
+                    began, caller = began or time.monotonic(), source
+                    back.sendto(data, ("127.0.0.1", self.ports[time.monotonic() - began > 1]))
+
+    def close(self):
+        self.is_over = True
+        self.thread.join()
+
+
+class Years(Case):
+    def setUp(self):
+        super().setUp()
+        self.calendar = Calendar(self.folder)
+
+    def daemon(self, name, config=""):
+        return self.calendar.follow(super().daemon(name, config))
+
+    def restart(self, daemon, seed):
+        daemon.stop()
+        daemon.start().call("connect", address=seed.address())
+
+    def test_the_dead_are_listed_for_a_day_and_stay_dead(self):
+        first, second, dead, left = self.network_of("first", "second", "dead", "left")
+        dead.stop(signal.SIGKILL)
+        left.stop()
+        for daemon in (first, second):
+            eventually(lambda d=daemon: d.members()["dead"]["state"] == "failed", "the failure")
+        events = Events(first)
+        self.calendar.skip(hours=12)
+        self.restart(second, first)
+        eventually(lambda: {name: member["state"] for name, member in second.members().items()} ==
+                   {"first": "alive", "second": "alive", "dead": "failed", "left": "left"}, "the gone, by name")
+        self.calendar.skip(hours=13)
+        eventually(lambda: set(first.members()) == set(second.members()) == {"first", "second"}, "both to expire")
+        self.restart(second, first)
+        eventually(lambda: alive(first) == set(second.members()) == {"first", "second"}, "the restart")
+        self.assertEqual(set(events.close()), {("member_joined", "second")})
+
+    def test_a_starting_host_takes_no_short_lived_one_for_alive(self):
+        (server,) = self.network_of("server")
+        let_hosts_pass(self.daemon, server, 10)
+        fresh = self.daemon("fresh").start()
+        events = Events(fresh)
+        fresh.call("network.join", token=server.call("network.token")["token"], seeds=[server.address()])
+        eventually(lambda: len(fresh.members()) == 12, "all rows, by name")
+        self.assertEqual(events.close(), [("member_joined", "server")])
+
+    def test_the_first_ban_after_4096_hosts_shuts_out_no_server(self):
+        (keeper,) = self.network_of("keeper")
+        token = keeper.call("network.token")["token"]
+        keeper.stop()
+        add_seen_hosts(keeper, 4096, int(time.time() - 86400) * 1000)
+        keeper.start()
+        server, laptop = (self.daemon(name).start() for name in ("server", "laptop"))
+        for daemon in (server, laptop):
+            daemon.call("network.join", token=token, seeds=[keeper.address()])
+        eventually(lambda: len(alive(keeper)) == 3, "all three")
+        keeper.call("network.ban", member="laptop")
+
+        def has_the_list():
+            server.call("publish", b"", topic="t")  # raises if it is refused
+            return len(server.call("network.rules")["hosts"]) > 3000
+
+        eventually(has_the_list, "the list")
+        with keeper.api() as api:
+            api.call("subscribe", topics=["after"])
+            server.call("publish", b"heard", topic="after")
+            self.assertEqual(api.next_event("message")[1], b"heard")
+        keeper.call("network.invite")  # raises if the list is full
+
+    def test_a_seed_that_once_leads_back_is_asked_again(self):
+        (server,) = self.network_of("server")
+        caller = self.daemon("caller").start()
+        token = server.call("network.token")["token"]
+        caller.call("network.join", token=token)
+        balancer = Balancer(caller.port(), server.port())
+        self.addCleanup(balancer.close)
+        caller.stop()
+        caller.write_config(f'[discovery]\nbeacon = false\nseeds = ["{balancer.address}"]\n',
+                            listen=f'addresses = ["127.0.0.1"]\nport = {balancer.ports[0]}\n')
+        caller.start()
+        eventually(lambda: alive(caller) == {"server", "caller"}, "the second try")
+        self.assertGreater(caller.call("status")["counters"]["refused_self"], 0)
+
+
+if __name__ == "__main__":
+    unittest.main()

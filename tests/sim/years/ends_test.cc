@@ -1,0 +1,194 @@
+#include "base/byte_io.h"
+#include "tests/catch.h"
+#include "tests/sim/years/witness.h"
+
+// What becomes of hosts that have gone.
+namespace hearsay::sim {
+namespace {
+
+using gossip::MemberState;
+using Texts = std::vector<std::string>;
+
+constexpr std::int64_t kYearMs = 365LL * 86'400'000;
+
+void pass(Network& network, Duration duration) {
+    network.skip(duration - 20s);
+    network.run_for(20s);
+}
+
+void restart(Network& network, Witness& witness, std::size_t node) {
+    witness.stop(node);
+    REQUIRE(witness.settle());
+    network.restart(node);
+    REQUIRE(witness.settle());
+    network.run_for(5s);
+}
+
+// So many hosts come and go, ten at a time; every other one crashes.
+void let_hosts_pass(Network& network, Witness& witness, std::size_t count) {
+    for (std::size_t first = 0; first < count; first += 10) {
+        const std::size_t begin = network.size();
+        for (int i = 0; i < 10; ++i) network.add_node({0});
+        REQUIRE(witness.settle());
+        for (std::size_t node = begin; node < network.size(); ++node)
+            node % 2 == 0 ? witness.crash(node) : witness.stop(node);
+        REQUIRE(witness.settle());
+    }
+}
+
+std::uint64_t bytes_in(Network& network, Duration duration) {
+    const std::uint64_t before = network.traffic().bytes;
+    network.run_for(duration);
+    return network.traffic().bytes - before;
+}
+
+}  // namespace
+
+TEST_CASE("a host that has gone is listed for one day everywhere, whatever the clocks say",
+          "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    const bool is_crash = GENERATE(true, false);
+    const std::size_t wrong = GENERATE(0U, 1U, 3U);  // who stays, who restarts, who goes
+    const std::int64_t offset_ms = GENERATE(std::int64_t{0}, -kYearMs, kYearMs);
+    CAPTURE(is_crash, wrong, offset_ms);
+    Network network({.nodes = 4, .seed = base_seed()});
+    Witness witness(network);
+    network.set_clock_offset(wrong, offset_ms);
+    pass(network, 1h);
+    REQUIRE(witness.settle());
+    is_crash ? witness.crash(3) : witness.stop(3);
+    REQUIRE(witness.settle());
+    const auto is_listed_as = [&](std::optional<MemberState> state) {
+        for (const std::size_t node : network.running()) CHECK(network.state_of(3, node) == state);
+    };
+    for (const Duration pause : {12h, 11h}) {
+        pass(network, pause);
+        restart(network, witness, pause == 12h ? 1 : 2);
+        is_listed_as(is_crash ? MemberState::failed : MemberState::left);
+        for (const auto& member : network.snapshot(1).members) {
+            CHECK_FALSE(member.name.empty());
+            CHECK(member.reads_headers);
+        }
+    }
+    for (const Duration pause : {61min, 720min, 720min, 720min}) {
+        pass(network, pause);
+        is_listed_as(std::nullopt);
+        restart(network, witness, 1);
+    }
+    CHECK(witness.take_false_events() == Texts{});
+}
+
+TEST_CASE("a host that wakes after half a year brings no dead one back", "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    Network network({.nodes = 5, .seed = base_seed()});
+    Witness witness(network);
+    REQUIRE(witness.settle());
+    network.pause(4);
+    const std::size_t late = network.add_node({0});  // its presence waits in the sleeper's socket
+    network.run_for(10s);
+    witness.crash(3);
+    witness.crash(late);
+    network.run_for(20s);
+    for (int half_year = 0; half_year < 2; ++half_year) pass(network, 24h * 90);
+    network.forget_noticed();
+    network.resume(4);
+    CHECK(witness.settle(60s));
+    pass(network, 1min);
+    for (const Noticed& noticed : network.noticed())
+        if (noticed.event.kind == gossip::EventKind::member_joined) CHECK(noticed.is_about_running);
+    for (const std::size_t node : network.running())
+        CHECK(network.snapshot(node).members.size() == 4);
+}
+
+TEST_CASE("after hundreds of short-lived hosts a new one takes none for alive, and all are light",
+          "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    const std::size_t count = number_from_environment("HEARSAY_SIM_SHORT_LIVED", 200);
+    Network network({.nodes = 3, .seed = base_seed(), .invariants_every = 1024});
+    Witness witness(network);
+    network.run_for(1min);
+    const std::uint64_t idle_at_first = bytes_in(network, 2min);
+    let_hosts_pass(network, witness, count);
+    CHECK(witness.take_false_events() == Texts{});
+    const std::size_t fresh = network.add_node({0});
+    CHECK(network.run_until(
+        [&] {
+            REQUIRE(network.engine(fresh).alive_count() <= 4);
+            return network.snapshot(fresh).members.size() == count + 4;
+        },
+        60s));
+    network.run_for(20s);
+    for (const Noticed& noticed : network.noticed())
+        CHECK(noticed.event.kind != gossip::EventKind::member_failed);
+    for (const auto& member : network.snapshot(fresh).members) CHECK_FALSE(member.name.empty());
+    witness.stop(fresh);
+    network.run_for(3min);
+    for (const std::size_t node : network.running())
+        CHECK(network.snapshot(node).candidates.size() <= 2);
+    pass(network, 25h);
+    CHECK(bytes_in(network, 2min) < idle_at_first * 3 / 2);
+    CHECK(witness.take_false_events() == Texts{});
+}
+
+TEST_CASE("a partition heals after a month, without seeds and though many hosts have passed",
+          "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    Network network({.nodes = 4, .seed = base_seed(), .topology = Topology::none});
+    Witness witness(network);
+    for (std::size_t node = 1; node < 4; ++node) network.add_node({0, node});
+    REQUIRE(witness.settle());
+    for (std::size_t node = 4; node < 7; ++node) witness.stop(node);
+    pass(network, 48h);
+    let_hosts_pass(network, witness, 40);
+    network.partition({{0, 1}, {2, 3}});
+    network.run_for(5min);
+    pass(network, 24h * 30);
+    for (const std::size_t node : network.running()) {
+        REQUIRE(network.snapshot(node).members.size() == 2);
+        network.stop_and_wait(node);
+        network.restart(node);
+        network.run_for(10s);
+    }
+    network.run_for(5min);
+    network.heal();
+    CHECK(witness.settle(2min));
+}
+
+TEST_CASE("the first ban shuts out no living host, and stops nobody, however many were seen",
+          "[sim][years]") {
+    INFO(replay_hint(base_seed()));
+    Network network({.nodes = 2, .seed = base_seed(), .keepers = {0}, .invariants_every = 0});
+    Witness witness(network);
+    network.run_for(1min);
+    pass(network, 24h * 30);
+    network.stop_and_wait(1);  // a server that is away, and was known before all others
+    network.stop_and_wait(0);
+    ByteWriter file(network.disk(0).decisions);
+    for (int pod = 0; pod < 4096; ++pod) {  // as 0.3.0 wrote them: type, size, key, since, no name
+        file.u8(3);
+        file.u16(40);
+        for (int word = 0; word < 4; ++word) file.u64(network.random().next());
+        file.u64(network.wall_ms(0));
+    }
+    pass(network, 24h * 30);
+    network.restart(0);
+    for (int server = 0; server < 6; ++server) network.add_node({0});
+    const std::size_t laptop = network.add_node({0});
+    REQUIRE(witness.settle());
+    network.run_for(20s);
+    REQUIRE_FALSE(network.decide(0, gossip::BanHost{network.node(laptop).id}));
+    witness.crash(laptop);
+    for (int turn = 0; turn < 100; ++turn) {
+        for (const std::size_t node : network.running())
+            REQUIRE(network.try_publish(node, "t", bytes_of(std::to_string(turn)), {}));
+        network.run_for(50ms);
+    }
+    network.restart(1);
+    REQUIRE(witness.settle());
+    CHECK(network.run_until([&] { return network.all_complete(); }, 20s));
+    for (const std::size_t node : network.running())
+        CHECK(network.engine(node).keeping().own == gossip::Standing::in);
+    CHECK_FALSE(network.decide(0, gossip::AcceptHost{crypto::NodeId{}}));
+}
+
+}  // namespace hearsay::sim
