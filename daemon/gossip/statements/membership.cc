@@ -243,7 +243,7 @@ bool Membership::accept_past(const Record& record, Duration age, Now now) {
     if (is_leave ? !record.body.empty() : !presence) return false;
     const crypto::NodeId& id = record.header.publisher;
     const bool was_known = members_.contains(id);
-    if (!was_known && age >= kReapAfter) {
+    if (!was_known && (age >= kReapAfter || is_full())) {
         expired_.put(id, {record.epoch(), record.version(), now.monotonic}, now.monotonic);
         return true;
     }
@@ -287,7 +287,7 @@ void Membership::reap(Member& member, Instant now) {
 
 Member* Membership::get(const crypto::NodeId& id, Instant now, MemberState first_state) {
     if (const auto found = members_.find(id); found != members_.end()) return &found->second;
-    if (members_.size() + 1 >= core_.config.limits.members && !make_room(now)) return nullptr;
+    if (is_full() && !make_room(now)) return nullptr;
     Member& member = members_[id];
     member.id = id;
     member.known_since = member.since = now;
@@ -315,8 +315,13 @@ bool Membership::make_room(Instant now) {
     if (worst == members_.end() || worst->second.is_linked ||
         (worst->second.was_linked && worst->second.state == MemberState::alive))
         return false;
-    set_state(worst->second, MemberState::failed, now);
-    forget(worst->second);
+    Member& member = worst->second;
+    if (member.is_gone()) {
+        reap(member, now);  // or it would be fetched again, and push out the next
+    } else {
+        set_state(member, MemberState::failed, now);
+        forget(member);
+    }
     return true;
 }
 

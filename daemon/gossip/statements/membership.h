@@ -151,6 +151,7 @@ private:
     Member* get(const crypto::NodeId& id, Instant now,
                 MemberState first_state = MemberState::alive);
     void reap(Member& member, Instant now);
+    bool is_full() const { return members_.size() + 1 >= core_.config.limits.members; }
     bool make_room(Instant now);
     void forget(Member& member);
     void set_state(Member& member, MemberState state, Instant now);

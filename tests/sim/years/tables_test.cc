@@ -1,0 +1,74 @@
+#include "tests/catch.h"
+#include "tests/sim/years/witness.h"
+
+// Tables that time alone fills: the living go on working when they are full.
+namespace hearsay::sim {
+namespace {
+
+void check_that_all_work(Network& network, const std::string& text) {
+    for (const std::size_t node : network.running()) {
+        const Published message = network.publish(node, text);
+        CHECK(network.run_until([&] { return network.is_complete(message); }, 15s));
+    }
+}
+
+}  // namespace
+
+TEST_CASE("members and streams that the dead have filled make room for the living",
+          "[sim][years][tables]") {
+    INFO(replay_hint(base_seed()));
+    Options options{.nodes = 3, .seed = base_seed()};
+    options.config.limits.members = 16;
+    options.config.limits.streams = 16;
+    Network network(options);
+    Witness witness(network);
+    for (std::size_t round = 0; round < 15; ++round) {
+        const std::size_t first = network.size();
+        for (int i = 0; i < 3; ++i) network.add_node({0});
+        REQUIRE(witness.settle());
+        check_that_all_work(network, std::to_string(round));
+        for (std::size_t node = first; node < network.size(); ++node)
+            node % 2 == 0 ? witness.crash(node) : witness.stop(node);
+        REQUIRE(witness.settle());
+        network.skip(10min);  // their messages expire
+        network.run_for(10s);
+    }
+    CHECK(witness.take_false_events() == std::vector<std::string>{});
+    CHECK(network.snapshot(0).members.size() == 16);
+    const std::uint64_t evicted = network.counter_sum(gossip::Counter::members_evicted);
+    CHECK(evicted > 0);
+    network.run_for(1min);
+    CHECK(network.counter_sum(gossip::Counter::members_evicted) == evicted);
+}
+
+TEST_CASE("after thousands of forgotten hosts and invitations the next of each works",
+          "[sim][years][tables]") {
+    INFO(replay_hint(base_seed()));
+    Network network({.nodes = 2, .seed = base_seed(), .keepers = {0}, .invariants_every = 0});
+    Witness witness(network);
+    REQUIRE(witness.settle());
+    const auto forget = [&](const crypto::NodeId& host) {
+        return network.engine(0).forget(host, {network.time(), {network.wall_ms(0)}});
+    };
+    for (int night = 0; night < 1100; ++night) {
+        REQUIRE_FALSE(network.invite(0, false));
+        for (int i = 0; i < 4; ++i) {
+            crypto::NodeId host;
+            network.random().fill(host.bytes);
+            REQUIRE(forget(host));
+        }
+        network.run_for(20ms);
+    }
+    const std::size_t newcomer = network.add_node({1});
+    REQUIRE(witness.settle());
+    network.run_for(10s);
+    check_that_all_work(network, "admitted");
+    witness.crash(newcomer);
+    REQUIRE(witness.settle());
+    network.run_for(5s);
+    REQUIRE(forget(network.node(newcomer).id));
+    network.run_for(2s);
+    CHECK(network.engine(1).is_unlisted(network.node(newcomer).id));
+}
+
+}  // namespace hearsay::sim
