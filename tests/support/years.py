@@ -91,7 +91,7 @@ def let_hosts_pass(new_daemon, seed, count, together=10):
         for pod in pods:
             eventually(pod.answers, f"{pod.name} to answer")
             pod.call("network.join", token=token, seeds=[seed.address()])
-        eventually(lambda: alive(seed) >= {pod.name for pod in pods}, "the pods to join")
+        eventually(lambda: set(seed.members()) >= {pod.name for pod in pods}, "the pods to join")
         for number, pod in enumerate(pods):
             pod.process.send_signal(signal.SIGKILL if number % 2 else signal.SIGTERM)
         for pod in pods:

@@ -270,21 +270,29 @@ void Keeping::note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by)
 // Part by part: what finds no room on the link waits for the next round, when fewer parts differ.
 void Keeping::send_differing(Link& link, std::size_t, std::uint64_t buckets) {
     if (!may_have_list(link)) return;
-    for (const SignedDecision* decision : decisions_.list(buckets))
-        if (!pass_on(link, *decision)) return;
+    const bool may_close = lead_with_admission(link);
+    for (const SignedDecision* decision : decisions_.list(buckets)) {
+        if (decision->says.about == About::closing && !may_close) continue;
+        if (!link.queue_extra(wire::Extra::decision, decision->encode())) return;
+    }
 }
 
-// False: the link has no room. A host that has the closing and not its own admission takes itself
-// for shut out and refuses to publish. A list that overflows the link's queue comes in rounds and
-// in any order, so its closing goes only behind that admission.
-bool Keeping::pass_on(Link& link, const SignedDecision& decision) const {
-    if (decision.says.about == About::closing &&
-        decision.says.limit > ExtraQueue::kWaitingMax / 2) {
-        const SignedDecision* const admission = decisions_.admission_of(link.id());
-        if (admission == nullptr) return true;
-        if (!link.queue_extra(wire::Extra::decision, admission->encode())) return false;
+// A host that has the closing and not its own admission takes itself for shut out, and refuses to
+// publish. A list that overflows the link's queue comes in rounds and in any order, so the
+// admission goes ahead of each round, and of the closing. False: there is none yet, or no room.
+bool Keeping::lead_with_admission(Link& link) const {
+    const SignedDecision* const closing = decisions_.find(About::closing, "network");
+    const std::uint64_t listed = closing != nullptr ? closing->says.limit : 0;
+    if (std::max<std::uint64_t>(listed, decisions_.count(About::host)) <= kShortListMax)
+        return true;
+    const SignedDecision* const admission = decisions_.admission_of(link.id());
+    if (admission == nullptr) return false;
+    if (admission->says.about == About::admission) {  // it counts only with its invitation
+        const std::string invitation = subject_of(invitation_of(admission->says));
+        link.queue_extra(wire::Extra::decision,
+                         decisions_.find(About::invitation, invitation)->encode());
     }
-    return link.queue_extra(wire::Extra::decision, decision.encode());
+    return link.queue_extra(wire::Extra::decision, admission->encode());
 }
 
 // What is known, outweighed or nobody's is refused before its signature costs anything.
@@ -314,14 +322,15 @@ void Keeping::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
     auto checked = checks_.take(key);
     if (!checked) return;
     if (!is_valid) return core_.count(Counter::refused_bad_decision);
-    take(checked->statement, checked->known_by, now);
+    take(std::move(checked->statement), checked->known_by, now);
 }
 
-void Keeping::take(const SignedDecision& decision, LinkMask known_by, Now now) {
-    const Decision& says = decision.says;
+void Keeping::take(SignedDecision decision, LinkMask known_by, Now now) {
+    const Bytes bytes = decision.encode();
+    const Decision says = decision.says;
     const RolesBefore before = roles_before(says);
     const Rights had = rights_given_by(says);
-    if (!decisions_.add(decision)) return;
+    if (!decisions_.add(std::move(decision))) return;
     if (says.about == About::roles) {
         tell_overruled(says, before, now);
         if (signer_ != nullptr && known_by != 0) merge_at_ = now.monotonic + kMergePause;
@@ -335,7 +344,9 @@ void Keeping::take(const SignedDecision& decision, LinkMask known_by, Now now) {
     if (signer_ != nullptr && says.about == About::admission) look_at_ = now.monotonic;
     links_.for_each([&](Link& link) {
         link.told = {};
-        if ((known_by & link.mask()) == 0 && may_have_list(link)) pass_on(link, decision);
+        if ((known_by & link.mask()) != 0 || !may_have_list(link)) return;
+        if (says.about != About::closing || lead_with_admission(link))
+            link.queue_extra(wire::Extra::decision, bytes);
     });
 }
 

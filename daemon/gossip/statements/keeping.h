@@ -36,6 +36,7 @@ public:
                                               .tells_of_nothing = true};
     static constexpr std::size_t kCheckedMax = 1024;  // decisions whose signature is being checked
     static constexpr std::size_t kClaimsMax = 4;
+    static constexpr std::size_t kShortListMax = ExtraQueue::kWaitingMax / 2;  // sent in one round
     // Many decisions that come together are saved together.
     static constexpr Duration kSavePause = std::chrono::milliseconds(200);
     static constexpr Duration kLookAgain = std::chrono::seconds(10);  // who has come: the keeper
@@ -115,7 +116,7 @@ private:
     bool tell_digest(Link& link, bool wants_answer) override;
     void send_differing(Link& link, std::size_t, std::uint64_t buckets) override;
     bool may_have_list(const Link& link) const;
-    bool pass_on(Link& link, const SignedDecision& decision) const;
+    bool lead_with_admission(Link& link) const;
     void serve(Link& link) const;
     void show_own_pass(Link& link) const;
     void show_why_not(Link& link) const;
@@ -123,7 +124,7 @@ private:
     void handle_decision(Link& from, ByteView bytes, Now now);
     void note_claim(const crypto::NodeId& keeper, const crypto::NodeId& by);
     void adopt(const crypto::NodeId& keeper, Now now);
-    void take(const SignedDecision& decision, LinkMask known_by, Now now);
+    void take(SignedDecision decision, LinkMask known_by, Now now);
     using Rights = std::pair<Standing, std::vector<std::string>>;
     Rights rights_given_by(const Decision& says) const;
     bool is_news(const Decision& says, const Rights& before, Now now) const;

@@ -189,6 +189,12 @@ TEST_CASE("the first ban shuts out no living host, and stops nobody, however man
     for (const std::size_t node : network.running())
         CHECK(network.engine(node).keeping().own == gossip::Standing::in);
     CHECK_FALSE(network.decide(0, gossip::AcceptHost{crypto::NodeId{}}));
+
+    // Nor does one that is invited wait for the whole list.
+    REQUIRE_FALSE(network.invite(0, true));
+    const std::size_t invited = network.add_node({0});
+    network.run_for(2s);
+    CHECK(network.try_publish(invited, "t", bytes_of("invited"), {}));
 }
 
 }  // namespace hearsay::sim

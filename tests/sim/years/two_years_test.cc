@@ -29,8 +29,9 @@ public:
         REQUIRE(witness_.settle());
         restart_a_server(round);
         // The network is open for long enough to see more hosts than a list can hold.
-        const bool is_closed = round >= rounds_ * 9 / 10;
-        if (is_closed && round % 5 == rounds_ * 9 / 10 % 5) ban_invite_and_rotate();
+        const std::size_t closed_from = rounds_ - std::max<std::size_t>(rounds_ / 80, 4);
+        const bool is_closed = round >= closed_from;
+        if (is_closed && (round - closed_from) % 3 == 0) ban_invite_and_rotate();
         let_hosts_pass(round, is_closed);
         if (round % std::max<std::size_t>(rounds_ / 40, 3) == 0) weigh_idle_traffic();
         REQUIRE(witness_.take_false_events() == std::vector<std::string>{});
