@@ -1,0 +1,83 @@
+#include "daemon/gossip/messages/delivery_log.h"
+
+#include <algorithm>
+
+#include "base/insist.h"
+
+namespace hearsay::gossip {
+
+void DeliveryLog::add(Entry entry, Instant now) {
+    entry.number = end_++;
+    entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
+    entries_.push_back(entry);
+    while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
+    // One that lives long keeps those behind it from being forgotten above.
+    if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
+    const std::uint64_t kept_from = end_ - std::min<std::uint64_t>(kRemembered, end_);
+    std::erase_if(entries_,
+                  [&](const Entry& old) { return old.number < kept_from && forget(old, now); });
+    kept_count_ = static_cast<std::size_t>(std::ranges::count_if(entries_, &Entry::is_kept));
+}
+
+std::uint64_t DeliveryLog::restore(Entry entry) {
+    entry.number = end_++;
+    entries_.push_back(entry);
+    awaited_count_ += entry.is_awaited ? 1 : 0;
+    return entry.number;
+}
+
+void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
+    const auto found = std::lower_bound(
+        entries_.begin(), entries_.end(), number,
+        [](const Entry& entry, std::uint64_t wanted) { return entry.number < wanted; });
+    if (found == entries_.end() || found->number != number) return;
+    found->slot = batch.slot;
+    found->generation = batch.generation;
+    found->is_awaited = false;
+    awaited_count_ -= std::min<std::size_t>(awaited_count_, 1);
+}
+
+void DeliveryLog::write_off(std::uint64_t number) {
+    const auto found = std::ranges::lower_bound(entries_, number, {}, &Entry::number);
+    if (found == entries_.end() || found->number != number) return;
+    found->is_awaited = false;
+    found->deadline = found->at;
+}
+
+// Whether it may go; notes what is lost with it.
+bool DeliveryLog::forget(const Entry& entry, Instant now) {
+    if (entry.is_kept) return !is_held_(entry.uid);
+    if (batch_of(entry) != nullptr) return false;
+    if (entry.is_awaited && entry.deadline > now) return false;
+    Forgotten& lost = entry.deadline > now ? evicted_ : expired_;
+    lost = {std::max(lost.to, entry.number), std::max(lost.deadline, entry.deadline)};
+    return true;
+}
+
+const DeliveryLog::Entry* DeliveryLog::at_or_after(std::uint64_t number) const {
+    const auto found = std::lower_bound(
+        entries_.begin(), entries_.end(), number,
+        [](const Entry& entry, std::uint64_t wanted) { return entry.number < wanted; });
+    return found == entries_.end() ? nullptr : &*found;
+}
+
+const DeliveryLog::Entry* DeliveryLog::find(const crypto::Uid& uid) const {
+    const auto found = std::find_if(entries_.rbegin(), entries_.rend(),
+                                    [&](const Entry& entry) { return entry.uid == uid; });
+    return found == entries_.rend() ? nullptr : &*found;
+}
+
+std::uint64_t DeliveryLog::first_since(Instant since) const {
+    const auto found =
+        std::lower_bound(entries_.begin(), entries_.end(), since,
+                         [](const Entry& entry, Instant wanted) { return entry.at < wanted; });
+    return found == entries_.begin() ? 0 : std::prev(found)->number + 1;
+}
+
+void DeliveryLog::check_invariants() const {
+    for (std::size_t i = 1; i < entries_.size(); ++i)
+        INSIST(entries_[i - 1].number < entries_[i].number && entries_[i - 1].at <= entries_[i].at);
+    INSIST(entries_.empty() || entries_.back().number < end_);
+}
+
+}  // namespace hearsay::gossip

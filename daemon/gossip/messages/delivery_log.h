@@ -1,0 +1,96 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "daemon/gossip/store/chunk_store.h"
+
+namespace hearsay::gossip {
+
+// The batches this node has delivered, numbered in some order, for those who read them later. It
+// holds names, the chunk store holds the batches.
+//
+// Remembered are all that are still stored or kept, and the last kRemembered in any case, so that
+// an application that comes back can name the last message it has seen.
+//
+// Bound, at 64 bytes each: twice as many as were stored, kept or awaited when the last was added
+// and kRemembered together.
+class DeliveryLog {
+public:
+    static constexpr std::size_t kRemembered = 8192;
+    // Of one that was delivered before this node started.
+    static constexpr std::uint32_t kNoSlot = UINT32_MAX;
+
+    struct Entry {
+        std::uint64_t number = 0;  // given by add()
+        crypto::Uid uid;
+        std::uint32_t slot = 0;  // in the store
+        std::uint32_t generation = 0;
+        std::uint32_t message_count = 0;
+        Instant at{};        // when it was added
+        Instant deadline{};  // of the batch
+        // It may have been delivered before a crash, then at another place than here.
+        bool is_displaced = false;
+        bool is_awaited = false;  // from the neighbours: restore()
+        bool is_kept = false;     // a kept message, which is not in the store
+
+        // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
+        // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.
+        bool is_loss() const { return is_all_zero(uid.view().first(8)) && slot == kNoSlot; }
+    };
+
+    using IsHeld = std::function<bool(const crypto::Uid& kept)>;
+    explicit DeliveryLog(ChunkStore& store, IsHeld is_held = nullptr)
+        : store_(store), is_held_(std::move(is_held)) {}
+
+    void add(Entry entry, Instant now);
+    // To be called before the first add(), with `at` ascending. Returns its number.
+    std::uint64_t restore(Entry entry);
+    // One that was awaited is in the store again.
+    void find_again(std::uint64_t number, const StoredBatch& batch);
+    // Readers pass it without waiting and without a gap.
+    void write_off(std::uint64_t number);
+    // Nothing is awaited any more.
+    void give_up_awaited() { awaited_count_ = 0; }
+
+    // The number that is given next.
+    std::uint64_t end() const { return end_; }
+    // The first with this number or a higher one; nullptr when there is none.
+    const Entry* at_or_after(std::uint64_t number) const;
+    // The newest of this name.
+    const Entry* find(const crypto::Uid& uid) const;
+    // Behind all that were added before `since`.
+    std::uint64_t first_since(Instant since) const;
+    // nullptr when it has left the store.
+    StoredBatch* batch_of(const Entry& entry) const {
+        return store_.find(ChunkRef{entry.slot, entry.generation, 0});
+    }
+    // Whether one with this number or a higher one was forgotten though somebody who began at
+    // `began` would have wanted it.
+    bool has_lost(std::uint64_t number, Instant began) const {
+        return (number <= evicted_.to && evicted_.deadline > began) ||
+               (number <= expired_.to && expired_.deadline > began);
+    }
+    std::size_t size() const { return entries_.size(); }
+    const std::deque<Entry>& entries() const { return entries_; }
+    void check_invariants() const;
+
+private:
+    bool forget(const Entry& entry, Instant now);
+
+    ChunkStore& store_;
+    IsHeld is_held_;
+    std::deque<Entry> entries_;  // numbers and times ascend
+    std::uint64_t end_ = 1;
+    std::size_t awaited_count_ = 0;
+    std::size_t kept_count_ = 0;  // that were held at the last look
+    // Of those that left the store and were then forgotten.
+    struct Forgotten {
+        std::uint64_t to = 0;
+        Instant deadline = Instant::min();
+    };
+    Forgotten evicted_;
+    Forgotten expired_;
+};
+
+}  // namespace hearsay::gossip
