@@ -164,21 +164,26 @@ std::optional<Bytes> Node::open_kept(const gossip::KeptMessage& message) const {
     return parts_->engine ? parts_->engine->open_kept(message) : std::nullopt;
 }
 
-// Without a network a reader waits for one.
-gossip::ReplayPlace Node::begin_replay(const gossip::ReplayStart& start) const {
-    if (parts_->engine) return parts_->engine->begin_replay(start, Loop::both());
-    gossip::ReplayPlace place;
-    place.in_order = start.in_order;
-    place.began = Loop::now();
-    if (start.after) place.gap = gossip::ReplayGap::unknown_id;
-    return place;
+gossip::Cursor Node::begin_replay(const gossip::ReplayStart& start) const {
+    if (!parts_->engine) return {start, Loop::now()};
+    return parts_->engine->begin_replay(start, Loop::both());
 }
 
-gossip::ReplayStep Node::replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
+gossip::ReplayStep Node::replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                                 std::size_t& looks) const {
     INSIST(!parts_->is_acting);  // its outputs would lie on what is read
-    if (!parts_->engine) return {};
-    return parts_->engine->replay(place, wants, looks);
+    if (!parts_->engine) return {.state = gossip::ReplayState::end};
+    return parts_->engine->replay(cursor, filter, looks);
+}
+
+gossip::ReplayState Node::state_of(const gossip::Cursor& cursor) const {
+    return parts_->engine ? parts_->engine->state_of(cursor) : gossip::ReplayState::end;
+}
+
+std::optional<std::span<const gossip::Delivery>> Node::replay_batch(
+    const gossip::Position& position) const {
+    INSIST(!parts_->is_acting);
+    return parts_->engine ? parts_->engine->replay_batch(position) : std::nullopt;
 }
 
 void Node::set_readers(std::set<std::string> patterns) {
@@ -188,10 +193,6 @@ void Node::set_readers(std::set<std::string> patterns) {
     if (!p.engine) return;
     p.engine->set_readers(p.readers);
     p.touch();
-}
-
-bool Node::has_more(const gossip::ReplayPlace& place) const {
-    return parts_->engine && parts_->engine->has_more(place);
 }
 
 const config::Config& Node::config() const { return parts_->config; }

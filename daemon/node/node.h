@@ -72,10 +72,12 @@ public:
                                     std::vector<config::Tag> persistent) override;
     std::optional<gossip::PublishTicket> ping(const crypto::NodeId& member) override;
 
-    gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const override;
-    gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
+    gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override;
+    gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                               std::size_t& looks) const override;
-    bool has_more(const gossip::ReplayPlace& place) const override;
+    gossip::ReplayState state_of(const gossip::Cursor& cursor) const override;
+    std::optional<std::span<const gossip::Delivery>> replay_batch(
+        const gossip::Position& position) const override;
     void set_readers(std::set<std::string> patterns) override;
 
     ReloadResult reload() override;

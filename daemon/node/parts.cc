@@ -227,6 +227,7 @@ void Node::Parts::start_engine() {
     setup.self = {name, tags, software_name(), sockets.port()};
     setup.saved = std::move(saved.bytes);
     setup.saved_deliveries = std::move(saved.deliveries);
+    setup.saved_topics = std::move(saved.topics);
     setup.saved_progress = std::move(saved.progress);
     setup.is_first_start = saved.is_first_start;
     setup.epoch = state.next_epoch(Loop::wall());
@@ -267,7 +268,8 @@ void Node::Parts::finish_leaving() {
         const Now now = Loop::both();
         const Bytes settled = engine->save(now);
         if (state.save_settled(settled)) {
-            state.save_deliveries(engine->save_deliveries(settled, now));
+            const auto [names, topics] = engine->save_deliveries(settled, now);
+            state.save_deliveries(names, topics);
             state.save_progress(engine->save_progress(settled, now));
         }
         state.save_members(engine->save_members(now));

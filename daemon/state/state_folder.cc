@@ -75,6 +75,7 @@ constexpr Loss kLosses[] = {
     {"deliveries",
      "subscribers that resume with `--since` get a gap, and again receive what neighbours still "
      "have"},
+    {"deliveries.topics", "subscribers that resume may get a gap for topics that they do not read"},
     {"progress", "messages that expired while this host was not running are not reported"},
     {"decisions", "they are fetched from neighbours again"},
     {"values", "values set here with `hearsay set` return only if neighbours still have them"},
@@ -235,8 +236,8 @@ bool StateFolder::forget_network() {
 }
 
 void StateFolder::forget_history() {
-    for (const char* name :
-         {"members", "settled", "deliveries", "progress", "decisions", "values", "kept", "hosts"})
+    for (const char* name : {"members", "settled", "deliveries", "deliveries.topics", "progress",
+                             "decisions", "values", "kept", "hosts"})
         remove(name);
 }
 
@@ -279,6 +280,8 @@ StateFolder::Saved StateFolder::take_saved() {
     }
     if (auto deliveries = read("deliveries", kSavedMax)) saved.deliveries = std::move(*deliveries);
     unlink(path("deliveries").c_str());  // of no use without that `settled`
+    if (auto topics = read("deliveries.topics", kSavedMax)) saved.topics = std::move(*topics);
+    unlink(path("deliveries.topics").c_str());
     if (auto progress = read("progress", kSavedMax)) saved.progress = std::move(*progress);
     unlink(path("progress").c_str());
     if (settled)
@@ -290,7 +293,9 @@ StateFolder::Saved StateFolder::take_saved() {
 
 bool StateFolder::save_settled(ByteView saved) { return write_or_refuse("settled", saved); }
 
-bool StateFolder::save_deliveries(ByteView saved) { return write_or_refuse("deliveries", saved); }
+bool StateFolder::save_deliveries(ByteView names, ByteView topics) {
+    return write_or_refuse("deliveries", names) && write_or_refuse("deliveries.topics", topics);
+}
 
 bool StateFolder::save_progress(ByteView saved) { return write_or_refuse("progress", saved); }
 

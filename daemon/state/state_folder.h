@@ -22,6 +22,7 @@ namespace hearsay::host {
 //     settled    Engine::save() of a clean stop; deleted as soon as it has been read, so that a
 //                crash is seen
 //     deliveries Engine::save_deliveries() of the same stop, deleted likewise
+//     deliveries.topics  its second part
 //     progress   Engine::save_progress() of the same stop, deleted likewise
 //     seeds      hosts given with `network join --seed`
 //     readers    the places of programs that read under a name: daemon/api/readers has it
@@ -71,6 +72,7 @@ public:
     struct Saved {
         Bytes bytes;       // for EngineSetup::saved
         Bytes deliveries;  // for EngineSetup::saved_deliveries
+        Bytes topics;      // for EngineSetup::saved_topics
         Bytes progress;    // for EngineSetup::saved_progress
         bool is_first_start = false;
         bool was_cut_off = false;  // the last run did not stop cleanly
@@ -78,7 +80,7 @@ public:
     // To be called before next_epoch().
     Saved take_saved();
     bool save_settled(ByteView saved);
-    bool save_deliveries(ByteView saved);
+    bool save_deliveries(ByteView names, ByteView topics);
     bool save_progress(ByteView saved);
     void save_members(ByteView saved);
 

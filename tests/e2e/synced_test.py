@@ -162,7 +162,7 @@ class Synced(RunCase):
 
     def test_a_clean_stop_is_on_disk_when_the_daemon_has_ended(self):
         a, _ = self.network_of("alpha", "beta")
-        files = "settled deliveries progress members values decisions".split()
+        files = "settled deliveries deliveries.topics progress members values decisions".split()
         with self.trace(a.process) as disk, self.promise(disk, "stop", *(f"alpha/state/{file}" for file in files)):
             self.assertEqual(a.stop(), 0)
 

@@ -48,7 +48,7 @@ else()
 endif()
 
 # Whole nodes to play with, as the unit tests have them.
-foreach(NAME chunks_fuzz delivery_fuzz engine_fuzz insider_fuzz repair_fuzz)
+foreach(NAME chunks_fuzz delivery_fuzz engine_fuzz groups_fuzz insider_fuzz repair_fuzz)
   target_link_libraries(${NAME} PRIVATE fuzz_ground)
 endforeach()
 

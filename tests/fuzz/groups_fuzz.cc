@@ -3,6 +3,7 @@
 #include "base/insist.h"
 #include "daemon/messaging/groups/group.h"
 #include "tests/fuzz/program.h"
+#include "tests/unit/daemon/gossip/stage.h"
 
 // One host of a queue group, whose other members say anything while its worker does anything.
 namespace hearsay::host {
@@ -13,10 +14,10 @@ constexpr std::size_t kMembers = 3;
 
 struct Port final : WorkerPort {
     bool has_room() const override { return true; }
-    bool hand(const Job& job, bool) override {
-        if (is_store_empty) return false;
+    Handed hand(const Job& job, bool) override {
+        if (is_store_empty) return Handed::gone;
         INSIST(unanswered.insert(job.id).second);
-        return true;
+        return Handed::yes;
     }
 
     std::set<JobId> unanswered;
@@ -73,8 +74,14 @@ void answer_any(fuzz::Program& program, Workers& workers, Port& port, Now now) {
         workers.release(port, id, std::chrono::milliseconds(program.byte()), program.coin(), now);
 }
 
+gossip::Position some_place() {
+    static const gossip::Position place =
+        gossip::ground::Stage().deliverer.history().begin({}, {}).position();
+    return place;
+}
+
 void check_table(const JobTable& jobs) {
-    const auto is_readable = [](const auto& entry) { return entry.second.message.place != 0; };
+    const auto is_readable = [](const auto& entry) { return bool(entry.second.message.place); };
     INSIST(std::ranges::count_if(jobs.open(), is_readable) ==
            static_cast<std::ptrdiff_t>(jobs.readable_count()));
     for (const auto& [key, queue] : jobs.queues())
@@ -107,7 +114,8 @@ void run(ByteView bytes) {
                 port.is_store_empty = program.below(4) == 0;
                 break;
             case 4:
-                group.jobs().add(any_id(program), {"t", now.wall.ms, 1}, now.wall.ms + 60'000, now);
+                group.jobs().add(any_id(program), {"t", now.wall.ms, some_place()},
+                                 now.wall.ms + 60'000, now);
                 break;
             default: {
                 const std::size_t step_ms = program.below(1400);

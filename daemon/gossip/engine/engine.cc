@@ -77,7 +77,8 @@ std::optional<Refusal> check_sealed(ByteView payload, const PublishOptions& opti
 Engine::Engine(EngineSetup setup, Now now) {
     const Bytes saved = std::move(setup.saved);
     const auto roll_since_day = setup.roll_since_day;
-    const Bytes deliveries = std::move(setup.saved_deliveries);
+    const SavedDeliveries deliveries{std::move(setup.saved_deliveries),
+                                     std::move(setup.saved_topics)};
     const Bytes progress = std::move(setup.saved_progress);
     const bool is_first_start = setup.is_first_start;
     INSIST(setup.signer != nullptr && setup.sealer != nullptr && setup.codecs != nullptr);
@@ -158,7 +159,11 @@ Outputs Engine::finish(Now now) {
     Core& core = parts_->core;
     core.count(Counter::datagrams_sent, core.outbox.datagram_count());
     core.count(Counter::bytes_sent, core.outbox.byte_count());
-    return core.outbox.take();
+    const Outputs outputs = core.outbox.take();
+    for (const Event& event : outputs.events)
+        if (event.kind == EventKind::withdrawn)
+            parts_->deliverer.history().note_withdrawn(event.id.uid);
+    return outputs;
 }
 
 std::optional<Instant> Engine::next_deadline() const {
@@ -296,16 +301,20 @@ void Engine::leave(bool has_seeds) {
     parts_->is_due_now = true;
 }
 
-ReplayPlace Engine::begin_replay(const ReplayStart& start, Now now) const {
+Cursor Engine::begin_replay(const ReplayStart& start, Now now) const {
     return parts_->deliverer.history().begin(start, now.monotonic);
 }
 
-ReplayStep Engine::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) const {
-    return parts_->deliverer.replay(place, wants, looks);
+ReplayStep Engine::replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks) const {
+    return parts_->deliverer.replay(cursor, filter, looks);
 }
 
-bool Engine::has_more(const ReplayPlace& place) const {
-    return parts_->deliverer.history().has_more(place);
+ReplayState Engine::state_of(const Cursor& cursor) const {
+    return parts_->deliverer.history().state_of(cursor);
+}
+
+std::optional<std::span<const Delivery>> Engine::replay_batch(const Position& position) const {
+    return parts_->deliverer.replay_batch(position);
 }
 
 bool Engine::has_left() const { return parts_->departure.has_left(); }
@@ -579,10 +588,12 @@ Bytes Engine::save_progress(ByteView saved, Now now) const {
     return encode_progress(parts_->streams.progress(), saved, now);
 }
 
-Bytes Engine::save_deliveries(ByteView saved, Now now) const {
+Engine::SavedDeliveries Engine::save_deliveries(ByteView saved, Now now) const {
     PastDeliveries past = parts_->deliverer.history().save(now);
     past.epoch = parts_->core.epoch;
-    return encode_deliveries(past, saved);
+    SavedDeliveries files{encode_deliveries(past, saved), {}};
+    files.topics = encode_delivered_topics(past, files.names);
+    return files;
 }
 
 }  // namespace hearsay::gossip

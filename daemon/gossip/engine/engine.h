@@ -46,6 +46,7 @@ struct EngineSetup {
     bool has_lost_kept = false;        // or only some
     Bytes saved;                       // what save() returned before a clean stop; or empty
     Bytes saved_deliveries;            // likewise
+    Bytes saved_topics;                // likewise
     Bytes saved_progress;              // likewise
     std::optional<std::uint64_t> roll_since_day;  // what each new neighbour is asked for
     bool is_first_start = false;       // nothing was ever delivered with this state
@@ -151,11 +152,14 @@ public:
     // How many living messages of each topic were published here and have reached no other host.
     std::map<std::string, std::size_t> unsent() const;
 
-    // What was delivered, read from the chunk store: replay.h. A place stays good for as long as
-    // its reader likes. `looks` bounds the batches that are looked at, and is counted down.
-    ReplayPlace begin_replay(const ReplayStart& start, Now now) const;
-    ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) const;
-    bool has_more(const ReplayPlace& place) const;
+    // What was delivered, read from the chunk store: replay.h. `looks` bounds the batches that are
+    // looked at, and is counted down.
+    Cursor begin_replay(const ReplayStart& start, Now now) const;
+    ReplayStep replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks) const;
+    ReplayState state_of(const Cursor& cursor) const;
+    // Once more, the messages of a batch that a cursor without `in_order` has yielded, as far as
+    // they are still allowed. nullopt: it has left the store.
+    std::optional<std::span<const Delivery>> replay_batch(const Position& position) const;
 
     std::optional<Instant> next_deadline() const;
     Snapshot snapshot(Now now) const;
@@ -171,7 +175,11 @@ public:
     Bytes save(Now now) const;
     // Belongs to it: what was delivered in which order, so that a reader who comes back after the
     // restart goes on where it was.
-    Bytes save_deliveries(ByteView saved, Now now) const;
+    struct SavedDeliveries {
+        Bytes names;
+        Bytes topics;
+    };
+    SavedDeliveries save_deliveries(ByteView saved, Now now) const;
     // Likewise: how far each stream was complete, so that what is missed meanwhile is reported.
     Bytes save_progress(ByteView saved, Now now) const;
     // The part of it that may be kept while running: members only.

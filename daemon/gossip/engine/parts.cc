@@ -821,10 +821,11 @@ void Engine::Parts::tell_forgotten(Link& link, const crypto::NodeId& id, std::ui
 
 // ---- over a restart -----------------------------------------------------------------------------
 
-void Engine::Parts::restore(ByteView saved, ByteView saved_deliveries, bool is_first_start,
+void Engine::Parts::restore(ByteView saved, const SavedDeliveries& deliveries, bool is_first_start,
                             Now now) {
     const auto state = decode_state(saved);
-    const auto past = state ? decode_deliveries(saved_deliveries, saved) : std::nullopt;
+    auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
+    if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
     deliverer.history().restore_kept(past.value_or(PastDeliveries{}), now);
     if (past)
         deliverer.history().restore(*past, has_others(*past, *state, core.self_id), now);

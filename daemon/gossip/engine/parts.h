@@ -36,7 +36,7 @@ struct Engine::Parts {
     }
 
     void begin(Now now);
-    void restore(ByteView saved, ByteView deliveries, bool is_first_start, Now now);
+    void restore(ByteView saved, const SavedDeliveries& deliveries, bool is_first_start, Now now);
     void expect_repeats(Now now);
     void restore_streams(const SavedState& state, Instant now);
     void account_restored(Instant now);

@@ -7,6 +7,27 @@ namespace hearsay::gossip {
 namespace {
 
 constexpr std::string_view kDeliveriesMagic = "hearsay-deliveries-1\n";
+constexpr std::string_view kTopicsMagic = "hearsay-delivered-topics-1\n";
+
+// Both files begin with their magic and the hash of the state that they belong to, and end with the
+// hash of all before it.
+Bytes with_checksum(Bytes content) {
+    const crypto::Hash checksum = crypto::blake2b({content});
+    ByteWriter(content).bytes(checksum.view());
+    return content;
+}
+
+std::optional<ByteReader> open_saved(ByteView bytes, std::string_view magic, ByteView state) {
+    if (bytes.size() < crypto::Hash::kSize) return std::nullopt;
+    const ByteView content = bytes.first(bytes.size() - crypto::Hash::kSize);
+    if (crypto::Hash::from(bytes.last(crypto::Hash::kSize)) != crypto::blake2b({content}))
+        return std::nullopt;
+    ByteReader reader(content);
+    if (text_of(reader.bytes(magic.size())) != magic ||
+        reader.fixed<crypto::Hash>() != crypto::blake2b({state}))
+        return std::nullopt;
+    return reader;
+}
 
 bool read_batch(ByteReader& reader, PastDeliveries::Batch& batch) {
     batch.uid = reader.fixed<crypto::Uid>();
@@ -42,20 +63,13 @@ Bytes encode_deliveries(const PastDeliveries& past, ByteView state) {
     }
     writer.u32(static_cast<std::uint32_t>(past.ordered.size()));
     for (const std::uint32_t place : past.ordered) writer.u32(place);
-    const crypto::Hash checksum = crypto::blake2b({out});
-    writer.bytes(checksum.view());
-    return out;
+    return with_checksum(std::move(out));
 }
 
 std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state) {
-    if (bytes.size() < crypto::Hash::kSize) return std::nullopt;
-    const ByteView content = bytes.first(bytes.size() - crypto::Hash::kSize);
-    if (crypto::Hash::from(bytes.last(crypto::Hash::kSize)) != crypto::blake2b({content}))
-        return std::nullopt;
-    ByteReader reader(content);
-    if (text_of(reader.bytes(kDeliveriesMagic.size())) != kDeliveriesMagic ||
-        reader.fixed<crypto::Hash>() != crypto::blake2b({state}))
-        return std::nullopt;
+    auto opened = open_saved(bytes, kDeliveriesMagic, state);
+    if (!opened) return std::nullopt;
+    ByteReader& reader = *opened;
     PastDeliveries past;
     past.epoch = reader.u64();
     past.restarted_ms = reader.u64();
@@ -69,6 +83,35 @@ std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state) 
     }
     if (!reader.at_end()) return std::nullopt;
     return past;
+}
+
+Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries) {
+    Bytes out;
+    ByteWriter writer(out);
+    writer.bytes(bytes_of(kTopicsMagic));
+    writer.bytes(crypto::blake2b({deliveries}).view());
+    for (const PastDeliveries::Batch& batch : past.arrived) {
+        writer.u8(static_cast<std::uint8_t>(batch.topics->size()));
+        for (const PastDeliveries::Pattern& pattern : *batch.topics) {
+            writer.u8(static_cast<std::uint8_t>(pattern.text.size()));
+            writer.bytes(bytes_of(pattern.text));
+            writer.u32(pattern.end);
+        }
+    }
+    return with_checksum(std::move(out));
+}
+
+void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries& past) {
+    auto reader = open_saved(bytes, kTopicsMagic, deliveries);
+    if (!reader) return;
+    for (PastDeliveries::Batch& batch : past.arrived) {
+        std::vector<PastDeliveries::Pattern> patterns(reader->u8());
+        for (PastDeliveries::Pattern& pattern : patterns) {
+            pattern.text = text_of(reader->bytes(reader->u8()));
+            pattern.end = reader->u32();
+        }
+        if (reader->ok()) batch.topics = std::move(patterns);
+    }
 }
 
 }  // namespace hearsay::gossip

@@ -30,10 +30,7 @@ void Deliverer::for_each_message(Delivery delivery, const Section& section,
 }
 
 void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
-    if (deliveries_.find_again(batch, now)) {
-        batch.has_refused_topics = batch.is_mixed();  // it is not known any more
-        return;
-    }
+    if (deliveries_.find_again(batch, now)) return;
     if (batch.is_copy()) return deliveries_.note_skipped();
     if (!content_.read(batch, core_.outbox.lend())) {
         core_.count(Counter::refused_bad_body);
@@ -51,7 +48,6 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
             batch.is_mixed() ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
         if (refused) {
             core_.count(*refused);
-            batch.has_refused_topics = true;
             continue;
         }
         for_each_message(first, section,
@@ -60,7 +56,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     // Nobody reads later what was asked, or answers it.
     if (!has_delivered || (letter && letter->kind != Letter::Kind::message))
         return deliveries_.note_skipped();
-    deliveries_.add(batch, content_.payloads.size(), stream, is_displaced(batch, now), now);
+    deliveries_.add(batch, content_, stream, is_displaced(batch, now), now);
 }
 
 std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
@@ -78,7 +74,7 @@ std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
 
 void Deliverer::deliver_kept(Now now) {
     for (const KeptMessage* message : kept_.take_due(now)) {
-        if (put_out(delivery_of(*message))) deliveries_.add_kept(message->uid, now.monotonic);
+        if (put_out(delivery_of(*message))) deliveries_.add_kept(*message, now);
     }
 }
 
@@ -130,61 +126,77 @@ bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
     return true;
 }
 
-// Reading the batch counts against `looks`, of which one stays for the caller to count.
-bool Deliverer::is_mixed_wanted(const ReplayBatch& asked, const ReplayFilter& wants,
-                                std::size_t& looks) {
-    INSIST(content_.read(*store_.find(asked.uid), replayed_body_));  // it has been delivered
-    topics_.clear();
-    for (const Section& section : content_.sections) topics_.push_back(section.topic);
-    looks -= std::min(looks - 1, topics_.size());
-    return wants({asked.header, asked.uid, topics_});
-}
-
-void Deliverer::replay_batch(const StoredBatch& batch, ReplayPlace& place) {
+// Into replayed_. Rights are those of this moment, as they may have changed since the delivery.
+void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
+                     const ReplayFilter& filter) {
+    const auto wants_topic = [&](std::string_view topic) {
+        return !filter.wants_topic || filter.wants_topic(topic);
+    };
+    const auto take = [&](const Delivery& one) {
+        if (one.id.index >= from && (!filter.wants_message || filter.wants_message(one)))
+            replayed_.push_back(one);
+    };
+    if (entry.is_kept) {
+        Delivery kept = delivery_of(*kept_.find_delivered(entry.uid));
+        kept.may_repeat |= entry.is_displaced;
+        if (wants_topic(kept.topic) && !keeping_.refusal(kept.publisher, kept.topic)) take(kept);
+        return;
+    }
+    const StoredBatch& batch = *deliveries_.batch_of(entry);
+    if (!batch.is_mixed() && !wants_topic(batch.topic)) return;
     INSIST(content_.read(batch, replayed_body_));  // or it would not have been delivered
     const Delivery first = delivery_of(batch);
-    for (const Section& section : content_.sections) {
-        if (section.end <= place.index ||
-            (batch.has_refused_topics && keeping_.refusal(first.publisher, section.topic)))
-            continue;
-        for_each_message(first, section, [&](const Delivery& delivery) {
-            if (delivery.id.index >= place.index) replayed_.push_back(delivery);
-        });
-    }
-    if (replayed_.empty()) place.index = static_cast<std::uint32_t>(content_.payloads.size());
+    for (const Section& section : content_.sections)
+        if (section.end > from && wants_topic(section.topic) &&
+            !keeping_.refusal(first.publisher, section.topic))
+            for_each_message(first, section, take);
 }
 
-ReplayStep Deliverer::replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks) {
-    ReplayStep step;
-    replayed_.clear();
-    const auto wants_any = [&](const ReplayBatch& asked) {
-        const bool is_mixed = (asked.header.flags & wire::kFlagMixed) != 0;
-        return is_mixed ? is_mixed_wanted(asked, wants, looks) : wants(asked);
-    };
-    const DeliveryLog::Entry* const entry = deliveries_.next(place, wants_any, looks, step);
-    if (entry == nullptr) return step;
-    if (entry->is_kept) {
-        replayed_.push_back(delivery_of(*kept_.find_delivered(entry->uid)));
-        replayed_.back().may_repeat |= entry->is_displaced;
-    } else {
-        replay_batch(*deliveries_.batch_of(*entry), place);
-    }
+// False: it was sealed for an identity that this host no longer has.
+bool Deliverer::open_replayed() {
     const Letter* const letter = replayed_.empty() ? nullptr : replayed_.front().letter;
     if (letter != nullptr && letter->is_sealed &&
         !unseal(replayed_.front(), replayed_text_, replayed_letter_)) {
-        // It was delivered under an identity that this host no longer has.
         core_.count(Counter::refused_sealed);
-        replayed_.clear();
-        ++place.index;
-        step.gap = ReplayGap::dropped;
-        ++step.missed;
+        return false;
     }
-    if (!replayed_.empty() && is_beyond_words(letter)) {
+    if (is_beyond_words(letter)) {
         replayed_letter_ = for_this_host(*letter);
         for (Delivery& delivery : replayed_) delivery.letter = &replayed_letter_;
     }
-    step.messages = replayed_;
+    return true;
+}
+
+ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks) {
+    const auto yields = [&](const DeliveryLog::Entry& entry, const ReplayBatch& batch,
+                            std::uint32_t from) {
+        replayed_.clear();
+        if (!filter.has_finished || !filter.has_finished(batch)) {
+            load(entry, from, filter);
+            // Reading a mixed batch counts against `looks`, of which one stays for the batch.
+            if ((batch.header.flags & wire::kFlagMixed) != 0)
+                looks -= std::min(looks - 1, content_.sections.size());
+        }
+        if (replayed_.empty() && filter.note_skipped) filter.note_skipped(batch);
+        return !replayed_.empty();
+    };
+    ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
+    if (step.may_repeat)
+        for (Delivery& delivery : replayed_) delivery.may_repeat = true;
+    if (step.batch && open_replayed())
+        step.messages = replayed_;
+    else if (step.batch)
+        step.gap = {ReplayGap::dropped, 1};
     return step;
+}
+
+std::optional<std::span<const Delivery>> Deliverer::replay_batch(const Position& position) {
+    const DeliveryLog::Entry* const entry = deliveries_.entry_at(position);
+    if (entry == nullptr) return std::nullopt;
+    replayed_.clear();
+    load(*entry, 0, {});
+    if (!open_replayed()) return std::nullopt;
+    return replayed_;
 }
 
 void Deliverer::follow_clock(Now now) {

@@ -28,7 +28,8 @@ public:
     // Those that are due. Nothing may change Kept until the outputs have been used.
     void deliver_kept(Now now);
     // See Engine.
-    ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants, std::size_t& looks);
+    ReplayStep replay(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks);
+    std::optional<std::span<const Delivery>> replay_batch(const Position& position);
     Deliveries& history() { return deliveries_; }
     const Deliveries& history() const { return deliveries_; }
 
@@ -49,8 +50,8 @@ private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
     template <typename Visit>
     void for_each_message(Delivery delivery, const Section& section, const Visit& visit) const;
-    bool is_mixed_wanted(const ReplayBatch& asked, const ReplayFilter& wants, std::size_t& looks);
-    void replay_batch(const StoredBatch& batch, ReplayPlace& place);
+    void load(const DeliveryLog::Entry& entry, std::uint32_t from, const ReplayFilter& filter);
+    bool open_replayed();
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us() const;
@@ -70,7 +71,6 @@ private:
 
     // Scratch.
     BatchContent content_;  // of the batch that was read last
-    std::vector<std::string_view> topics_;
     std::vector<Delivery> replayed_;
     Bytes replayed_body_;
     Bytes replayed_text_;  // of a sealed message

@@ -10,15 +10,7 @@
 namespace hearsay::gossip {
 namespace {
 
-void pass(ReplayPlace& place) {
-    ++place.number;
-    place.index = 0;
-}
-
-void note_missed(ReplayPlace& place, ReplayGap why, std::uint64_t messages) {
-    if (place.gap == ReplayGap::none) place.gap = why;
-    place.missed += messages;
-}
+constexpr Duration kLifetimeMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
 
 std::uint64_t unix_ms(Instant at, Now now) {
     const std::int64_t ms = static_cast<std::int64_t>(now.wall.ms) +
@@ -28,21 +20,40 @@ std::uint64_t unix_ms(Instant at, Now now) {
 
 // Of a time that a file gives: at most a lifetime from now, whatever it says and the clock did.
 Instant instant_of(std::uint64_t wall_ms, Now now) {
-    constexpr std::int64_t kFar = wire::kLifetimeMsMax;
-    constexpr std::int64_t kLongAgo = KeptMessage::kLifetimeMsMax;
+    constexpr std::int64_t kFar = KeptMessage::kLifetimeMsMax;
     const auto ms = static_cast<std::int64_t>(wall_ms - now.wall.ms);
-    return now.monotonic + std::chrono::milliseconds(std::clamp<std::int64_t>(ms, -kLongAgo, kFar));
+    return now.monotonic + std::chrono::milliseconds(std::clamp<std::int64_t>(ms, -kFar, kFar));
 }
 
-// Its deadline has passed: who finds it gone has missed nothing.
-DeliveryLog::Entry entry_of_kept(const crypto::Uid& uid, Instant at) {
+DeliveryLog::Entry entry_of_kept(const KeptMessage& message, Instant at, Now now) {
     DeliveryLog::Entry entry;
-    entry.uid = uid;
+    entry.uid = message.uid;
     entry.slot = DeliveryLog::kNoSlot;
     entry.message_count = 1;
-    entry.at = entry.deadline = at;
+    entry.at = at;
+    entry.deadline = instant_of(message.ends_ms(), now);
     entry.is_kept = true;
+    entry.topics.add(message.topic, 1, 1);
     return entry;
+}
+
+// An older release has saved no topics, and has written a batch off by ending it at its delivery.
+TopicSummary topics_of(const PastDeliveries::Batch& batch) {
+    TopicSummary topics;
+    if (batch.topics)
+        for (const PastDeliveries::Pattern& pattern : *batch.topics)
+            topics.add(pattern.text, DeliveryLog::kBatchPatternsMax, pattern.end);
+    else if (batch.ends_ms > batch.delivered_ms)
+        topics.add("*", 1, batch.message_count);
+    return topics;
+}
+
+// Of its messages from that index on.
+bool may_be_wanted(const DeliveryLog::Entry& entry, std::uint32_t from,
+                   const ReplayFilter& filter) {
+    return std::ranges::any_of(entry.topics.items(), [&](const TopicSummary::Item& item) {
+        return item.number > from && (!filter.may_want || filter.may_want(item.pattern));
+    });
 }
 
 Instant last_added_to(const DeliveryLog& log) {
@@ -51,22 +62,29 @@ Instant last_added_to(const DeliveryLog& log) {
 
 }  // namespace
 
-void Deliveries::add(const StoredBatch& batch, std::size_t message_count, Stream& stream,
+void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stream& stream,
                      bool is_displaced, Instant now) {
     DeliveryLog::Entry entry;
     entry.uid = batch.uid;
     entry.slot = batch.slot;
     entry.generation = batch.generation;
-    entry.message_count = static_cast<std::uint32_t>(message_count);
+    entry.message_count = static_cast<std::uint32_t>(content.payloads.size());
     entry.deadline = batch.deadline;
     entry.is_displaced = is_displaced;
+    for (const Section& section : content.sections)
+        entry.topics.add(section.topic, DeliveryLog::kBatchPatternsMax, section.end);
     arrived_.add(entry, now);
     order_.add(stream, batch.header.seq, entry, now);
 }
 
-void Deliveries::add_kept(const crypto::Uid& uid, Instant now) {
-    arrived_.add(entry_of_kept(uid, now), now);
-    ordered_.add(entry_of_kept(uid, now), now);
+void Deliveries::add_kept(const KeptMessage& message, Now now) {
+    for (DeliveryLog* const log : {&arrived_, &ordered_})
+        log->add(entry_of_kept(message, now.monotonic, now), now.monotonic);
+}
+
+void Deliveries::note_withdrawn(const crypto::Uid& kept) {
+    for (DeliveryLog* const log : {&arrived_, &ordered_})
+        if (const DeliveryLog::Entry* const entry = log->find(kept)) log->write_off(entry->number);
 }
 
 void Deliveries::add_loss(std::uint64_t messages, Instant now) {
@@ -77,113 +95,210 @@ void Deliveries::add_loss(std::uint64_t messages, Instant now) {
     entry.slot = DeliveryLog::kNoSlot;
     entry.message_count =
         1 + static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, 1 << 30));
-    entry.deadline = now + std::chrono::milliseconds(wire::kLifetimeMsMax);
+    entry.deadline = now + kLifetimeMax;
+    entry.topics.add("*", 1);
     arrived_.add(entry, now);
     ordered_.add(entry, now);
 }
 
-ReplayPlace Deliveries::begin(const ReplayStart& start, Instant now) const {
-    constexpr Duration kLifetimeMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
+// ---- cursors ------------------------------------------------------------------------------------
+
+Position Deliveries::position_at(std::uint64_t number, std::uint32_t index) const {
+    Position position;
+    position.log_ = id_;
+    position.number_ = number;
+    position.index_ = index;
+    return position;
+}
+
+Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
     const DeliveryLog& log = log_of(start.in_order);
-    ReplayPlace place;
-    place.log = id_;
-    place.number = log.end();
-    place.in_order = start.in_order;
-    place.began = now;
-    place.late_batches = late_batches_;
+    Cursor cursor(start, now);
+    cursor.position_ = position_at(log.end());
+    cursor.late_batches_ = late_batches_;
+    if (start.ends_now) cursor.end_ = log.end();
     if (start.after) {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
-        const bool is_known = entry != nullptr && (entry->is_kept || !entry->is_displaced);
-        place.number = is_known ? entry->number : 0;
-        if (is_known) {  // whatever number was given, it is read no second time
-            place.index = std::min(start.after->index, entry->message_count - 1) + 1;
-            if (entry->is_displaced) place.gap = ReplayGap::restarted;
+        if (entry != nullptr && (entry->is_kept || !entry->is_displaced)) {
+            // Whatever index was given, that message is read no second time.
+            const std::uint32_t last = std::min(start.after->index, entry->message_count - 1);
+            cursor.position_ = position_at(entry->number, last + 1);
+            cursor.gap_.reason = entry->is_displaced ? ReplayGap::restarted : ReplayGap::none;
         } else {
-            place.gap = ReplayGap::unknown_id;
+            cursor.position_ = position_at(0);
+            cursor.began_ = now;  // the gap has said it all
+            if (!start.takes_late) cursor.doubts_to_ = log.end();
             // The wall clock, by which `since` may be reckoned, may be behind after a start.
-            place.kept_from =
+            cursor.kept_from_ =
                 start.since ? std::min(now - *start.since, started_) : now - kLifetimeMax;
         }
     } else if (start.since) {
         const Instant since = now - *start.since;
-        place.number = log.first_since(since);
-        const bool has_forgotten =
-            restarted_at_ && since < *restarted_at_ && now < *restarted_at_ + kLifetimeMax;
-        if (has_forgotten) place.gap = ReplayGap::restarted;
+        cursor.position_ = position_at(log.first_since(since));
+        const bool has_forgotten = restarted_at_ && since < *restarted_at_ &&
+                                   (start.is_resuming || now < *restarted_at_ + kLifetimeMax);
+        if (has_forgotten) cursor.gap_.reason = ReplayGap::restarted;
     }
-    return place;
+    return cursor;
 }
 
-bool Deliveries::has_more(const ReplayPlace& place) const {
-    if (place.log != id_ || place.gap != ReplayGap::none) return true;
-    const DeliveryLog& log = log_of(place.in_order);
-    if (place.number >= log.end()) return false;
-    if (!patient_until_) return true;
-    const DeliveryLog::Entry* const entry = log.at_or_after(place.number);
-    return entry == nullptr || !is_waited_for(*entry);
+ReplayState Deliveries::state_of(const Cursor& cursor) const {
+    if (cursor.position_.log_ != id_ || cursor.gap_ ||
+        (!cursor.passed_.empty() && cursor.late_batches_ != late_batches_))
+        return ReplayState::readable;
+    const DeliveryLog& log = log_of(cursor.in_order_);
+    const auto passed = cursor.passed_.lower_bound(cursor.revisit_.number_);
+    const std::uint64_t number =
+        passed == cursor.passed_.end() ? cursor.position_.number_ : *passed;
+    if (number >= std::min(log.end(), cursor.end_)) return ReplayState::end;
+    if (!patient_until_) return ReplayState::readable;
+    const DeliveryLog::Entry* const entry = log.at_or_after(number);
+    const bool is_read = passed == cursor.passed_.end() && entry != nullptr &&
+                         cursor.position_.index_ >= entry->message_count;
+    return entry != nullptr && entry->number == number && !is_read && is_waited_for(*entry)
+               ? ReplayState::waiting
+               : ReplayState::readable;
 }
 
-bool Deliveries::wants_kept(const DeliveryLog::Entry& entry, const ReplayFilter& wants) const {
-    const KeptMessage* const message = kept_.find_delivered(entry.uid);
-    const Shelf::Mark* const mark = kept_.shelf().mark_of(entry.uid);
-    if (message == nullptr) return false;
-    wire::BatchHeader header;
-    header.epoch = mark->epoch;
-    header.seq = mark->number;
-    header.created_ms = message->created_ms;
-    header.lifetime_ms = message->lifetime_ms;
-    header.topic = message->topic;
-    return wants({header, entry.uid});
-}
-
-const DeliveryLog::Entry* Deliveries::next(ReplayPlace& place, const ReplayFilter& wants,
-                                           std::size_t& looks, ReplayStep& step) const {
-    const DeliveryLog& log = log_of(place.in_order);
-    if (place.log != id_) {
+void Deliveries::follow_changes(Cursor& cursor) const {
+    if (cursor.position_.log_ != id_) {
         // Of a network that this node has left, or of none: then nothing is missing.
-        if (place.log != 0) place.gap = ReplayGap::restarted;
-        place.log = id_;
-        place.number = place.index = 0;
+        if (cursor.position_.log_ != 0) cursor.gap_.reason = ReplayGap::restarted;
+        cursor.position_ = position_at(0);
+        cursor.read_to_ = cursor.doubts_to_ = 0;
+        cursor.unfinished_.clear();
+        cursor.passed_.clear();
     }
-    const DeliveryLog::Entry* found = nullptr;
-    for (; found == nullptr; --looks) {
-        if (looks == 0) return nullptr;
-        const DeliveryLog::Entry* const entry = log.at_or_after(place.number);
-        const std::uint64_t number = entry == nullptr ? log.end() : entry->number;
-        if (number != place.number) {
-            if (log.has_lost(place.number, place.began)) note_missed(place, ReplayGap::dropped, 0);
-            place.number = number;
-            place.index = 0;
-        }
-        if (entry == nullptr) break;
-        const StoredBatch* const batch = log.batch_of(*entry);
-        const bool has_unread = place.index < entry->message_count;
-        if (has_unread && is_waited_for(*entry)) break;
-        if (entry->is_loss())
-            note_missed(place, ReplayGap::never_came, entry->message_count - 1);
-        else if (has_unread && batch == nullptr && !entry->is_kept && entry->deadline > place.began)
-            note_missed(
-                place,
-                entry->slot == DeliveryLog::kNoSlot ? ReplayGap::restarted : ReplayGap::dropped,
-                entry->message_count - place.index);
-        if (has_unread &&
-            (entry->is_kept ? entry->at >= place.kept_from && wants_kept(*entry, wants)
-                            : batch != nullptr && wants({batch->header, batch->uid})))
-            found = entry;
-        else
-            pass(place);
-    }
-    step.gap = std::exchange(place.gap, ReplayGap::none);
-    step.missed = std::exchange(place.missed, 0);
-    return step.gap == ReplayGap::none ? found : nullptr;
+    // Not in the middle of a batch, whose first messages would come twice.
+    if (cursor.revisit_.index_ == 0 &&
+        std::exchange(cursor.late_batches_, late_batches_) != late_batches_)
+        cursor.revisit_ = {};
 }
+
+// Late batches come first, as they are older. Null: the cursor has passed some that are forgotten.
+const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFilter& filter) const {
+    const DeliveryLog& log = log_of(cursor.in_order_);
+    const auto passed = cursor.passed_.lower_bound(cursor.revisit_.number_);
+    cursor.has_revisited_ = passed != cursor.passed_.end();
+    const std::uint64_t number = cursor.has_revisited_ ? *passed : cursor.position_.number_;
+    const DeliveryLog::Entry* const entry = log.at_or_after(number);
+    const std::uint64_t next = entry == nullptr ? log.end() : entry->number;
+    if (next == number) return entry;
+    if (cursor.has_revisited_) {
+        cursor.passed_.erase(passed);
+        cursor.revisit_ = position_at(number + 1);
+        return nullptr;
+    }
+    std::set<std::uint64_t>& unfinished = cursor.unfinished_;
+    const std::uint64_t first_new = std::max(number, cursor.read_to_);
+    if ((!unfinished.empty() && *unfinished.begin() < next) ||
+        (first_new < next && log.has_lost(first_new, cursor.began_, filter.may_want)))
+        cursor.gap_.add({ReplayGap::dropped, 0});
+    unfinished.erase(unfinished.begin(), unfinished.lower_bound(next));
+    cursor.position_ = position_at(next);
+    return nullptr;
+}
+
+bool Deliveries::is_there(const DeliveryLog::Entry& entry) const {
+    return entry.is_kept ? kept_.find_delivered(entry.uid) != nullptr : batch_of(entry) != nullptr;
+}
+
+const DeliveryLog::Entry* Deliveries::entry_at(const Position& position) const {
+    const DeliveryLog::Entry* const entry = arrived_.at_or_after(position.number_);
+    return entry != nullptr && position_at(entry->number).is_in_batch_of(position) &&
+                   is_there(*entry)
+               ? entry
+               : nullptr;
+}
+
+bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
+                        const Load& load) const {
+    const Position& from = cursor.has_revisited_ ? cursor.revisit_ : cursor.position_;
+    const std::uint32_t index = from.number_ == entry.number ? from.index_ : 0;
+    const bool follows_open = cursor.gap_ || !cursor.passed_.empty();
+    if (!entry.is_kept)
+        return load(entry, {batch_of(entry)->header, entry.uid, follows_open}, index);
+    const KeptMessage& message = *kept_.find_delivered(entry.uid);
+    const Shelf::Mark& mark = *kept_.shelf().mark_of(entry.uid);
+    wire::BatchHeader header;
+    header.epoch = mark.epoch;
+    header.seq = mark.number;
+    header.created_ms = message.created_ms;
+    header.lifetime_ms = message.lifetime_ms;
+    header.topic = message.topic;
+    return load(entry, {header, entry.uid, follows_open}, index);
+}
+
+// The one place that decides whether a batch that is not there is a gap.
+void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
+                              const ReplayFilter& filter) const {
+    const std::uint32_t from = cursor.position_.index_;
+    if (cursor.has_revisited_ || !(entry.is_loss() || may_be_wanted(entry, from, filter))) return;
+    if (entry.is_awaited && cursor.takes_late_ && !awaited_.empty()) {
+        cursor.passed_.insert(entry.number);
+        cursor.revisit_ = position_at(entry.number + 1);
+    }
+    const bool is_unfinished = cursor.unfinished_.contains(entry.number);
+    if (entry.number < cursor.read_to_ && !is_unfinished) return;
+    if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
+    if (entry.deadline <= cursor.began_) return;
+    const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
+    cursor.gap_.add(
+        {is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped, entry.message_count - from});
+}
+
+void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
+    cursor.unfinished_.erase(entry.number);
+    (cursor.has_revisited_ ? cursor.revisit_ : cursor.position_) = position_at(entry.number + 1);
+    if (cursor.has_revisited_ && (!entry.is_awaited || awaited_.empty()))
+        cursor.passed_.erase(entry.number);
+}
+
+ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks,
+                            const Load& load) const {
+    ReplayStep step;
+    // A gap is held back while more may join it, so it does not count for the state.
+    const auto state_behind_gap = [&] {
+        const Gap gap = std::exchange(cursor.gap_, {});
+        const ReplayState state = state_of(cursor);
+        cursor.gap_ = gap;
+        return state;
+    };
+    for (;; --looks) {
+        follow_changes(cursor);
+        step.state = state_behind_gap();
+        if (step.state != ReplayState::readable) break;
+        if (looks == 0) return step;
+        const DeliveryLog::Entry* const entry = next_entry(cursor, filter);
+        if (entry == nullptr) continue;
+        const bool has_unread =
+            (cursor.has_revisited_ || cursor.position_.index_ < entry->message_count) &&
+            (!entry->is_kept || entry->at >= cursor.kept_from_);
+        if (has_unread && !is_there(*entry)) {
+            note_missing(cursor, *entry, filter);
+        } else if (has_unread && yields(cursor, *entry, load)) {
+            if (cursor.gap_) break;
+            step.batch = position_at(entry->number);
+            step.may_repeat = entry->number < cursor.doubts_to_;
+            pass(cursor, *entry);
+            --looks;
+            return step;
+        }
+        pass(cursor, *entry);
+    }
+    step.gap = std::exchange(cursor.gap_, {});
+    return step;
+}
+
+// ---- time ---------------------------------------------------------------------------------------
 
 void Deliveries::handle_timeout(Instant now) {
     order_.handle_timeout(now);
     if (patient_until_ && *patient_until_ <= now) patient_until_.reset();
     if (awaited_.empty() || awaited_until_ > now) return;
     awaited_.clear();
+    ++late_batches_;
     arrived_.give_up_awaited();
     ordered_.give_up_awaited();
 }
@@ -202,7 +317,7 @@ PastDeliveries Deliveries::save(Now now) const {
     if (restarted_at_) past.restarted_ms = unix_ms(*restarted_at_, now);
     std::unordered_map<crypto::Uid, std::uint32_t, KeyedHash> places(arrived_.size(),
                                                                      awaited_.hash_function());
-    for (const DeliveryLog::Entry& entry : arrived_.entries()) {
+    for (const DeliveryLog::Entry& entry : arrived_.entries_with_forgotten()) {
         PastDeliveries::Batch batch{entry.uid,
                                     entry.message_count,
                                     unix_ms(entry.at, now),
@@ -210,6 +325,9 @@ PastDeliveries Deliveries::save(Now now) const {
                                     {},
                                     0,
                                     entry.is_displaced};
+        batch.topics.emplace();
+        for (const TopicSummary::Item& item : entry.topics.items())
+            batch.topics->push_back({item.pattern, static_cast<std::uint32_t>(item.number)});
         const auto awaited = awaited_.find(entry.uid);
         if (const StoredBatch* const stored = arrived_.batch_of(entry)) {
             batch.stream = {stored->header.publisher, stored->header.epoch};
@@ -219,9 +337,9 @@ PastDeliveries Deliveries::save(Now now) const {
             batch.seq = awaited->second.seq;
         }
         places[entry.uid] = static_cast<std::uint32_t>(past.arrived.size());
-        past.arrived.push_back(batch);
+        past.arrived.push_back(std::move(batch));
     }
-    for (const DeliveryLog::Entry& entry : ordered_.entries()) {
+    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten()) {
         const auto place = places.find(entry.uid);
         if (place == places.end()) continue;
         past.ordered.push_back(place->second);
@@ -229,7 +347,8 @@ PastDeliveries Deliveries::save(Now now) const {
     }
     // Those that are held back: nobody has read them in order.
     const auto held = static_cast<std::ptrdiff_t>(past.ordered.size());
-    for (const auto& [uid, place] : places) past.ordered.push_back(place);
+    for (const auto& [uid, place] : places)
+        if (past.arrived[place].seq != 0) past.ordered.push_back(place);
     std::sort(past.ordered.begin() + held, past.ordered.end(), [&](auto left, auto right) {
         const PastDeliveries::Batch& a = past.arrived[left];
         const PastDeliveries::Batch& b = past.arrived[right];
@@ -249,8 +368,10 @@ void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
     for (const auto& [number, mark] : in_order) {
         const Instant at = instant_of(mark->delivered_ms, now);
         DeliveryLog::Entry entry =
-            entry_of_kept(mark->uid, std::clamp(at, last_added_to(arrived_), now.monotonic));
+            entry_of_kept(kept_.shelf().find(mark->uid)->says,
+                          std::clamp(at, last_added_to(arrived_), now.monotonic), now);
         entry.is_displaced = true;
+        if (!kept_.shelf().find(mark->uid)->is_message()) entry.topics = {};
         arrived_.restore(entry);
         ordered_.restore(entry);
     }
@@ -268,9 +389,11 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.message_count = batch.message_count;
         last = std::max(last, std::min(instant_of(batch.delivered_ms, now), now.monotonic));
         entry.at = last;
-        entry.deadline = instant_of(batch.ends_ms, now);
         entry.is_displaced = batch.is_displaced;
         entry.is_kept = kept_.shelf().mark_of(batch.uid) != nullptr;
+        entry.deadline = instant_of(batch.ends_ms, now);
+        if (!entry.is_kept) entry.deadline = std::min(entry.deadline, now.monotonic + kLifetimeMax);
+        entry.topics = topics_of(batch);
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
         const std::uint64_t number = arrived_.restore(entry);
         if (!entry.is_awaited) continue;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <unordered_map>
 
+#include "daemon/gossip/messages/batch_content.h"
 #include "daemon/gossip/messages/past_deliveries.h"
 #include "daemon/gossip/messages/publisher_order.h"
 #include "daemon/gossip/statements/kept.h"
@@ -18,7 +19,8 @@ namespace hearsay::gossip {
 // After a clean stop the names are restored, and what has not expired is awaited: the neighbours
 // bring it as they bring whatever is missing here. It takes its old places and is handed to no
 // subscriber anew. A reader who gets to a batch that is awaited waits for it, until for kPatience
-// none has come; then it is told what is missing. If one comes later, readers wait again.
+// none has come; then it is told what is missing. If one comes later, readers wait again,
+// and those that take late batches go back for it.
 //
 // Kept messages stand among the others for as long as they live, also after a crash.
 class Deliveries {
@@ -41,9 +43,11 @@ public:
         return restarted_at_ && now < *restarted_at_ + 2 * kPatience;
     }
     // A batch was delivered. Precondition: its number is settled in `stream`.
-    void add(const StoredBatch& batch, std::size_t message_count, Stream& stream, bool is_displaced,
-             Instant now);
-    void add_kept(const crypto::Uid& uid, Instant now);
+    void add(const StoredBatch& batch, const BatchContent& content, Stream& stream,
+             bool is_displaced, Instant now);
+    void add_kept(const KeptMessage& message, Now now);
+    // Nobody misses a kept message that has been withdrawn.
+    void note_withdrawn(const crypto::Uid& kept);
     // Readers get ReplayGap::never_came at this place.
     void add_loss(std::uint64_t messages, Instant now);
     void note_skipped() { order_.note_skipped(); }
@@ -65,13 +69,18 @@ public:
     // False: it was not delivered before.
     bool find_again(const StoredBatch& batch, Instant now);
 
-    ReplayPlace begin(const ReplayStart& start, Instant now) const;
-    bool has_more(const ReplayPlace& place) const;
-    // The next batch that is wanted, with its first unread message at `place.index`; nullptr: none,
-    // or `looks` batches have been looked at, which is counted down. Fills in what `step` has to
-    // say of gaps; while a gap is to be told first, there is no batch.
-    const DeliveryLog::Entry* next(ReplayPlace& place, const ReplayFilter& wants,
-                                   std::size_t& looks, ReplayStep& step) const;
+    // Is given each batch that is there, with the index of its first unread message. It returns
+    // whether that has yielded messages.
+    using Load = std::function<bool(const DeliveryLog::Entry& entry, const ReplayBatch& batch,
+                                    std::uint32_t from)>;
+    Cursor begin(const ReplayStart& start, Instant now) const;
+    ReplayState state_of(const Cursor& cursor) const;
+    // Moves on until a batch yields messages, a gap is to be told first, or `looks` batches have
+    // been looked at, which is counted down. Fills in all of the step but its messages.
+    ReplayStep step(Cursor& cursor, const ReplayFilter& filter, std::size_t& looks,
+                    const Load& load) const;
+    // Null: that batch has gone. Precondition: it is a position in the order of delivery.
+    const DeliveryLog::Entry* entry_at(const Position& position) const;
     const StoredBatch* batch_of(const DeliveryLog::Entry& entry) const {
         return arrived_.batch_of(entry);
     }
@@ -91,7 +100,14 @@ private:
     };
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
-    bool wants_kept(const DeliveryLog::Entry& entry, const ReplayFilter& wants) const;
+    bool is_there(const DeliveryLog::Entry& entry) const;
+    Position position_at(std::uint64_t number, std::uint32_t index = 0) const;
+    void follow_changes(Cursor& cursor) const;
+    const DeliveryLog::Entry* next_entry(Cursor& cursor, const ReplayFilter& filter) const;
+    void pass(Cursor& cursor, const DeliveryLog::Entry& entry) const;
+    void note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
+                      const ReplayFilter& filter) const;
+    bool yields(const Cursor& cursor, const DeliveryLog::Entry& entry, const Load& load) const;
     // Not if it had already expired when the wait was last renewed.
     bool is_waited_for(const DeliveryLog::Entry& entry) const {
         return entry.is_awaited && patient_until_ && entry.deadline > *patient_until_ - kPatience;
@@ -107,6 +123,7 @@ private:
     std::unordered_map<crypto::Uid, Awaited, KeyedHash> awaited_;
     Instant awaited_until_{};  // by then all of it has expired
     std::optional<Instant> patient_until_;
+    // Rises when a batch comes back after readers have stopped waiting, and when no more can.
     std::uint64_t late_batches_ = 0;
 };
 

@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "base/insist.h"
+#include "crypto/hash.h"
 
 namespace hearsay::gossip {
 
 void DeliveryLog::add(Entry entry, Instant now) {
     entry.number = end_++;
     entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
-    entries_.push_back(entry);
+    entries_.push_back(std::move(entry));
     while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
     // One that lives long keeps those behind it from being forgotten above.
     if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
@@ -21,9 +22,8 @@ void DeliveryLog::add(Entry entry, Instant now) {
 
 std::uint64_t DeliveryLog::restore(Entry entry) {
     entry.number = end_++;
-    entries_.push_back(entry);
     awaited_count_ += entry.is_awaited ? 1 : 0;
-    return entry.number;
+    return entries_.emplace_back(std::move(entry)).number;
 }
 
 void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
@@ -42,16 +42,46 @@ void DeliveryLog::write_off(std::uint64_t number) {
     if (found == entries_.end() || found->number != number) return;
     found->is_awaited = false;
     found->deadline = found->at;
+    found->topics = {};
 }
 
 // Whether it may go; notes what is lost with it.
 bool DeliveryLog::forget(const Entry& entry, Instant now) {
-    if (entry.is_kept) return !is_held_(entry.uid);
-    if (batch_of(entry) != nullptr) return false;
+    if (entry.is_kept ? is_held_(entry.uid) : batch_of(entry) != nullptr) return false;
     if (entry.is_awaited && entry.deadline > now) return false;
-    Forgotten& lost = entry.deadline > now ? evicted_ : expired_;
-    lost = {std::max(lost.to, entry.number), std::max(lost.deadline, entry.deadline)};
+    TopicSummary& lost = entry.deadline > now ? evicted_ : expired_;
+    for (const TopicSummary::Item& topic : entry.topics.items())
+        lost.add(topic.pattern, kForgottenPatternsMax, entry.number, entry.deadline);
     return true;
+}
+
+bool DeliveryLog::has_lost(std::uint64_t number, Instant began,
+                           const std::function<bool(std::string_view)>& may_want) const {
+    const auto is_lost = [&](const TopicSummary::Item& item) {
+        return number <= item.number && item.deadline > began &&
+               (!may_want || may_want(item.pattern));
+    };
+    return std::ranges::any_of(evicted_.items(), is_lost) ||
+           std::ranges::any_of(expired_.items(), is_lost);
+}
+
+std::vector<DeliveryLog::Entry> DeliveryLog::entries_with_forgotten() const {
+    std::vector<Entry> all(entries_.begin(), entries_.end());
+    for (const TopicSummary* const lost : {&evicted_, &expired_})
+        for (const TopicSummary::Item& item : lost->items()) {
+            // Its name is the same in the logs of both orders.
+            const crypto::Hash name = crypto::blake2b(
+                {bytes_of(lost == &evicted_ ? "evicted " : "expired "), bytes_of(item.pattern)});
+            Entry entry{item.number, crypto::Uid::from(name.view().first(crypto::Uid::kSize)),
+                        kNoSlot};
+            entry.message_count = 1;
+            entry.deadline = item.deadline;
+            entry.topics.add(item.pattern, 1, 1);
+            const auto next = std::ranges::upper_bound(all, item.number, {}, &Entry::number);
+            entry.at = next == all.end() ? entries_.back().at : next->at;
+            all.insert(next, std::move(entry));
+        }
+    return all;
 }
 
 const DeliveryLog::Entry* DeliveryLog::at_or_after(std::uint64_t number) const {

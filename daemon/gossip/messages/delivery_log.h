@@ -3,6 +3,7 @@
 #include <deque>
 #include <functional>
 
+#include "daemon/gossip/messages/topic_summary.h"
 #include "daemon/gossip/store/chunk_store.h"
 
 namespace hearsay::gossip {
@@ -13,11 +14,17 @@ namespace hearsay::gossip {
 // Remembered are all that are still stored or kept, and the last kRemembered in any case, so that
 // an application that comes back can name the last message it has seen.
 //
-// Bound, at 64 bytes each: twice as many as were stored, kept or awaited when the last was added
-// and kRemembered together.
+// Of those that are forgotten, a summary of the topics stays.
+//
+// Bound, at about 150 bytes each: twice as many as were stored, kept or awaited when the last was
+// added and kRemembered together.
 class DeliveryLog {
 public:
     static constexpr std::size_t kRemembered = 8192;
+    // Patterns for the topics of one batch, and of all that are forgotten. Both are guesses at how
+    // many families of topics an application has.
+    static constexpr std::size_t kBatchPatternsMax = 8;
+    static constexpr std::size_t kForgottenPatternsMax = 32;
     // Of one that was delivered before this node started.
     static constexpr std::uint32_t kNoSlot = UINT32_MAX;
 
@@ -33,6 +40,8 @@ public:
         bool is_displaced = false;
         bool is_awaited = false;  // from the neighbours: restore()
         bool is_kept = false;     // a kept message, which is not in the store
+        // Empty: nobody misses it. A pattern's number is the index behind its last message.
+        TopicSummary topics{};
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
         // eight zero bytes, so it is saved like a batch, and released versions read it as a gap.
@@ -65,12 +74,12 @@ public:
     StoredBatch* batch_of(const Entry& entry) const {
         return store_.find(ChunkRef{entry.slot, entry.generation, 0});
     }
-    // Whether one with this number or a higher one was forgotten though somebody who began at
-    // `began` would have wanted it.
-    bool has_lost(std::uint64_t number, Instant began) const {
-        return (number <= evicted_.to && evicted_.deadline > began) ||
-               (number <= expired_.to && expired_.deadline > began);
-    }
+    // Whether one with this number or a higher one was forgotten that still lived at `began`, and
+    // had a topic that `may_want`.
+    bool has_lost(std::uint64_t number, Instant began,
+                  const std::function<bool(std::string_view pattern)>& may_want) const;
+    // All entries, and among them one that stands in for the forgotten ones of each pattern.
+    std::vector<Entry> entries_with_forgotten() const;
     std::size_t size() const { return entries_.size(); }
     const std::deque<Entry>& entries() const { return entries_; }
     void check_invariants() const;
@@ -85,12 +94,8 @@ private:
     std::size_t awaited_count_ = 0;
     std::size_t kept_count_ = 0;  // that were held at the last look
     // Of those that left the store and were then forgotten.
-    struct Forgotten {
-        std::uint64_t to = 0;
-        Instant deadline = Instant::min();
-    };
-    Forgotten evicted_;
-    Forgotten expired_;
+    TopicSummary evicted_;
+    TopicSummary expired_;
 };
 
 }  // namespace hearsay::gossip

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "daemon/gossip/store/streams.h"
@@ -9,6 +10,12 @@ namespace hearsay::gossip {
 // What a node had delivered when it was stopped, in its order and in each publisher's: names, by
 // which a reader that comes back goes on where it was.
 struct PastDeliveries {
+    // It covers some topics of a batch, of which no message has the index `end` or a higher one.
+    struct Pattern {
+        std::string text;
+        std::uint32_t end = 0;
+        bool operator==(const Pattern&) const = default;
+    };
     struct Batch {
         crypto::Uid uid;
         std::uint32_t message_count = 0;
@@ -17,6 +24,8 @@ struct PastDeliveries {
         StreamKey stream;                // of one that was still in the store
         std::uint64_t seq = 0;           // likewise; else 0
         bool is_displaced = false;       // DeliveryLog
+        // nullopt: unknown, as older releases do not save them.
+        std::optional<std::vector<Pattern>> topics{};
         bool operator==(const Batch&) const = default;
     };
     std::uint64_t epoch = 0;         // of that run

@@ -87,7 +87,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.forbidden.clear();
     batch.hops = 0;
     batch.first_from = 0;
-    batch.is_urgent = batch.is_history = batch.is_age_known = batch.has_refused_topics = false;
+    batch.is_urgent = batch.is_history = batch.is_age_known = false;
     batch.own_messages = 0;
     batch.deferred_for = 0;
     const TopicKey key = key_of_topic(batch.topic);

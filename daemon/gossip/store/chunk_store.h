@@ -135,7 +135,6 @@ struct StoredBatch {
     LinkMask deferred_for = 0;        // links too congested for it: left to repair
     std::uint8_t hops = 0;            // links it crossed to get here
     bool is_urgent = false;  // of this node: it takes the lane of records, past its own flood
-    bool has_refused_topics = false;  // a mixed one: some of its messages were not delivered
     std::uint16_t topic_hash = 0;     // of a mixed one: of the family of its first topic
     std::uint32_t letter_size = 0;  // at the end of its body; 0: none, or not looked for yet
     std::uint32_t own_messages = 0;  // published here, and no question or answer: how many

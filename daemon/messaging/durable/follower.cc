@@ -27,8 +27,10 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
         named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem);
     if (!problem.message.empty()) return problem;
     is_unsaved_ = named_ != nullptr && named_->is_new();
-    replay_end_ = feed_.node().begin_replay({std::nullopt, std::nullopt, start.in_order});
-    place_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
+    is_resumed_ = named_ != nullptr && !is_unsaved_;
+    replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
+    cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
+    filter_ = make_filter();
     feed_.add_follower();
     return std::nullopt;
 }
@@ -44,36 +46,55 @@ void Follower::when_placed(OnSaved on_placed) {
 }
 
 // Of a reader with a name: where it was, or as the request says if it is new.
-gossip::ReplayPlace Follower::find_place(const FollowOptions& options) {
-    const gossip::ReplayStart& start = options.start;
+gossip::Cursor Follower::find_place(const FollowOptions& options) {
+    gossip::ReplayStart start = options.start;
+    start.takes_late = true;
     const Now now = feed_.now();
     NamedReader::Saved& saved = named_->saved();
     if (options.keep) saved.keep = std::clamp(*options.keep, Duration::zero(), NamedReaders::kKeep);
     const bool is_new = named_->is_new();
-    const auto place = named_->resume(start.in_order, now.monotonic);
-    if (place) return *place;
-    if (is_new && feed_.readers().may_have_lost(saved.keep, now.wall)) {
+    if (auto cursor = named_->resume(start.in_order)) return std::move(*cursor);
+    gossip::Gap gap;
+    if (!is_new) {
+        start.after = saved.last;
+        start.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
+        start.is_resuming = true;
+    } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.
-        saved.began.ms -=
-            std::min<std::uint64_t>(saved.began.ms, kAllThereIs / std::chrono::milliseconds(1));
-        gossip::ReplayPlace first =
-            feed_.node().begin_replay({std::nullopt, kAllThereIs, start.in_order});
-        first.gap = gossip::ReplayGap::restarted;
-        return first;
+        start.after.reset();
+        start.since = kAllThereIs;
+        gap.reason = gossip::ReplayGap::restarted;
+    } else if (named_->was_evicted()) {
+        gap.reason = gossip::ReplayGap::dropped;
     }
     if (is_new && start.since)
-        saved.began.ms -= static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1));
-    if (is_new) {
-        gossip::ReplayPlace first = feed_.node().begin_replay(start);
-        if (named_->was_evicted()) first.gap = gossip::ReplayGap::dropped;
-        return first;
-    }
-    gossip::ReplayStart again{saved.last, std::nullopt, start.in_order};
-    again.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
-    gossip::ReplayPlace found = feed_.node().begin_replay(again);
-    // Its own id it cannot have made up.
-    if (found.gap == gossip::ReplayGap::unknown_id) found.gap = gossip::ReplayGap::restarted;
-    return found;
+        saved.began.ms -=
+            std::min(saved.began.ms,
+                     static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1)));
+    gossip::Cursor cursor = feed_.node().begin_replay(start);
+    cursor.add_gap(gap);
+    return cursor;
+}
+
+gossip::ReplayFilter Follower::make_filter() {
+    gossip::ReplayFilter filter;
+    filter.wants_topic = [this](std::string_view topic) {
+        return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
+               program_.may(ApiRight::read, topic);
+    };
+    filter.may_want = [this](std::string_view pattern) {
+        return !pattern.starts_with(api::kGroupPrefix) && topics_.overlap(pattern) &&
+               (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
+    };
+    if (named_ == nullptr) return filter;
+    filter.wants_message = [this](const gossip::Delivery& message) {
+        return !named_->has_finished(message);
+    };
+    filter.has_finished = [this](const gossip::ReplayBatch& batch) {
+        return named_->has_finished(batch);
+    };
+    filter.note_skipped = [this](const gossip::ReplayBatch& batch) { named_->note_skipped(batch); };
+    return filter;
 }
 
 void Follower::remember_patterns() {
@@ -83,10 +104,10 @@ void Follower::remember_patterns() {
 }
 
 void Follower::stop() {
-    if (!place_) return;
-    if (named_ != nullptr) named_->leave(*place_, feed_.now().wall);
+    if (!cursor_) return;
+    if (named_ != nullptr) named_->leave(std::move(*cursor_), feed_.now().wall);
     named_ = nullptr;
-    place_.reset();
+    cursor_.reset();
     feed_.remove_follower();
 }
 
@@ -119,66 +140,41 @@ bool Follower::has_room_to_follow() const {
     return may_send && !program_.is_lagging() && program_.has_room();
 }
 
-bool Follower::is_replaying() const {
-    return place_ && place_->log == replay_end_.log && place_->number < replay_end_.number;
-}
+bool Follower::is_replaying() const { return cursor_ && cursor_->position() < replay_end_; }
 
 bool Follower::can_follow() const {
-    return place_ && has_room_to_follow() && feed_.node().has_more(*place_);
+    return cursor_ && has_room_to_follow() &&
+           feed_.node().state_of(*cursor_) == gossip::ReplayState::readable;
 }
 
 void Follower::follow() {
-    if (!place_) return;
+    if (!cursor_) return;
     const std::size_t enough = program_.queued() + kBytesPerTurn / feed_.follower_count();
     std::size_t looks = 1 + kLooksPerTurn / feed_.follower_count();
-    const auto reads = [this](std::string_view topic) {
-        return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
-               program_.may(ApiRight::read, topic);
-    };
-    const auto is_finished = [this](const gossip::Delivery& delivery) {
-        return named_ != nullptr && named_->has_finished(delivery);
-    };
-    const auto wants = [&](const gossip::ReplayBatch& batch) {
-        const bool is_topic_wanted = batch.topics.empty()
-                                         ? reads(batch.header.topic)
-                                         : std::ranges::any_of(batch.topics, reads);
-        return named_ == nullptr ? is_topic_wanted : named_->wants(batch, is_topic_wanted);
-    };
     while (has_room_to_follow() && program_.queued() < enough) {
-        const gossip::ReplayStep step = feed_.node().replay(*place_, wants, looks);
-        if (step.gap != gossip::ReplayGap::none) {
-            tell_gap(step);
-            continue;
-        }
-        if (step.messages.empty()) return;
-        // The last message to send ends the batch. A mixed one may have other topics too.
-        auto messages = step.messages;
-        while (!messages.empty() && (!reads(messages.back().topic) || is_finished(messages.back())))
-            messages = messages.first(messages.size() - 1);
-        bool is_read = false;
-        for (const gossip::Delivery& delivery : messages) {
-            if (delivery.changes_topic || &delivery == &messages.front())
-                is_read = reads(delivery.topic);
-            if (is_read && !is_finished(delivery) && program_.admits(delivery)) {
-                if (named_ != nullptr) {
-                    place_->index = delivery.id.index;
-                    named_->note_sent(delivery, *place_, &delivery == &messages.back());
-                    if (&delivery == &messages.back() && messages.size() < step.messages.size())
-                        named_->skip_rest_of(delivery.id.uid);
-                }
-                program_.add_message(delivery);
-            }
-            place_->index = delivery.id.index + 1;
-            if (!has_room_to_follow()) return;
-        }
-        place_->index = step.messages.back().id.index + 1;
+        const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
+        if (!step.gap && step.messages.empty()) return;
+        step.gap ? tell_gap(step.gap) : send(step);
     }
 }
 
-void Follower::tell_gap(const gossip::ReplayStep& step) {
-    if (step.gap != gossip::ReplayGap::never_came) missed_ += step.missed;
-    if (named_ != nullptr) named_->note_gap(step);
-    program_.add_gap(step.gap, step.missed);
+void Follower::send(const gossip::ReplayStep& step) {
+    for (const gossip::Delivery& delivery : step.messages) {
+        if (!has_room_to_follow()) return cursor_->put_back(step.position_of(delivery));
+        if (!program_.admits(delivery)) continue;
+        if (named_ != nullptr)
+            named_->note_sent(delivery, step.position_of(delivery),
+                              &delivery == &step.messages.back());
+        program_.add_message(delivery);
+    }
+}
+
+void Follower::tell_gap(const gossip::Gap& gap) {
+    if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
+    if (named_ != nullptr) named_->note_gap(gap);
+    // Its own id a named reader cannot have made up.
+    const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;
+    program_.add_gap(is_own_id ? gossip::ReplayGap::restarted : gap.reason, gap.missed);
 }
 
 }  // namespace hearsay::host

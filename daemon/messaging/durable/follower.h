@@ -36,7 +36,7 @@ public:
     // A name goes on wanting them while nobody reads under it.
     void remember_patterns();
     void stop();
-    bool is_on() const { return place_.has_value(); }
+    bool is_on() const { return cursor_.has_value(); }
     // With a `name` also for a reader whose connection has ended. Unless it returns an error,
     // `on_saved` follows. `message` is nullopt if the program has given no valid id.
     std::optional<ApiError> confirm(const std::optional<gossip::MessageId>& message,
@@ -56,18 +56,22 @@ public:
     std::uint64_t missed() const { return missed_; }
 
 private:
-    gossip::ReplayPlace find_place(const FollowOptions& options);
+    gossip::Cursor find_place(const FollowOptions& options);
     bool has_room_to_follow() const;
-    void tell_gap(const gossip::ReplayStep& step);
+    gossip::ReplayFilter make_filter();
+    void send(const gossip::ReplayStep& step);
+    void tell_gap(const gossip::Gap& gap);
 
     Feed& feed_;
     Program& program_;
     const TopicPatterns& topics_;
-    std::optional<gossip::ReplayPlace> place_;
-    gossip::ReplayPlace replay_end_;
+    std::optional<gossip::Cursor> cursor_;
+    gossip::ReplayFilter filter_;
+    gossip::Position replay_end_;
     NamedReader* named_ = nullptr;  // of one that reads under a name
     std::uint64_t missed_ = 0;
     bool is_unsaved_ = false;
+    bool is_resumed_ = false;  // under a name that was known
     bool is_named_over_ = false;
     std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
 };

@@ -17,6 +17,8 @@ NamedReader::StreamName stream_within(const crypto::Uid& batch) {
     return name;
 }
 
+gossip::MessageId behind(const crypto::Uid& batch) { return {batch, UINT32_MAX}; }
+
 }  // namespace
 
 void NumberRanges::add(Range range) {
@@ -49,50 +51,50 @@ void NumberRanges::forget(std::size_t count) {
     ranges_.shrink_to_fit();
 }
 
-std::optional<gossip::ReplayPlace> NamedReader::resume(bool in_order, Instant now) {
+std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
     is_read_ = true;
     is_new_ = false;
     if (saved_.in_order != in_order) {  // a place in one order says nothing of the other
         saved_.in_order = in_order;
         saved_.last.reset();
-        place_.reset();
+        cursor_.reset();
     }
-    if (place_) place_->began = now;
-    if (place_ && !sent_.empty()) {
-        place_->number = sent_.front().number;
-        place_->index = sent_.front().index;
-    }
-    // Gaps that stand further on are found again.
-    const Gap gap = !sent_.empty() ? sent_.front().gap_before : is_gap_queued_ ? last_gap_ : Gap{};
-    if (place_ && gap.reason != gossip::ReplayGap::none) {
-        place_->gap = gap.reason;
-        place_->missed += gap.missed;
+    if (cursor_) {
+        for (const Sent& sent : sent_) {
+            cursor_->go_back(sent.position);
+            cursor_->add_gap(sent.gap_before);
+        }
+        if (is_gap_queued_) cursor_->add_gap(last_gap_);
     }
     last_gap_ = {};
     is_gap_queued_ = false;
     sent_.clear();
     sent_bytes_ = 0;
-    return place_;
+    return std::exchange(cursor_, std::nullopt);
 }
 
-void NamedReader::leave(const gossip::ReplayPlace& place, WallTime now) {
-    place_ = place;
+void NamedReader::leave(gossip::Cursor cursor, WallTime now) {
+    cursor_ = std::move(cursor);
     saved_.used = now;
     is_read_ = false;
 }
 
-bool NamedReader::wants(const gossip::ReplayBatch& batch, bool is_topic_wanted) {
+bool NamedReader::has_finished(const gossip::ReplayBatch& batch) const {
+    const auto stream = saved_.streams.find({batch.header.publisher, batch.header.epoch});
+    return stream != saved_.streams.end() && stream->second.finished.contains(batch.header.seq);
+}
+
+void NamedReader::note_skipped(const gossip::ReplayBatch& batch) {
     const wire::BatchHeader& header = batch.header;
-    const StreamName name{header.publisher, header.epoch};
-    if (is_topic_wanted) {
-        const auto stream = saved_.streams.find(name);
-        if (stream == saved_.streams.end() || !stream->second.finished.contains(header.seq))
-            return true;
-    } else {
-        finish(name, header.seq, header.created_ms + header.lifetime_ms);
-    }
-    if (sent_.empty()) saved_.last = {batch.uid, UINT32_MAX};
-    return false;
+    if (!sent_.empty() && sent_.back().id.uid == batch.uid)
+        end_batch();
+    else if (!has_finished(batch))
+        finish({header.publisher, header.epoch}, header.seq,
+               header.created_ms + header.lifetime_ms);
+    // After a restart the reader has to find again what is open.
+    if (batch.follows_open) return;
+    newest_ = behind(batch.uid);
+    if (sent_.empty()) saved_.last = newest_;
 }
 
 bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
@@ -105,39 +107,46 @@ bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
            delivery.id.index <= saved_.begun->index;
 }
 
-void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
-                            bool is_end_of_batch) {
+void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::Position& position,
+                            bool is_last) {
     const bool is_kept = delivery.kept_number != 0;  // numbered as in gossip::ReplayBatch
     sent_.push_back({delivery.id,
                      is_kept ? StreamName{{}, delivery.kept_epoch}
                              : StreamName{delivery.publisher, delivery.epoch},
                      is_kept ? delivery.kept_number : delivery.seq,
-                     delivery.created.ms + delivery.lifetime_ms, place.number, place.index,
-                     delivery.payload.size(), false, std::exchange(last_gap_, {})});
+                     delivery.created.ms + delivery.lifetime_ms, position, delivery.payload.size(),
+                     false, false, std::exchange(last_gap_, {})});
     is_gap_queued_ = false;
     sent_bytes_ += delivery.payload.size();
-    newest_sent_ = delivery.id;
-    for (auto sent = sent_.rbegin();
-         is_end_of_batch && sent != sent_.rend() && sent->number == place.number; ++sent)
+    newest_ = delivery.id;
+    if (is_last) end_batch();
+}
+
+// The rest of the newest message's batch is finished or has other topics, so none of it is missed.
+void NamedReader::end_batch() {
+    const crypto::Uid batch = sent_.back().id.uid;
+    sent_.back().is_last = true;
+    newest_ = behind(batch);
+    for (auto sent = sent_.rbegin(); sent != sent_.rend() && sent->id.uid == batch; ++sent)
         sent->is_batch_sent = true;
 }
 
-void NamedReader::note_gap(const gossip::ReplayStep& step) {
-    last_gap_ = {step.gap, last_gap_.missed + step.missed};
+void NamedReader::note_gap(const gossip::Gap& gap) {
+    last_gap_.add(gap);
     is_gap_queued_ = !sent_.empty();
 }
 
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
     const auto found = std::find_if(sent_.begin(), sent_.end(),
                                     [&](const Sent& sent) { return sent.id == message; });
-    if (found == sent_.end())
-        return saved_.last == message || saved_.last == gossip::MessageId{message.uid, UINT32_MAX};
+    if (found == sent_.end()) return saved_.last == message || saved_.last == behind(message.uid);
     if (alone && found != sent_.begin()) {
         take_out(found);
         return true;
     }
+    const gossip::MessageId last = found->is_last ? behind(message.uid) : message;
     for (auto left = found - sent_.begin(); left >= 0; --left) take_out(sent_.begin());
-    saved_.last = sent_.empty() ? newest_sent_ : message;
+    saved_.last = sent_.empty() ? newest_ : last;
     return true;
 }
 
@@ -148,8 +157,8 @@ void NamedReader::take_out(std::deque<Sent>::iterator taken) {
     has_confirmed_kept_ |= sent.stream.publisher.is_zero();
     // Those of one batch stand together.
     const auto next = sent_.erase(taken);
-    const bool has_earlier = next != sent_.begin() && std::prev(next)->number == sent.number;
-    const bool has_later = next != sent_.end() && next->number == sent.number;
+    const bool has_earlier = next != sent_.begin() && std::prev(next)->id.uid == sent.id.uid;
+    const bool has_later = next != sent_.end() && next->id.uid == sent.id.uid;
     if (!has_earlier && !has_later && sent.is_batch_sent) {
         saved_.streams.erase(stream_within(sent.id.uid));
         finish(sent.stream, sent.seq, sent.ends_ms);

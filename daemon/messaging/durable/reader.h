@@ -75,25 +75,23 @@ public:
 
     // Where to go on. To be called when somebody begins to read; nullopt: nothing is known but
     // saved(), by which the node has to find it.
-    std::optional<gossip::ReplayPlace> resume(bool in_order, Instant now);
-    void leave(const gossip::ReplayPlace& place, WallTime now);
+    std::optional<gossip::Cursor> resume(bool in_order);
+    void leave(gossip::Cursor cursor, WallTime now);
     bool is_read() const { return is_read_; }
     // Nobody has read under its name yet.
     bool is_new() const { return is_new_; }
     void set_known() { is_new_ = false; }
 
-    // Whether a batch is to be sent, by its topic and by what is finished.
-    bool wants(const gossip::ReplayBatch& batch, bool is_topic_wanted);
-    // Of a batch that is sent: whether this one message is not.
+    bool has_finished(const gossip::ReplayBatch& batch) const;
+    // Of a batch that is not finished as a whole.
     bool has_finished(const gossip::Delivery& delivery) const;
-    void note_sent(const gossip::Delivery& delivery, const gossip::ReplayPlace& place,
-                   bool is_end_of_batch);
-    // The rest of that batch is finished or has other topics, so nothing of it can be missed.
-    void skip_rest_of(const crypto::Uid& batch) {
-        if (newest_sent_.uid == batch) newest_sent_.index = UINT32_MAX;
-    }
+    // Nothing more of that batch is for this reader.
+    void note_skipped(const gossip::ReplayBatch& batch);
+    // `is_last`: of those in its batch that are for this reader.
+    void note_sent(const gossip::Delivery& delivery, const gossip::Position& position,
+                   bool is_last);
     // A reader that ends before it has got to this gap is sent it again.
-    void note_gap(const gossip::ReplayStep& step);
+    void note_gap(const gossip::Gap& gap);
     // An earlier place of this name had to make room for another reader.
     bool was_evicted() const { return was_evicted_; }
     void set_evicted() { was_evicted_ = true; }
@@ -112,21 +110,18 @@ public:
     std::vector<std::string> patterns{"*"};  // as last read; unknown for a place of 0.2.0
 
 private:
-    struct Gap {
-        gossip::ReplayGap reason = gossip::ReplayGap::none;
-        std::uint64_t missed = 0;
-    };
     struct Sent {
         gossip::MessageId id;
         StreamName stream;
         std::uint64_t seq = 0;
         std::uint64_t ends_ms = 0;
-        std::uint64_t number = 0;  // of its batch among the deliveries
-        std::uint32_t index = 0;   // in that batch
+        gossip::Position position;
         std::size_t size = 0;
+        bool is_last = false;        // of its batch
         bool is_batch_sent = false;  // to its end
-        Gap gap_before;
+        gossip::Gap gap_before;
     };
+    void end_batch();
     void take_out(std::deque<Sent>::iterator sent);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
     void trim_ranges();
@@ -134,9 +129,9 @@ private:
     Saved saved_;
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
-    gossip::MessageId newest_sent_;
-    std::optional<gossip::ReplayPlace> place_;  // of this run of the daemon
-    Gap last_gap_;                              // sent after the newest message
+    gossip::MessageId newest_;              // the place once all that was sent is confirmed
+    std::optional<gossip::Cursor> cursor_;  // of this run of the daemon, while nobody reads
+    gossip::Gap last_gap_;                  // sent after the newest message
     bool is_gap_queued_ = false;  // behind unconfirmed messages, so perhaps never read
     bool has_confirmed_kept_ = false;
     std::size_t finished_count_ = 0;

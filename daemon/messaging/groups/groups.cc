@@ -243,6 +243,8 @@ void QueueGroups::handle_event(const gossip::Event& event) {
     if (event.kind == value_changed && !event.name.starts_with(api::kGroupPrefix)) return;
     for (auto& [name, local] : groups_) {
         if (event.kind == withdrawn) local.group().jobs().cancel(event.id, now());
+        if (event.kind == decided || event.kind == admitted || event.kind == overruled)
+            local.note_decision();
         if (event.kind == messages_missed) local.group().note_loss(event.member);
     }
     are_rosters_stale_ = is_changed_ = true;
@@ -314,7 +316,7 @@ void QueueGroups::serve() {
         tell_gap(name, group, {});
         if (const Instant until = others_known_at_ + kCatchUpTime; now().monotonic < until)
             group.reader().note_catching_up(until, now());
-        const JobReader::Gap gap = group.serve(may_read(), now());
+        const gossip::Gap gap = group.serve(may_read(), now());
         if (gap.reason == gossip::ReplayGap::dropped && warn)
             warn("group " + name +
                  ": messages left the store before they were read, and some may have been jobs");
@@ -338,11 +340,9 @@ void QueueGroups::leave() {
 }
 
 // A gap waits for the next worker if there is none.
-void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap) {
-    if (gap.reason != gossip::ReplayGap::none)
-        group.untold_gap = {gap.reason, group.untold_gap.missed + gap.missed};
-    if (group.untold_gap.reason == gossip::ReplayGap::none || group.group().workers().count() == 0)
-        return;
+void QueueGroups::tell_gap(const std::string& name, LocalGroup& group, gossip::Gap gap) {
+    if (gap) group.untold_gap = {gap.reason, group.untold_gap.missed + gap.missed};
+    if (!group.untold_gap || group.group().workers().count() == 0) return;
     gap = std::exchange(group.untold_gap, {});
     for (auto& [client, worker] : workers_) {
         if (worker.group() != name || worker.is_unsaved) continue;

@@ -112,7 +112,7 @@ private:
     void erase(const std::string& name);
     void follow_rosters();
     bool may_read() const;
-    void tell_gap(const std::string& name, LocalGroup& group, JobReader::Gap gap);
+    void tell_gap(const std::string& name, LocalGroup& group, gossip::Gap gap);
     void report_losses(const std::string& name, LocalGroup& group);
 
     NodePort& node_;

@@ -18,7 +18,7 @@ Instant instant_of(std::uint64_t wall_ms, Now now) {
 }
 
 bool is_available(const Job& job) {
-    return job.state.status == JobStatus::waiting && !job.is_leased && job.message.place != 0;
+    return job.state.status == JobStatus::waiting && !job.is_leased && job.message.place;
 }
 
 }  // namespace
@@ -45,8 +45,8 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     Job* const job = find_or_make(id, ends_ms);
     if (job == nullptr) return void(++dropped);
     dequeue(*job);
-    if (job->message.place != 0) --readable_count_;
-    if (message.place != 0) ++readable_count_;
+    if (job->message.place) --readable_count_;
+    if (message.place) ++readable_count_;
     job->message = std::move(message);
     job->ends_ms = std::max(job->ends_ms, ends_ms);
     job->changed_at = now.monotonic;
@@ -58,7 +58,7 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
 void JobTable::make_room(Now now) {
     if (std::exchange(room_made_at_, now.monotonic) == now.monotonic) return;  // once in a turn
     forget_if([&](const Job& job) {
-        if (job.message.place != 0 || job.state.status != JobStatus::waiting) return false;
+        if (job.message.place || job.state.status != JobStatus::waiting) return false;
         if (job.message.topic.empty()) return true;
         expired.push_back({job.id, job.message.topic});
         ++counts_.expired;
@@ -66,15 +66,16 @@ void JobTable::make_room(Now now) {
     });
 }
 
-void JobTable::lose_message(Job& job) {
-    job.message.place = 0;
+void JobTable::lose_message(Job& job, bool is_forbidden) {
+    job.message.place = {};
     --readable_count_;
-    ++dropped;
+    has_forbidden |= is_forbidden;
+    dropped += is_forbidden ? 0 : 1;
 }
 
 JobTable::Entry JobTable::erase(Entry entry) {
     dequeue(entry->second);
-    if (entry->second.message.place != 0) --readable_count_;
+    if (entry->second.message.place) --readable_count_;
     return open_.erase(entry);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "daemon/gossip/told/replay.h"
 #include "daemon/messaging/groups/finished_jobs.h"
 
 namespace hearsay::host {
@@ -14,7 +15,7 @@ namespace hearsay::host {
 struct JobMessage {
     std::string topic;  // empty: only other hosts have told of it
     std::uint64_t created_ms = 0;
-    std::uint64_t place = 0;  // of its batch among the deliveries; 0: it cannot be read here
+    gossip::Position place{};  // of its batch; none: it cannot be read here
     bool is_addressed = false;
     bool is_sealed = false;
 };
@@ -66,8 +67,9 @@ public:
     void set_self(MemberId self) { self_ = self; }
     // This host has the message. Nothing happens if the job is finished.
     void add(const JobId& id, JobMessage message, std::uint64_t ends_ms, Now now);
-    // The message of a held job has left the store. Another host may still have it.
-    void lose_message(Job& job);
+    // The message of a held job has left the store, or is forbidden now. Another host may still
+    // have it. If none hands it out, it is reported when it expires.
+    void lose_message(Job& job, bool is_forbidden);
     // Takes what another host says, as far as it is newer.
     void merge(const JobRange& jobs, Now now);
     // A decision of this host, which the others are told. A job that it finishes is destroyed.
@@ -108,6 +110,7 @@ public:
     std::vector<Lost> failed;
     std::vector<Lost> expired;
     std::uint64_t dropped = 0;    // jobs whose message has left the store, or that found no room
+    bool has_forbidden = false;   // a later decision may allow such a job again
     std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
 
 private:

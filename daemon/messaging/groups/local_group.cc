@@ -94,8 +94,9 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
 
 // ---- one turn -----------------------------------------------------------------------------------
 
-JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
-    reader_.reread_late_batches(began_, now);
+gossip::Gap LocalGroup::serve(bool may_read, Now now) {
+    if (std::exchange(has_new_rules_, false) && std::exchange(group_.jobs().has_forbidden, false))
+        reader_.rewind(began_, now);
     const bool activates = active_at_ && *active_at_ <= now.monotonic && !has_left_;
     if (activates) {
         active_at_.reset();
@@ -106,7 +107,7 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
     reader_.read_broadcasts(group_key(name_),
                             [&](ByteView update) { group_.handle_update(update, now); });
     if (activates) group_.set_members(self_, members_, now);
-    const JobReader::Gap gap = may_read ? reader_.read(tracked_, now) : JobReader::Gap{};
+    const gossip::Gap gap = may_read ? reader_.read(tracked_, now) : gossip::Gap{};
     has_unread_ = reader_.has_unread();
     if (has_left_) return gap;
     announce(now);
@@ -116,8 +117,7 @@ JobReader::Gap LocalGroup::serve(bool may_read, Now now) {
 }
 
 bool LocalGroup::has_work(bool may_read) const {
-    return reader_.has_more_broadcasts() || reader_.has_late_batches() ||
-           (may_read && reader_.has_more());
+    return reader_.has_more_broadcasts() || (may_read && reader_.has_more());
 }
 
 std::optional<Instant> LocalGroup::next_deadline() const {
@@ -169,7 +169,7 @@ void LocalGroup::leave(bool is_stopping, Now now) {
 
 void LocalGroup::save(ByteWriter& writer) const {
     writer.u64(began_.ms);
-    writer.u8(has_left_ && !has_unread_ && untold_gap.reason == gossip::ReplayGap::none ? 0 : 1);
+    writer.u8(has_left_ && !has_unread_ && !untold_gap ? 0 : 1);
     writer.u16(static_cast<std::uint16_t>(used_at_.size()));
     for (const auto& [pattern, used_at] : used_at_) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));

@@ -41,8 +41,10 @@ public:
     std::optional<Refusal> announce(Now now);
     // `others_known_at`: by then this host has the values of the others, if there are any.
     void follow(const Rosters& rosters, std::optional<Instant> others_known_at, Now now);
+    // The keeper has decided something, which may allow jobs again that were forbidden.
+    void note_decision() { has_new_rules_ = true; }
     // Returns what was missing from the store. `may_read`: it may look for new jobs.
-    JobReader::Gap serve(bool may_read, Now now);
+    gossip::Gap serve(bool may_read, Now now);
     bool has_work(bool may_read) const;
     std::optional<Instant> next_deadline() const;
     // `is_stopping`: the daemon ends. Otherwise it may join again, and read its own farewell.
@@ -62,7 +64,7 @@ public:
     JobReader& reader() { return reader_; }
     const JobReader& reader() const { return reader_; }
 
-    JobReader::Gap untold_gap;  // waits for a worker
+    gossip::Gap untold_gap;  // waits for a worker
 
 private:
     void track_patterns(Now now);
@@ -93,6 +95,7 @@ private:
     bool is_stopping_ = false;
     bool has_left_ = false;
     bool has_unread_ = false;
+    bool has_new_rules_ = false;
 };
 
 }  // namespace hearsay::host

@@ -2,13 +2,14 @@
 
 namespace hearsay::host {
 
-bool WorkerConnection::hand(const Job& job, bool is_repeat) {
-    const gossip::Delivery* const found = reader_.find(job);
-    if (found == nullptr || !program_.admits(*found)) return false;
-    gossip::Delivery delivery = *found;
+WorkerPort::Handed WorkerConnection::hand(const Job& job, bool is_repeat) {
+    const auto found = reader_.find(job);
+    if (found == nullptr) return Handed::forbidden;
+    if (!found || !program_.admits(**found)) return Handed::gone;
+    gossip::Delivery delivery = **found;
     delivery.may_repeat |= is_repeat;
     program_.add_job(delivery, group_, job.state.attempts);
-    return true;
+    return Handed::yes;
 }
 
 void WorkerConnection::enter(Workers& workers) {

@@ -14,7 +14,7 @@ public:
         : program_(program), group_(std::move(group)), reader_(reader) {}
 
     bool has_room() const override { return program_.has_room(); }
-    bool hand(const Job& job, bool is_repeat) override;
+    Handed hand(const Job& job, bool is_repeat) override;
     // Tells `workers` what it accepts, by its patterns and by the rights of its user as they are
     // now.
     void enter(Workers& workers);

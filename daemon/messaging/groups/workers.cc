@@ -129,11 +129,23 @@ Workers::Worker* Workers::choose(const Job& job, Instant now) {
     return best;
 }
 
+void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
+    if (const auto handed = worker.port->hand(job, is_repeat); handed != WorkerPort::Handed::yes) {
+        jobs_.lose_message(job, handed == WorkerPort::Handed::forbidden);
+        return jobs_.hand_back(job, Return::unstarted, now);
+    }
+    const Instant deadline = now.monotonic + worker.options.timeout;
+    jobs_.set_leased(job, true, now);
+    worker.leases[job.id] = deadline;
+    worker.first_deadline = std::min(worker.first_deadline, deadline);
+    worker.last_turn = ++turn_;
+}
+
 void Workers::hand_out(WallTime doubt_until, Now now) {
     for (const JobId& id : std::exchange(jobs_.granted, {})) {
         Job* const job = jobs_.find(id);
         if (job == nullptr || job->is_leased || !is_own(*job)) continue;
-        Worker* const worker = job->message.place == 0 ? nullptr : choose(*job, now.monotonic);
+        Worker* const worker = job->message.place ? choose(*job, now.monotonic) : nullptr;
         if (worker == nullptr) {
             jobs_.hand_back(*job, Return::unstarted, now);
         } else if (job->state.attempts > worker->options.attempts) {  // the last died with its host
@@ -143,16 +155,9 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
                 jobs_.granted.push_back(id);
             else
                 jobs_.hand_back(*job, Return::unstarted, now);
-        } else if (worker->port->hand(
-                       *job, job->state.is_repeat || job->message.created_ms <= doubt_until.ms)) {
-            const Instant deadline = now.monotonic + worker->options.timeout;
-            jobs_.set_leased(*job, true, now);
-            worker->leases[id] = deadline;
-            worker->first_deadline = std::min(worker->first_deadline, deadline);
-            worker->last_turn = ++turn_;
         } else {
-            jobs_.lose_message(*job);
-            jobs_.hand_back(*job, Return::unstarted, now);
+            lease(*worker, *job, job->state.is_repeat || job->message.created_ms <= doubt_until.ms,
+                  now);
         }
     }
 }

@@ -15,8 +15,8 @@ class WorkerPort {
 public:
     // Whether what it was sent has been read, so far that more may follow.
     virtual bool has_room() const = 0;
-    // Returns false if the message cannot be read any more.
-    virtual bool hand(const Job& job, bool is_repeat) = 0;
+    enum class Handed : std::uint8_t { yes, gone, forbidden };
+    virtual Handed hand(const Job& job, bool is_repeat) = 0;
 
 protected:
     ~WorkerPort() = default;
@@ -91,6 +91,7 @@ private:
     Worker& at(WorkerPort& port);
     Worker* choose(const Job& job, Instant now);
     bool is_own(const Job& job) const;
+    void lease(Worker& worker, Job& job, bool is_repeat, Now now);
     void end_lease(const Worker& worker, const JobId& id, JobTable::Return why, Now now,
                    Duration delay = {});
 

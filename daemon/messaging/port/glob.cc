@@ -75,6 +75,12 @@ bool TopicPatterns::match(std::string_view topic) const {
     });
 }
 
+bool TopicPatterns::overlap(std::string_view pattern) const {
+    if (pattern.find_first_of("*?") == std::string_view::npos) return match(pattern);
+    return std::ranges::any_of(
+        patterns_, [&](const Pattern& own) { return globs_overlap(own.text, pattern); });
+}
+
 bool TopicPatterns::names(std::string_view topic) const {
     return std::ranges::count(patterns_, topic, &Pattern::text) > 0;
 }

@@ -28,6 +28,8 @@ public:
     void clear() { patterns_.clear(); }
     bool empty() const { return patterns_.empty(); }
     bool match(std::string_view topic) const;
+    // Whether some topic matches both one of them and this pattern.
+    bool overlap(std::string_view pattern) const;
     // Whether the topic itself is among them.
     bool names(std::string_view topic) const;
     std::vector<std::string> texts() const;

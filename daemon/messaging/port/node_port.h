@@ -67,10 +67,12 @@ public:
     virtual void set_readers(std::set<std::string> patterns) = 0;
 
     // What was delivered, read again: see Engine.
-    virtual gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const = 0;
-    virtual gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
+    virtual gossip::Cursor begin_replay(const gossip::ReplayStart& start) const = 0;
+    virtual gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                                       std::size_t& looks) const = 0;
-    virtual bool has_more(const gossip::ReplayPlace& place) const = 0;
+    virtual gossip::ReplayState state_of(const gossip::Cursor& cursor) const = 0;
+    virtual std::optional<std::span<const gossip::Delivery>> replay_batch(
+        const gossip::Position& position) const = 0;
 
     // What this host says about a key, until it is unset, and what all say: see Engine.
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;

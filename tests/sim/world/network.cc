@@ -333,7 +333,8 @@ void Network::start(Node& node) {
     setup.self = {node.name(), node.settings.tags, "hearsay-sim", node.at.port};
     setup.epoch = node.epoch;
     setup.saved = node.saved.state;
-    setup.saved_deliveries = node.saved.deliveries;
+    setup.saved_deliveries = node.saved.deliveries.names;
+    setup.saved_topics = node.saved.deliveries.topics;
     setup.saved_progress = node.saved.progress;
     setup.keeping.saved = node.saved.decisions;
     if (options_.keepers.contains(node.index)) setup.keeping.keeper = keeper_.get();

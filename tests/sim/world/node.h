@@ -23,7 +23,7 @@ enum class Stop {
 // What a stop leaves on disk.
 struct Kept {
     Bytes state;
-    Bytes deliveries;
+    gossip::Engine::SavedDeliveries deliveries;
     Bytes decisions;
     Bytes progress{};
 };

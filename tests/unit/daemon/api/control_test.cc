@@ -17,7 +17,7 @@
 #include "daemon/loop/loop.h"
 #include "daemon/loop/startup_error.h"
 #include "tests/catch.h"
-#include "tests/unit/daemon/api/fake.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::host {
 namespace {
@@ -103,11 +103,12 @@ TEST_CASE("a client that shuts its sending side down is answered and then closed
 
 TEST_CASE("who reads from the store is woken when there is more, and gets all of it") {
     Fixture f;
+    RealStore store(*f.target);
     const os::FileDescriptor client = connected(f.path);
     Fixture::write(client, "{\"op\":\"subscribe\",\"topics\":[\"t\"],\"ordered\":true}\n");
     CHECK(f.read(client) == "{\"ok\":true}\n");
     // Nobody says so: order may have waited for the time to pass.
-    for (int i = 0; i < 50; ++i) f.target->stored.push_back({"t", std::string(100'000, 'x')});
+    for (int i = 0; i < 50; ++i) store.add("t", std::string(100'000, 'x'));
     std::string all;
     while (all.size() < 5'000'000) {
         const std::string more = f.read(client);

@@ -5,6 +5,7 @@
 
 #include "daemon/api/conversation.h"
 #include "daemon/api/hub.h"
+#include "daemon/gossip/engine/engine.h"
 #include "daemon/node/commands.h"
 
 namespace hearsay::host {
@@ -143,38 +144,31 @@ public:
         return 1000 + calls.size();
     }
 
-    // What it has delivered, a message to a batch. begin_replay() leads to the first of them unless
-    // only order was asked for.
-    struct Stored {
-        std::string topic;
-        std::string payload;
-    };
-    std::vector<Stored> stored;
-    gossip::ReplayGap gap = gossip::ReplayGap::none;  // told at the beginning
-    mutable gossip::ReplayStart replay_start;
-
-    gossip::ReplayPlace begin_replay(const gossip::ReplayStart& start) const override {
-        replay_start = start;
-        gossip::ReplayPlace place;
-        place.number = start.after || start.since ? 0 : stored.size();
-        place.gap = gap;
-        place.missed = 7;
-        return place;
+    // Set by a RealStore. Without one, it reads like a host that is in no network.
+    const gossip::Engine* engine = nullptr;
+    Now engine_now;
+    gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override {
+        return engine ? engine->begin_replay(start, engine_now) : gossip::Cursor(start, {});
     }
-    gossip::ReplayStep replay(gossip::ReplayPlace& place, const gossip::ReplayFilter& wants,
-                              std::size_t& looks) const override;
+    gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
+                              std::size_t& looks) const override {
+        if (engine == nullptr) return {.state = gossip::ReplayState::end};
+        return engine->replay(cursor, filter, looks);
+    }
+    gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
+        return engine ? engine->state_of(cursor) : gossip::ReplayState::end;
+    }
+    std::optional<std::span<const gossip::Delivery>> replay_batch(
+        const gossip::Position& position) const override {
+        return engine ? engine->replay_batch(position) : std::nullopt;
+    }
     void set_readers(std::set<std::string> patterns) override { readers = std::move(patterns); }
     std::set<std::string> readers;
-    bool has_more(const gossip::ReplayPlace& place) const override {
-        return place.gap != gossip::ReplayGap::none || place.number < stored.size();
-    }
 
     ReloadResult reload() override { return reload_result; }
     void stop() override { calls.push_back("stop"); }
 
 private:
-    mutable std::vector<gossip::Delivery> replayed_;
-
     std::optional<Refusal> call(std::string what) {
         calls.push_back(std::move(what));
         return error;
@@ -225,37 +219,6 @@ inline gossip::Delivery delivery(std::string_view topic, std::string_view payloa
     delivery.seq = 17;
     delivery.hops = 1;
     return delivery;
-}
-
-inline gossip::ReplayStep FakeTargetBase::replay(gossip::ReplayPlace& place,
-                                                 const gossip::ReplayFilter& wants,
-                                                 std::size_t& looks) const {
-    gossip::ReplayStep step;
-    step.gap = std::exchange(place.gap, gossip::ReplayGap::none);
-    if (step.gap != gossip::ReplayGap::none) {
-        step.missed = place.missed;
-        return step;
-    }
-    for (; place.number < stored.size() && looks > 0; --looks) {
-        const Stored& next = stored[place.number];
-        gossip::Delivery found = delivery(next.topic, next.payload);
-        found.seq = place.number + 1;
-        found.id.index = static_cast<std::uint32_t>(place.number);
-        const wire::BatchHeader header{.publisher = found.publisher,
-                                       .epoch = found.epoch,
-                                       .seq = found.seq,
-                                       .created_ms = found.created.ms,
-                                       .lifetime_ms = found.lifetime_ms,
-                                       .topic = next.topic};
-        if (place.index <= found.id.index && wants({header, found.id.uid})) {
-            replayed_ = {found};
-            step.messages = replayed_;
-            return step;
-        }
-        ++place.number;
-        place.index = 0;
-    }
-    return step;
 }
 
 }  // namespace hearsay::host

@@ -1,6 +1,7 @@
 // Subscribers that read from the node's chunk store: `since` and `ordered`.
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::host {
 namespace {
@@ -8,9 +9,11 @@ namespace {
 using namespace std::chrono_literals;
 
 struct FollowFixture : Fixture {
+    RealStore store{target};
+
     // As the node does: it is in the store, and told to those who listen.
     void deliver(const std::string& topic, const std::string& payload) {
-        target.stored.push_back({topic, payload});
+        store.add(topic, payload);
         hub.handle_delivery(delivery(topic, payload));
     }
     // What one turn brings.
@@ -50,11 +53,12 @@ using Texts = std::vector<std::string>;
 
 TEST_CASE("who asks for what came before gets it, then what comes, and each once") {
     FollowFixture f;
+    f.deliver("t", "too old");
+    f.store.run_for(30s);
     f.deliver("t", "1");
     f.deliver("other", "x");
     f.deliver("t", "2");
     CHECK(f.ask(R"({"op":"subscribe","topics":["t"],"since":30})")["ok"] == true);
-    CHECK(f.target.replay_start.since == 30s);
     f.deliver("t", "3");  // before it has read anything
     CHECK(payloads_in(f.read_all()) == Texts{"1", "2", "3"});
     CHECK_FALSE(f.conversation.wants_turn());
@@ -93,7 +97,7 @@ TEST_CASE("one turn reads a part, however fast the reader is, and the next goes 
     CHECK(f.turn().size() < 300'000);
     CHECK(f.conversation.wants_turn());
     // What nobody wants costs time too.
-    for (int i = 0; i < 10'000; ++i) f.target.stored.push_back({"other", ""});
+    for (int i = 0; i < 2000; ++i) f.store.add("other", "");
     f.ask(R"({"op":"unsubscribe"})");
     CHECK_FALSE(f.conversation.wants_turn());
     f.ask(R"({"op":"subscribe","topics":["t2"],"since":60})");
@@ -105,22 +109,23 @@ TEST_CASE("one turn reads a part, however fast the reader is, and the next goes 
 TEST_CASE("what may be missing is told where it is missing, with the reason") {
     FollowFixture f;
     f.deliver("t", "1");
-    f.target.gap = gossip::ReplayGap::unknown_id;
     const std::string id(32, 'a');
     f.ask(R"({"op":"subscribe","topics":["t"],"since":")" + id + R"(/3"})");
-    REQUIRE(f.target.replay_start.after);
-    CHECK(message_id_text(*f.target.replay_start.after) == id + "/3");
-    CHECK(payloads_in(f.read_all()) ==
-          Texts{R"({"event":"gap","messages":7,"reason":"unknown_id"})", "1"});
-    CHECK(f.ask(R"({"op":"status"})")["api"]["missed"] == 7);
+    f.store.add("t", "expires", 1s);
+    f.store.add("other", "expires", 1s);
+    f.deliver("t", "2");
+    f.store.run_for(5s);
+    CHECK(payloads_in(f.turn()) == Texts{R"({"event":"gap","messages":0,"reason":"unknown_id"})",
+                                         "1", R"({"event":"gap","messages":1,"reason":"dropped"})",
+                                         "2"});
+    CHECK(f.ask(R"({"op":"status"})")["api"]["missed"] == 1);
 }
 
 TEST_CASE("who wants order reads from the store too, from now on") {
     FollowFixture f;
     f.deliver("t", "1");
     f.ask(R"({"op":"subscribe","topics":["t"],"ordered":true,"runs":true})");
-    CHECK(f.target.replay_start.in_order);
-    f.deliver("t", "2");
+    REQUIRE(f.store.lan().try_publish(1, "2", "t", {1h}));
     f.deliver("t", "3");
     const std::string bytes = f.read_all();
     const Json line = Json::parse(bytes.substr(0, bytes.find('\n')));

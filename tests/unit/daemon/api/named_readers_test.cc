@@ -4,8 +4,10 @@
 #include <cstring>
 #include <set>
 
+#include "daemon/gossip/messages/delivery_log.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::host {
 namespace {
@@ -13,12 +15,12 @@ namespace {
 using namespace std::chrono_literals;
 using Texts = std::vector<std::string>;
 
-// A daemon that can be restarted: the target keeps what it has delivered, as a network does.
 struct NamedFixture : Fixture {
+    RealStore store{target};
     std::optional<Conversation> reader;
 
     void deliver(const std::string& topic, const std::string& payload) {
-        target.stored.push_back({topic, payload});
+        store.add(topic, payload);
     }
     Json subscribe(const std::string& keys) {
         reader.emplace(hub, Peer{kAnn, kAnn, {}});
@@ -74,30 +76,30 @@ TEST_CASE("what was not confirmed comes again to the next reader of the name, th
     CHECK(f.read() == Texts{"4", "5"});
 }
 
-TEST_CASE("after a crash everything comes again to the daemon, and to the reader only the rest") {
+TEST_CASE("a damaged file of places is noticed") {
     NamedFixture f;
-    f.subscribe(R"("name":"jobs","since":60)");
-    for (int i = 0; i < 9; ++i) f.deliver(i % 3 == 1 ? "other" : "t", std::to_string(i));
-    f.target.stored.resize(9);
-    CHECK(f.read() == Texts{"0", "2", "3", "5", "6", "8"});
-    f.deliver("t", "9");
-    f.read();
-    f.confirm(f.last);
-    f.deliver("t", "10");
-    CHECK(f.read() == Texts{"10"});
+    f.subscribe(R"("name":"jobs")");
     const Bytes file = f.hub.feed().readers().encode(f.now.wall);
+    NamedReaders restarted;
+    CHECK_FALSE(restarted.decode(ByteView(file).first(file.size() - 1), f.now.wall));
+    CHECK(restarted.size() == 0);
+    CHECK(restarted.decode(file, f.now.wall));
+    CHECK(restarted.size() == 1);
+}
 
-    NamedFixture restarted;
-    restarted.target.stored = f.target.stored;
-    restarted.target.gap = gossip::ReplayGap::unknown_id;
-    REQUIRE(restarted.hub.feed().readers().decode(file, f.now.wall));
-    restarted.subscribe(R"("name":"jobs")");
-    CHECK(restarted.read() == Texts{"gap", "10"});
-    // Damage is noticed, and takes only the places.
-    restarted.reader.reset();
-    CHECK_FALSE(
-        restarted.hub.feed().readers().decode(ByteView(file).first(file.size() - 1), f.now.wall));
-    CHECK(restarted.hub.feed().readers().size() == 0);
+TEST_CASE("a stopped reader gets a gap for what has expired, if it was for that reader") {
+    const std::string topic = GENERATE("t", "other");
+    // With so many later batches the store no longer knows the names of the expired ones.
+    const std::size_t later = GENERATE(std::size_t{0}, 2 * gossip::DeliveryLog::kRemembered + 1000);
+    NamedFixture f;
+    f.subscribe(R"("name":"jobs")");
+    f.reader.reset();
+    for (int i = 0; i < 100; ++i) f.store.add(topic, "expires", 60s);
+    f.store.run_for(64s);
+    for (std::size_t i = 0; i < later; ++i) f.store.add("logs", "", 1s);
+    f.deliver("t", "last");
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read() == (topic == "t" ? Texts{"gap", "last"} : Texts{"last"}));
 }
 
 TEST_CASE("a reader that confirms nothing is sent no more than it may have") {
@@ -146,7 +148,7 @@ TEST_CASE("names are bounded: who was away longest leaves, and nobody who reads"
     const auto read = [&](uid_t user, const std::string& name) {
         ++now.ms;
         NamedReader* const reader = readers.enter(user, name, now, why);
-        if (reader != nullptr) reader->resume(false, f.now.monotonic);
+        if (reader != nullptr) reader->resume(false);
         return reader;
     };
     NamedReader* const roots = read(0, "r3");
@@ -173,7 +175,7 @@ TEST_CASE("a place that nobody reads is kept for a while, in which the daemon ru
     WallTime now = f.now.wall;
     const auto add = [&](const char* name, Duration keep) {
         NamedReader* const reader = readers.enter(kAnn, name, now, why);
-        reader->resume(false, f.now.monotonic);
+        reader->resume(false);
         reader->saved().keep = keep;
         reader->leave({}, now);
     };
@@ -217,7 +219,7 @@ bool is_sent(NamedReader& reader, std::uint64_t seq, std::uint32_t lifetime_ms =
     header.epoch = message.epoch;
     header.seq = message.seq = seq;
     message.lifetime_ms = lifetime_ms;
-    if (!reader.wants({header, message.id.uid}, true)) return false;
+    if (reader.has_finished(gossip::ReplayBatch{header, message.id.uid})) return false;
     reader.note_sent(message, {}, true);
     return reader.confirm(message.id, false);
 }
@@ -266,8 +268,9 @@ TEST_CASE("a reader forgets the numbers that expire first, not the lowest") {
 
 TEST_CASE("a gap comes again with the unconfirmed message behind it, and then no more") {
     NamedFixture f;
-    f.target.gap = gossip::ReplayGap::never_came;
     f.subscribe(R"("name":"jobs")");
+    f.store.add("t", "expires", 1s);
+    f.store.run_for(5s);
     f.deliver("t", "1");
     CHECK(f.read() == Texts{"gap", "1"});
     f.subscribe(R"("name":"jobs")");
@@ -278,15 +281,17 @@ TEST_CASE("a gap comes again with the unconfirmed message behind it, and then no
 }
 
 TEST_CASE("a reader that ends with the message before a gap gets the gap next time") {
-    NamedReader reader;
-    reader.note_sent(delivery("t", "1"), {}, true);
-    reader.note_gap({{}, gossip::ReplayGap::never_came, 3});
-    reader.confirm({}, false);
-    reader.leave({}, {});
-    CHECK(reader.resume(false, {})->missed == 3);
-    reader.note_gap({{}, gossip::ReplayGap::never_came, 3});
-    reader.leave({}, {});
-    CHECK(reader.resume(false, {})->gap == gossip::ReplayGap::none);
+    NamedFixture f;
+    f.subscribe(R"("name":"jobs")");
+    f.deliver("t", "1");
+    f.store.add("t", "expires", 1s);
+    f.store.run_for(5s);
+    CHECK(f.read() == Texts{"1", "gap"});
+    f.confirm(f.last);
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read() == Texts{"gap"});
+    f.subscribe(R"("name":"jobs")");
+    CHECK(f.read().empty());
 }
 
 TEST_CASE("short-lived readers evict no lasting place, and an evicted reader gets a gap") {

@@ -3,6 +3,7 @@
 #include "crypto/ids.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/accounts_fixture.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 // Which local account may do what, and what is logged of it.
 namespace hearsay::host {
@@ -205,7 +206,8 @@ TEST_CASE("a wildcard gets only what its account may read, live, replayed and ke
     RightsFixture f;
     f.api().topics = {{"db/*", {"bob"}, {}}};
     f.api().runners = {"bob"};
-    f.target.stored = {{"db/password", "old"}, {"hearsay/run", "id"}, {"news", "stored"}};
+    RealStore store(f.target);
+    for (const char* topic : {"db/password", "hearsay/run", "news"}) store.add(topic, "stored");
     auto& live = f.as("ann");
     const Json reply = live.ask(R"({"op":"subscribe","topics":["*"]})");
     CHECK_THAT(reply["warnings"][0].get<std::string>(), Catch::StartsWith("db/* is left out"));

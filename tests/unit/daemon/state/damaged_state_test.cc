@@ -40,7 +40,7 @@ struct UsedFolder {
         REQUIRE(state.next_epoch({1000}) == 1000);
         state.save_members(bytes_of("members"));
         REQUIRE(state.save_settled(bytes_of("settled")));
-        REQUIRE(state.save_deliveries(bytes_of("deliveries")));
+        REQUIRE(state.save_deliveries(bytes_of("deliveries"), bytes_of("topics")));
         REQUIRE(state.save_progress(bytes_of("progress")));
         state.save_seeds({{"alpha", 4327}});
     }

@@ -131,16 +131,18 @@ TEST_CASE("what a clean stop has settled is there once", "[host][state]") {
     StateFolder state = f.open();
     state.save_members(bytes_of("members"));
     REQUIRE(state.save_settled(bytes_of("settled")));
-    REQUIRE(state.save_deliveries(bytes_of("deliveries")));
+    REQUIRE(state.save_deliveries(bytes_of("deliveries"), bytes_of("topics")));
     REQUIRE(state.save_progress(bytes_of("progress")));
     const StateFolder::Saved saved = state.take_saved();
     REQUIRE(text_of(saved.bytes) == "settled");
     REQUIRE(text_of(saved.deliveries) == "deliveries");
+    REQUIRE(text_of(saved.topics) == "topics");
     REQUIRE(text_of(saved.progress) == "progress");
     // As after a crash: only the members are left.
     const StateFolder::Saved after = state.take_saved();
     REQUIRE(text_of(after.bytes) == "members");
     REQUIRE(after.deliveries.empty());
+    REQUIRE(after.topics.empty());
     REQUIRE(after.progress.empty());
 }
 

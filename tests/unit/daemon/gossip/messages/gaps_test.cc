@@ -42,9 +42,9 @@ struct Listener : Stage {
     }
     std::uint64_t missed() const { return counted(Counter::batches_missed); }
     ReplayStep read_store() {
-        ReplayPlace place = deliverer.history().begin({{}, 1h}, kStart + elapsed);
+        Cursor place = deliverer.history().begin({{}, 1h}, kStart + elapsed);
         std::size_t looks = 100;
-        return deliverer.replay(place, [](const ReplayBatch&) { return false; }, looks);
+        return deliverer.replay(place, {[](std::string_view) { return false; }}, looks);
     }
 
     StreamKey stream{node_of(5), kEpoch};
@@ -70,8 +70,8 @@ TEST_CASE("what nobody holds is reported once, and still delivered if it comes",
                                           after(100s));
     restarted.elapsed = 101s;
     for (Listener* each : {&host, &restarted}) {
-        CHECK(each->read_store().gap == ReplayGap::never_came);
-        CHECK(each->read_store().missed == 2);
+        CHECK(each->read_store().gap.reason == ReplayGap::never_came);
+        CHECK(each->read_store().gap.missed == 2);
     }
     host.receive_number(2);
     host.receive_number(2);
@@ -153,7 +153,7 @@ TEST_CASE("a reader does not wait for what a new leaf no longer wants", "[gaps]"
     leaf.hear_head(1, 20'000);
     leaf.run(1s, State::filtered);
     leaf.deliverer.history().handle_timeout(kStart + 20s);
-    CHECK(leaf.read_store().gap == ReplayGap::none);
+    CHECK(leaf.read_store().gap.reason == ReplayGap::none);
 }
 
 TEST_CASE("a leaf believes that a number was filtered only by its present filter", "[gaps]") {

@@ -96,18 +96,12 @@ TEST_CASE("letters have numbers of their own, and are read again like messages",
     REQUIRE(lan.run_until([&] { return lan.payloads(2).size() == 3; }));
     for (const auto& delivery : lan.put(2).deliveries)
         CHECK(delivery.facts.seq == (delivery.payload == "2" ? 2 : 1));
-    ReplayPlace place = lan.engine(2).begin_replay({std::nullopt, 10s, false}, lan.now());
+    Cursor place = lan.engine(2).begin_replay({std::nullopt, 10s, false}, lan.now());
     std::vector<std::string> again;
     std::size_t looks = 100;
-    while (lan.engine(2).has_more(place) && looks > 0)
-        for (const Delivery& delivery :
-             lan.engine(2)
-                 .replay(
-                     place, [](const ReplayBatch&) { return true; }, looks)
-                 .messages) {
+    while (lan.engine(2).state_of(place) == ReplayState::readable && looks > 0)
+        for (const Delivery& delivery : lan.engine(2).replay(place, {}, looks).messages)
             again.emplace_back(text_of(delivery.payload));
-            ++place.index;
-        }
     std::ranges::sort(again);
     CHECK(again == std::vector<std::string>{"1", "2", "letter"});
 }

@@ -48,15 +48,12 @@ struct MixingLan : ground::Lan {
         return got;
     }
     Texts replayed(unsigned number) {
-        ReplayPlace place = engine(number).begin_replay({std::nullopt, 60s, false}, now());
+        Cursor cursor = engine(number).begin_replay({std::nullopt, 60s, false}, now());
         Texts got;
-        const auto wants_all = [](const ReplayBatch&) { return true; };
-        for (std::size_t looks = 10'000; engine(number).has_more(place) && looks > 0; --looks)
-            for (const Delivery& delivery :
-                 engine(number).replay(place, wants_all, looks).messages) {
+        for (std::size_t looks = 10'000;
+             engine(number).state_of(cursor) == ReplayState::readable && looks > 0;)
+            for (const Delivery& delivery : engine(number).replay(cursor, {}, looks).messages)
                 got.emplace_back(delivery.topic);
-                place.index = delivery.id.index + 1;
-            }
         std::ranges::sort(got);
         return got;
     }

@@ -1,5 +1,6 @@
 // What was delivered is read again from the chunk store: order, gaps, and what is remembered.
 #include "tests/catch.h"
+#include "tests/unit/daemon/gossip/lan.h"
 #include "tests/unit/daemon/gossip/stage.h"
 
 namespace hearsay::gossip {
@@ -13,7 +14,7 @@ using ground::BatchFacts;
 using ground::Stage;
 using Texts = std::vector<std::string>;
 
-const ReplayFilter kAll = [](const ReplayBatch&) { return true; };
+const ReplayFilter kAll;
 
 // Neighbour 2 brings what authors 5 and 6 publish.
 struct Scene : Stage {
@@ -26,27 +27,29 @@ struct Scene : Stage {
     void bring(const Author& author, std::uint64_t seq, const std::string& payload, Now now) {
         bring(author.message(seq, payload), now);
     }
-    ReplayPlace begin(const ReplayStart& start, Now now) {
+    Cursor begin(const ReplayStart& start, Now now) {
         return deliverer.history().begin(start, now.monotonic);
     }
     // Everything from the place on; a gap as its name and count.
-    Texts read(ReplayPlace& place, const ReplayFilter& wants = kAll) {
+    Texts read(Cursor& place, const ReplayFilter& wants = kAll) {
         Texts texts;
         while (true) {
             std::size_t looks = 1'000'000;
             const ReplayStep step = deliverer.replay(place, wants, looks);
-            if (step.gap != ReplayGap::none)
-                texts.push_back(std::string(name_of(step.gap)) + " " + std::to_string(step.missed));
+            if (step.gap)
+                texts.push_back(std::string(name_of(step.gap.reason)) + " " +
+                                std::to_string(step.gap.missed));
             else if (step.messages.empty())
                 return texts;
-            for (const Delivery& delivery : step.messages) {
+            for (const Delivery& delivery : step.messages)
                 texts.emplace_back(text_of(delivery.payload));
-                ++place.index;
-            }
         }
     }
+    bool has_more(const Cursor& cursor) const {
+        return deliverer.history().state_of(cursor) == ReplayState::readable;
+    }
     Texts read_from(const ReplayStart& start, Now now) {
-        ReplayPlace place = begin(start, now);
+        Cursor place = begin(start, now);
         return read(place);
     }
     Author five{5};
@@ -73,12 +76,12 @@ TEST_CASE("what was delivered is read from a time, from a message, or from now o
     CHECK(scene.read_from(behind(batch.uid, 0), now) == Texts{"b", "c", "d", "e"});
     CHECK(scene.read_from(behind(batch.uid, 2), now) == Texts{"d", "e"});
     CHECK(scene.read_from(behind(batch.uid, UINT32_MAX), now) == Texts{"d", "e"});
-    ReplayPlace place = scene.begin({}, now);
-    CHECK_FALSE(scene.deliverer.history().has_more(place));
+    Cursor place = scene.begin({}, now);
+    CHECK_FALSE(scene.has_more(place));
     scene.publish("f", now);
-    CHECK(scene.deliverer.history().has_more(place));
+    CHECK(scene.has_more(place));
     CHECK(scene.read(place) == Texts{"f"});
-    CHECK_FALSE(scene.deliverer.history().has_more(place));
+    CHECK_FALSE(scene.has_more(place));
     scene.check_invariants();
 }
 
@@ -86,12 +89,12 @@ TEST_CASE("only wanted topics are read, and no more is looked at than was allowe
     Scene scene;
     for (int i = 0; i < 10; ++i) scene.publish("x", after(0s), "other");
     scene.publish("y", after(0s), "mine");
-    ReplayPlace place = scene.begin(since(1s), after(0s));
-    const ReplayFilter mine = [](const ReplayBatch& batch) { return batch.header.topic == "mine"; };
+    Cursor place = scene.begin(since(1s), after(0s));
+    const ReplayFilter mine{[](std::string_view topic) { return topic == "mine"; }};
     std::size_t looks = 10;
     CHECK(scene.deliverer.replay(place, mine, looks).messages.empty());
     CHECK(looks == 0);
-    CHECK(scene.deliverer.history().has_more(place));
+    CHECK(scene.has_more(place));
     CHECK(scene.read(place, mine) == Texts{"y"});
 }
 
@@ -99,7 +102,7 @@ TEST_CASE("a replayed message is what was delivered, word for word", "[replay]")
     Scene scene;
     scene.bring(scene.five.messages(1, {"a", "b"}), after(0s));
     scene.collect();
-    ReplayPlace place = scene.begin(since(1s), after(0s));
+    Cursor place = scene.begin(since(1s), after(0s));
     std::size_t looks = 10;
     const ReplayStep step = scene.deliverer.replay(place, kAll, looks);
     REQUIRE(step.messages.size() == 2);
@@ -120,7 +123,7 @@ TEST_CASE("what has expired is missed by nobody who comes later, and known by na
     Scene scene;
     const Batch old = scene.five.message(1, "old", {.lifetime_ms = 10'000});
     scene.bring(old, after(0s));
-    ReplayPlace slow = scene.begin(since(60s), after(5s));
+    Cursor slow = scene.begin(since(60s), after(5s));
     scene.intake.handle_timeout(after(20s).monotonic);
     scene.bring(scene.five, 2, "new", after(20s));
     CHECK(scene.read_from(behind(old.uid, 0), after(21s)) == Texts{"new"});
@@ -173,12 +176,12 @@ TEST_CASE("behind a message from before a crash everything comes, in whatever or
 
 TEST_CASE("a place of an engine that is gone leads to all there is now", "[replay]") {
     Scene scene;
-    ReplayPlace of_none;
-    ReplayPlace of_another;
-    of_another.log = 12345;
-    of_another.number = 99;
+    Cursor of_none;
+    ground::Lan other;
+    Cursor of_another =
+        other.add(1, [](EngineSetup& setup) { ++setup.epoch; }).begin_replay({}, other.now());
     scene.publish("a", after(0s));
-    CHECK(scene.deliverer.history().has_more(of_none));
+    CHECK(scene.has_more(of_none));
     CHECK(scene.read(of_none) == Texts{"a"});
     CHECK(scene.read(of_another) == Texts{"restarted 0", "a"});
 }
@@ -200,12 +203,14 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
         header.topic = "t";
         StoredBatch& batch = store.add(header, uid_of(number), {}, {}, now.monotonic + lifetime);
         DeliveryLog::Entry entry{0, batch.uid, batch.slot, batch.generation, 1, {}, batch.deadline};
+        entry.topics.add(header.topic, 1);
         log.add(entry, now.monotonic);
         store.expire(now.monotonic, removed);
     };
     add(1, 1h);  // stays, and must neither be forgotten nor keep the others
-    log.add({0, uid_of(0), DeliveryLog::kNoSlot, 0, 1, {}, after(1h).monotonic},
-            after(1ms).monotonic);
+    DeliveryLog::Entry gone{0, uid_of(0), DeliveryLog::kNoSlot, 0, 1, {}, after(1h).monotonic};
+    gone.topics.add("t", 1);
+    log.add(gone, after(1ms).monotonic);
     for (std::uint64_t number = 2; number < 100'000; ++number) {
         add(number, 1s);
         REQUIRE(log.size() <= 2 * (1002 + DeliveryLog::kRemembered));
@@ -215,9 +220,10 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
     CHECK(log.find(uid_of(100'000 - DeliveryLog::kRemembered)) != nullptr);
     CHECK(log.find(uid_of(2)) == nullptr);
     // They lived while a reader that has stalled was there, but not when one begins now.
-    CHECK(log.has_lost(3, after(0s).monotonic));
-    CHECK_FALSE(log.has_lost(3, after(100s).monotonic));
-    CHECK(log.has_lost(2, after(100s).monotonic));  // it has gone, and would still live
+    CHECK(log.has_lost(3, after(0s).monotonic, nullptr));
+    CHECK_FALSE(log.has_lost(3, after(100s).monotonic, nullptr));
+    CHECK(log.has_lost(2, after(100s).monotonic, nullptr));  // it has gone, and would still live
+    CHECK_FALSE(log.has_lost(2, after(0s).monotonic, [](auto topic) { return topic != "t"; }));
 }
 
 }  // namespace hearsay::gossip

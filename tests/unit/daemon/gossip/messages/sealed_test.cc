@@ -97,14 +97,13 @@ struct SealedLan : ground::Lan {
     // Each payload, with a mark if it was sealed.
     Texts replayed(unsigned number) {
         Texts texts;
-        ReplayPlace place = engine(number).begin_replay({std::nullopt, 1h}, now());
-        for (std::size_t looks = 100; looks > 0 && engine(number).has_more(place);) {
-            const auto wants = [](const ReplayBatch&) { return true; };
-            for (const Delivery& message : engine(number).replay(place, wants, looks).messages) {
+        Cursor place = engine(number).begin_replay({std::nullopt, 1h}, now());
+        for (std::size_t looks = 100;
+             looks > 0 && engine(number).state_of(place) == ReplayState::readable;) {
+            for (const Delivery& message : engine(number).replay(place, {}, looks).messages) {
                 const bool is_sealed = message.letter != nullptr && message.letter->is_sealed;
                 texts.push_back((is_sealed ? "sealed " : "") +
                                 std::string(text_of(message.payload)));
-                ++place.index;
             }
         }
         return texts;
@@ -300,10 +299,9 @@ TEST_CASE("a delivery keeps its own letter while others are opened", "[sealed]")
     const Outputs outputs = lan.engine(1).handle_timeout(lan.now());
     REQUIRE(outputs.deliveries.size() == 1);
 
-    ReplayPlace place = lan.engine(1).begin_replay({std::nullopt, 1h}, lan.now());
+    Cursor place = lan.engine(1).begin_replay({std::nullopt, 1h}, lan.now());
     std::size_t looks = 10;
-    const auto step = lan.engine(1).replay(
-        place, [](const ReplayBatch&) { return true; }, looks);
+    const auto step = lan.engine(1).replay(place, {}, looks);
     REQUIRE(step.messages.size() == 1);
     CHECK(step.messages[0].letter->is_sealed);
     CHECK(*outputs.deliveries[0].letter == plain);

@@ -3,44 +3,15 @@
 
 #include "daemon/gossip/messages/deliveries.h"
 #include "tests/catch.h"
-#include "tests/unit/daemon/api/fake.h"
-#include "tests/unit/daemon/gossip/lan.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::gossip {
 namespace {
 
 using namespace std::chrono_literals;
 
-// Reads the store of host 1.
-class NodeOnLan final : public host::FakeTargetBase {
-public:
-    explicit NodeOnLan(ground::Lan& lan) : lan_(lan) {}
-
-    std::optional<Refusal> publish(std::string_view, ByteView, const PublishOptions&,
-                                   PublishTicket&) override {
-        return error;
-    }
-    ReplayPlace begin_replay(const ReplayStart& start) const override {
-        return lan_.engine(1).begin_replay(start, lan_.now());
-    }
-    ReplayStep replay(ReplayPlace& place, const ReplayFilter& wants,
-                      std::size_t& looks) const override {
-        return lan_.engine(1).replay(place, wants, looks);
-    }
-    bool has_more(const ReplayPlace& place) const override {
-        return lan_.engine(1).has_more(place);
-    }
-
-private:
-    ground::Lan& lan_;
-};
-
 struct ReadingGroup {
-    ReadingGroup() {
-        lan.checks_invariants = false;
-        lan.add(1);
-        reader.rewind(began, lan.now());
-    }
+    ReadingGroup() { reader.rewind(began, lan.now()); }
     // Reads as far as it can.
     bool reads_a_gap() {
         bool has_gap = false;
@@ -49,8 +20,9 @@ struct ReadingGroup {
         return has_gap;
     }
 
-    ground::Lan lan;
-    NodeOnLan node{lan};
+    host::FakeTarget node;
+    host::RealStore store{node};
+    ground::Lan& lan = store.lan();
     host::JobTable jobs;
     host::JobReader reader{node, jobs};
     const WallTime began = lan.now().wall;
@@ -68,13 +40,13 @@ TEST_CASE_METHOD(ReadingGroup,
     const auto publish = [&](std::size_t count, Duration lifetime) {
         for (std::size_t i = 0; i < count; ++i) {
             lan.publish(1, "job", {lifetime});
-            lan.run_for(20ms);  // a batch for each
+            store.run_for(20ms);  // a batch for each
         }
     };
     publish(read_first, 1s);
     REQUIRE_FALSE(reads_a_gap());
     publish(unread, 1s);
-    lan.run_for(10s);
+    store.run_for(10s);
     publish(later, 1h);
     if (is_rewound) reader.rewind(began, lan.now());
     CHECK(reads_a_gap() == (unread > 0));
@@ -87,12 +59,12 @@ TEST_CASE_METHOD(ReadingGroup, "the batch that has filled the table is no gap af
                  "[groups]") {
     for (std::size_t i = 1; i <= host::JobTable::kReadableMax; ++i) {
         lan.publish(1, "job", {10s});
-        if (i % 250 == 0) lan.run_for(10ms);
+        if (i % 250 == 0) store.run_for(10ms);
     }
     REQUIRE_FALSE(reads_a_gap());
     REQUIRE(jobs.readable_count() == host::JobTable::kReadableMax);
     reader.rewind(began, lan.now());
-    lan.run_for(30s);
+    store.run_for(30s);
     jobs.handle_timeout(lan.now());
     REQUIRE(reader.has_more());
     CHECK_FALSE(reads_a_gap());

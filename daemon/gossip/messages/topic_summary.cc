@@ -1,0 +1,61 @@
+#include "daemon/gossip/messages/topic_summary.h"
+
+#include <algorithm>
+
+namespace hearsay::gossip {
+namespace {
+
+std::size_t common_size(std::string_view one, std::string_view other) {
+    return static_cast<std::size_t>(std::ranges::mismatch(one, other).in1 - one.begin());
+}
+
+bool covers(std::string_view pattern, std::string_view topic) {
+    return pattern.ends_with('*') ? topic.starts_with(pattern.substr(0, pattern.size() - 1))
+                                  : topic == pattern;
+}
+
+// Topics of one family differ behind a separator, or else in a number. Cutting there covers the
+// whole family at once, and never splits a character.
+std::string widened(std::string_view beginning) {
+    std::size_t size = beginning.find_last_of("/.:-_") + 1;
+    if (size == 0)
+        while (size < beginning.size() && beginning[size] >= 'A' && beginning[size] <= 'z') ++size;
+    return std::string(beginning.substr(0, size)) + '*';
+}
+
+void absorb(TopicSummary::Item& item, std::uint64_t number, Instant deadline) {
+    item.number = std::max(item.number, number);
+    item.deadline = std::max(item.deadline, deadline);
+}
+
+}  // namespace
+
+void TopicSummary::add(std::string_view topic, std::size_t count_max, std::uint64_t number,
+                       Instant deadline) {
+    for (Item& item : items_)
+        if (covers(item.pattern, topic)) return absorb(item, number, deadline);
+    items_.push_back({topic.size() <= kPatternSizeMax
+                          ? std::string(topic)
+                          : widened(topic.substr(0, kPatternSizeMax - 1)),
+                      number, deadline});
+    if (items_.size() > count_max) merge_closest();
+}
+
+// Precondition: there are two.
+void TopicSummary::merge_closest() {
+    std::ranges::sort(items_, {}, &Item::pattern);
+    Item merged;
+    for (std::size_t i = 1; i < items_.size(); ++i) {
+        const std::string_view pattern = items_[i].pattern;
+        std::string wider = widened(pattern.substr(0, common_size(pattern, items_[i - 1].pattern)));
+        if (wider.size() > merged.pattern.size()) merged.pattern = std::move(wider);
+    }
+    std::erase_if(items_, [&](const Item& item) {
+        if (!covers(merged.pattern, item.pattern)) return false;
+        absorb(merged, item.number, item.deadline);
+        return true;
+    });
+    items_.push_back(std::move(merged));
+}
+
+}  // namespace hearsay::gossip

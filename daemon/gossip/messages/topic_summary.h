@@ -1,0 +1,38 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+
+namespace hearsay::gossip {
+
+// A few patterns that together cover any number of topics. They outlast the messages, so that a
+// reader gets a gap only if what has gone may have been for it.
+//
+// Beyond `count_max`, the two most similar patterns are merged into their common beginning and a
+// star. So it errs towards a gap, never towards silence.
+class TopicSummary {
+public:
+    static constexpr std::size_t kPatternSizeMax = 64;
+
+    struct Item {
+        std::string pattern;
+        // The highest that were given with the topics it stands for.
+        std::uint64_t number = 0;
+        Instant deadline = Instant::min();
+    };
+
+    // `topic` may itself be a pattern of another summary.
+    void add(std::string_view topic, std::size_t count_max, std::uint64_t number = 0,
+             Instant deadline = Instant::min());
+    const std::vector<Item>& items() const { return items_; }
+
+private:
+    void merge_closest();
+
+    std::vector<Item> items_;
+};
+
+}  // namespace hearsay::gossip
