@@ -41,6 +41,20 @@ add_test(NAME sim_years_long COMMAND sim_years "[two_years]")
 set_tests_properties(sim_years_long PROPERTIES LABELS "sim;long" TIMEOUT 3600
   ENVIRONMENT HEARSAY_SIM_PASSING=10000)
 
+# Programs on top of the engines. sim_programs is a program of their tests alone.
+file(GLOB STORY_SOURCES CONFIGURE_DEPENDS programs/*.cc)
+list(FILTER STORY_SOURCES EXCLUDE REGEX "_test\\.cc$")
+add_library(sim_stories STATIC ${STORY_SOURCES})
+target_link_libraries(sim_stories PUBLIC sim_load hearsay_messaging)
+hearsay_unite(sim_stories AS_ONE)
+add_executable(sim_programs EXCLUDE_FROM_ALL)
+hearsay_test_sources(sim_programs)
+foreach(NAME sim_tests sim_programs)
+  target_sources(${NAME} PRIVATE programs/programs_test.cc)
+  target_link_libraries(${NAME} PRIVATE sim_stories hearsay_catch)
+  hearsay_link_first(${NAME} hearsay_gossip sim_world sim_load hearsay_messaging sim_stories)
+endforeach()
+
 # sim_part(NAME LABELS CASES [VARIABLE=VALUE...])
 function(sim_part NAME LABELS CASES)
   add_test(NAME ${NAME} COMMAND sim_tests "${CASES}")
@@ -48,7 +62,7 @@ function(sim_part NAME LABELS CASES)
   set_property(TEST ${NAME} PROPERTY ENVIRONMENT ${ARGN})
 endfunction()
 
-set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]~[churn]")
+set(OTHERS "~[.]~[long]~[chaos]~[hostile]~[hours]~[liveness]~[liars]~[invariant]~[slow_links]~[churn]~[programs]")
 sim_part(sim_tests sim ${OTHERS}
   HEARSAY_SIM_SEEDS=25 HEARSAY_SIM_ASKED=24 HEARSAY_SIM_KEPT=24 HEARSAY_SIM_DAY_NODES=6)
 sim_part(sim_hostile sim "[hostile]~[long]")
@@ -58,6 +72,7 @@ sim_part(sim_chaos "sim;later" "[chaos][even]")  # .ci/run
 sim_part(sim_hours sim "[hours][even]" HEARSAY_SIM_HOURS=20)
 sim_part(sim_invariant sim "[invariant]" HEARSAY_SIM_SEEDS=6)
 sim_part(sim_churn sim "[churn]" HEARSAY_SIM_SEEDS=6)
+sim_part(sim_programs sim "[programs]" HEARSAY_SIM_SEEDS=24)
 sim_part(sim_slow_links "sim;later" "[slow_links]")  # .ci/run
 
 # The same code with more seeds, hosts and hours: for what is rare.
@@ -67,6 +82,7 @@ sim_part(sim_liveness_long "sim;long" "[liveness]~[long]")
 sim_part(sim_liars_long "sim;long" "[liars]~[long]")
 sim_part(sim_invariant_long "sim;long" "[invariant]")
 sim_part(sim_churn_long "sim;long" "[churn]" HEARSAY_SIM_SEEDS=100)
+sim_part(sim_programs_long "sim;long" "[programs]" HEARSAY_SIM_SEEDS=500)
 sim_part(sim_chaos_long "sim;long" "[chaos][odd]")
 sim_part(sim_hours_even_long "sim;long" "[hours][even]")
 sim_part(sim_hours_odd_long "sim;long" "[hours][odd]")

@@ -2,9 +2,9 @@
 # The simulator for people:
 # ./dev sim [--seed S] [--seeds COUNT] [--nodes N] [--long] [--scale N [--loss]] [--quality] [--hashes] [CATCH OPTION...]
 #   --seed S    everything from this seed: what a failure prints
-#   --seeds N   so many random fault plans instead of 200, and load and churn plans instead of 16; with --seed S: S and the following
+#   --seeds N   so many random fault plans instead of 200, and load plans, churn plans and stories instead of 16; with --seed S: S and the following
 #   --nodes N   in networks of N nodes instead of 2 to 11; a failure needs it again to be replayed
-#   --long      2,000 random fault plans, 500 load plans, 500 churn plans and 20,000 node-hours; over an hour of two cores
+#   --long      2,000 random fault plans, 500 each of load plans, churn plans and stories of programs, and 20,000 node-hours; over an hour of two cores
 #   --scale N   one network of N nodes; prints how well it does; --loss: half of it is killed at once as
 #               soon as it has formed, and the other phases are left out
 #   --quality   copies, repairs, hops and times of messages, beside those in tests/sim/quality.txt
@@ -43,7 +43,7 @@ if [ -n "$is_long" ]; then
     first=$!
     result=0
     "$program" "[chaos][odd],[hours][odd]" || result=$?
-    HEARSAY_SIM_SEEDS=500 "$program" "[invariant],[churn]" || result=$?
+    HEARSAY_SIM_SEEDS=500 "$program" "[invariant],[churn],[programs]" || result=$?
     wait "$first" || result=$?
     exit "$result"
 fi

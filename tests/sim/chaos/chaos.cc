@@ -129,10 +129,10 @@ void Chaos::disturb_clock(std::size_t node) {
 void Chaos::strike_wires() {
     switch (network_.random().below(4)) {
         case 0:
-            if (has(FaultClass::partitions)) partition();
+            if (has(FaultClass::partitions)) note(partition_at_random(network_));
             return;
         case 1:
-            if (has(FaultClass::one_way)) cut_one_way();
+            if (has(FaultClass::one_way)) note(cut_one_way(network_));
             return;
         case 2:
             network_.faults() = random_faults();
@@ -141,50 +141,6 @@ void Chaos::strike_wires() {
             note("heal");
             return network_.heal();
     }
-}
-
-void Chaos::partition() {
-    crypto::Random& random = network_.random();
-    Fabric& fabric = network_.fabric();
-    const std::size_t size = network_.size();
-    const std::size_t chosen = any_node();
-    const auto cut = [&](std::size_t a, std::size_t b) {
-        fabric.block(a, b);
-        fabric.block(b, a);
-    };
-    switch (random.below(4)) {
-        case 0:
-            note("partition in halves");
-            for (std::size_t node = 0; node < size; ++node)
-                fabric.set_group(node, static_cast<std::uint32_t>(random.below(2)));
-            return;
-        case 1:
-            note("partition of one");
-            return fabric.set_group(chosen, 7);
-        case 2:  // two halves that only one node hears both of
-            note("partition by bridge");
-            for (std::size_t a = 0; a < size; ++a)
-                for (std::size_t b = a + 1; b < size; b += 2)
-                    if (a != chosen && b != chosen) cut(a, b);
-            return;
-        default:
-            note("partition in ring");
-            for (std::size_t a = 0; a < size; ++a)
-                for (std::size_t b = a + 2; b < size; ++b)
-                    if (a != 0 || b != size - 1) cut(a, b);
-            return;
-    }
-}
-
-void Chaos::cut_one_way() {
-    if (network_.random().below(2) == 0) {
-        note("one-way wire");
-        return network_.fabric().block(any_node(), any_node());
-    }
-    note("one-way halves");
-    const std::size_t half = network_.size() / 2;
-    for (std::size_t a = 0; a < half; ++a)
-        for (std::size_t b = half; b < network_.size(); ++b) network_.fabric().block(a, b);
 }
 
 void Chaos::annoy(std::size_t node) {

@@ -29,6 +29,13 @@ enum class FaultClass : std::uint8_t {
 };
 inline constexpr std::size_t kFaultClassCount = 17;
 std::string_view name_of(FaultClass fault);
+using FaultClasses = std::bitset<kFaultClassCount>;
+
+// What the wires do to datagrams, as far as these classes allow.
+Faults faults_of(const FaultClasses& classes, crypto::Random& random);
+// Each cuts some wires until Network::heal(), and returns the name of what it has done.
+std::string partition_at_random(Network& network);
+std::string cut_one_way(Network& network);
 
 // A random plan of faults: nodes, topology, faults of the wires and what befalls the nodes, all
 // from the seed of the network.
@@ -55,7 +62,7 @@ private:
     struct Plan {
         Options options;
         std::optional<Faults> faults_once_formed;
-        std::bitset<kFaultClassCount> classes;
+        FaultClasses classes;
         Duration length{};
         std::size_t steps = 0;
     };
@@ -70,8 +77,6 @@ private:
     void pause(std::size_t node);
     void disturb_clock(std::size_t node);
     void strike_wires();
-    void partition();
-    void cut_one_way();
     void annoy(std::size_t node);
     void add_node();
     void publish_some();

@@ -17,7 +17,18 @@ void add_names(std::set<std::string>& names, std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) names.emplace(name_of(static_cast<Kind>(i)));
 }
 
-Faults faults_of(const std::bitset<kFaultClassCount>& classes, crypto::Random& random) {
+void tighten(config::Limits& limits, crypto::Random& random) {
+    limits.links = static_cast<std::uint32_t>(2 + random.below(6));
+    limits.members = 6;
+    limits.store = 16 << 10;
+    limits.dedup_entries = 16;
+    limits.publisher_rate = 20;
+    limits.verify_per_second = 20;
+}
+
+}  // namespace
+
+Faults faults_of(const FaultClasses& classes, crypto::Random& random) {
     const auto has = [&](FaultClass fault) { return classes[static_cast<std::size_t>(fault)]; };
     Faults faults;
     if (has(FaultClass::loss)) faults.loss = random.unit() * 0.3;
@@ -38,17 +49,6 @@ Faults faults_of(const std::bitset<kFaultClassCount>& classes, crypto::Random& r
     }
     return faults;
 }
-
-void tighten(config::Limits& limits, crypto::Random& random) {
-    limits.links = static_cast<std::uint32_t>(2 + random.below(6));
-    limits.members = 6;
-    limits.store = 16 << 10;
-    limits.dedup_entries = 16;
-    limits.publisher_rate = 20;
-    limits.verify_per_second = 20;
-}
-
-}  // namespace
 
 std::string_view name_of(FaultClass fault) {
     switch (fault) {

@@ -203,6 +203,7 @@ void Network::kill(std::size_t index, Stop stop) {
         return end_process(
             node, {node.engine->save_members(now_of(node)), {}, node.engine->save_decisions()},
             true);
+    if (options_.tenant != nullptr) options_.tenant->handle_stop(index);
     node.is_leaving = true;
     node.leave_limit = now_ + kLeaveLimit;
     node.engine->leave();
@@ -341,8 +342,10 @@ void Network::start(Node& node) {
     setup.is_first_start = node.process == 1 || std::exchange(node.has_forgotten, false);
     setup.seed = secret_of(options_.seed, "engine", node.index << 32 | node.process);
     if (options_.shares_records) setup.record_pool = &records_;
+    if (options_.tenant != nullptr) options_.tenant->prepare_start(node.index, setup);
     node.engine = std::make_unique<gossip::Engine>(std::move(setup), now);
     node.engine->set_readers(node.settings.readers);
+    if (options_.tenant != nullptr) options_.tenant->handle_start(node.index);
 
     const gossip::Interface interface = interface_of(node.at);
     act(node, node.engine->handle_interfaces({&interface, 1}, now));
@@ -366,6 +369,7 @@ void Network::resolve(Node& node) {
 }
 
 void Network::end_process(Node& node, Kept saved, bool is_crash) {
+    if (options_.tenant != nullptr) options_.tenant->handle_end(node.index, is_crash);
     if (node.liar == nullptr)
         for (std::size_t i = 0; i < gossip::kCounterCount; ++i)
             ended_[i] += node.engine->counters()[static_cast<gossip::Counter>(i)];

@@ -163,6 +163,9 @@ public:
     crypto::Random& random() { return random_; }
     const crypto::Network& secrets() const { return network_; }
     std::uint64_t wall_ms(std::size_t node) const { return now_of(*nodes_[node]).wall.ms; }
+    Now now_of(const Node& node) const;
+    // To be called after a tenant has used the node's engine.
+    void settle(std::size_t node) { settle(*nodes_[node]); }
     // How far the node's clock is off.
     std::int64_t clock_error_ms(std::size_t node) const;
     // Called with each datagram that reaches a running node; true keeps it from the engine.
@@ -184,7 +187,6 @@ private:
     void start(Node& node);
     void resolve(Node& node);
     void end_process(Node& node, Kept saved, bool is_crash);
-    Now now_of(const Node& node) const;
     void step();
     void handle(const Arrival& arrival);
     void handle(Transit transit);
@@ -200,6 +202,7 @@ private:
     void verify(Node& node, const gossip::VerifyJob& job);
     void follow_secrets(Node& node);
     void settle(Node& node);
+    void keep_books(Node& node, const gossip::Outputs& outputs);
     Instant wake_time(const Node& node, Instant at) const;
     bool has_more(const Arrival& than) const;
     void answer(Node& node);

@@ -112,7 +112,7 @@ void Network::handle(const Verdict& verdict) {
     settle(node);
 }
 
-void Network::act(Node& node, gossip::Outputs outputs) {
+void Network::keep_books(Node& node, const gossip::Outputs& outputs) {
     for (const gossip::Event& event : outputs.events) {
         if (event.kind != gossip::EventKind::accepted) {
             noticed_.push_back({now_, node.index, event, is_healthy(event.member)});
@@ -132,6 +132,13 @@ void Network::act(Node& node, gossip::Outputs outputs) {
         if (const auto objection = object ? object(node.index, delivery) : std::nullopt)
             breach(node, *objection);
     }
+}
+
+void Network::act(Node& node, gossip::Outputs outputs) {
+    if (options_.tenant != nullptr)
+        options_.tenant->handle_outputs(node.index, outputs);
+    else
+        keep_books(node, outputs);
     for (const gossip::VerifyJob& job : outputs.verifications) verify(node, job);
     for (const gossip::Transmit& transmit : outputs.transmits) {
         const auto changed =
@@ -252,6 +259,7 @@ void Network::settle(Node& node) {
         end_process(node, std::move(kept), false);
         return;
     }
+    if (options_.tenant != nullptr) options_.tenant->end_turn(node.index);
     set_timer(node);
     if (options_.invariants_every > 0 && events_ % options_.invariants_every == 0)
         node.engine->check_invariants();

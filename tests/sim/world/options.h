@@ -9,6 +9,7 @@
 #include "tests/sim/world/bottleneck.h"
 #include "tests/sim/world/fabric.h"
 #include "tests/sim/world/liar.h"
+#include "tests/sim/world/tenant.h"
 
 namespace hearsay::sim {
 
@@ -56,6 +57,7 @@ struct Options {
     std::size_t invariants_every = 64;
     Bottlenecks bottlenecks{};
     std::map<std::size_t, HostSettings> hosts{};  // the others have `config` and no tags
+    Tenant* tenant = nullptr;                     // outlives the network
 
     // The node's own settings, which begin as a copy of `config`.
     HostSettings& host(std::size_t node) {

@@ -1,0 +1,33 @@
+#include "tests/sim/programs/connection.h"
+
+#include <charconv>
+
+namespace hearsay::sim {
+
+std::size_t number_in(ByteView payload) {
+    const std::string_view text = text_of(payload);
+    std::size_t number = 0;
+    INSIST(std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc());
+    return number;
+}
+
+void Connection::after(Duration delay, std::function<void()> action) {
+    daemon_.after(delay, [this, alive = std::weak_ptr(is_alive_), action = std::move(action)] {
+        // A daemon that stops reads no more requests.
+        if (!alive.expired() && !daemon_.is_stopping()) action();
+    });
+}
+
+void Connection::add_message(const gossip::Delivery& delivery) {
+    const std::size_t number = number_in(delivery.payload);
+    on_handed_(number);
+    add({Item::Kind::message, number, delivery.id, delivery.may_repeat});
+}
+
+bool Connection::add(const Item& item) {
+    inbox.push_back(item);
+    wake();
+    return true;
+}
+
+}  // namespace hearsay::sim

@@ -1,0 +1,110 @@
+#pragma once
+
+#include "daemon/messaging/messaging.h"
+#include "tests/sim/world/network.h"
+
+namespace hearsay::sim {
+
+// What a host's files hold beyond those that Network keeps for its engine.
+struct Disk {
+    struct File {
+        std::optional<Bytes> content;
+        std::optional<Bytes> patterns;
+    };
+    File readers;
+    File groups;
+    Bytes values;
+    gossip::KeptRecords kept;
+};
+
+// One process of the daemon: the real daemon/messaging on a simulated node's engine. It stands in
+// for Node and Control, and takes turns and saves files as they do.
+class Daemon final : public host::NodePort {
+public:
+    using OnAccepted = std::function<void(const gossip::MessageId&)>;
+
+    Daemon(Network& network, std::size_t node, Disk& disk);
+
+    // Serves the programs, once in each turn.
+    std::function<void()> on_turn;
+
+    host::Messaging& messaging() { return messaging_; }
+    Now now() const { return clock_(); }
+    bool is_stopping() const { return is_stopping_; }
+    void when_accepted(gossip::PublishTicket ticket, OnAccepted on_accepted) {
+        on_accepted_.emplace(ticket, std::move(on_accepted));
+    }
+    // Does it in a turn of this process, or not at all if that has ended by then.
+    void after(Duration delay, std::function<void()> action);
+    void wake() { arm(network_.time()); }
+
+    // See Tenant.
+    void handle_outputs(const gossip::Outputs& outputs);
+    void end_turn();
+    void handle_stop();
+    void handle_end(bool is_crash);
+
+    host::NodeIdentity identity() const override { return identity_; }
+    const config::Config& config() const override { return config_; }
+    gossip::Snapshot snapshot() const override { return engine_.snapshot(now()); }
+    gossip::KeepingSnapshot keeping() const override { return engine_.keeping(); }
+    std::vector<host::RememberedHost> remembered_hosts() const override { return {}; }
+    void when_saved(std::string_view, host::OnSaved on_saved) override { on_saved(""); }
+    std::optional<gossip::Refusal> publish(std::string_view topic, ByteView payload,
+                                           const gossip::PublishOptions& options,
+                                           gossip::PublishTicket& ticket) override;
+    void set_readers(std::set<std::string> patterns) override {
+        engine_.set_readers(std::move(patterns));
+    }
+    gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override {
+        return engine_.begin_replay(start, now());
+    }
+    gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
+                              std::size_t& looks) const override {
+        return engine_.replay(cursor, filter, looks);
+    }
+    gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
+        return engine_.state_of(cursor);
+    }
+    std::optional<std::span<const gossip::Delivery>> replay_batch(
+        const gossip::Position& position) const override {
+        return engine_.replay_batch(position);
+    }
+    std::optional<gossip::Refusal> set_value(const gossip::ValueOrder& order) override {
+        return engine_.set_value(order, now());
+    }
+    std::optional<gossip::Refusal> unset_value(const std::string& key) override {
+        return engine_.unset_value(key, now());
+    }
+    std::vector<const gossip::Value*> values() const override { return engine_.values(now()); }
+
+private:
+    struct Saving {
+        host::Persistent& state;
+        Disk::File& file;
+        bool is_under_way = false;
+    };
+
+    void arm(Instant at);
+    void take_turn();
+    void keep_house();
+    void save_if_due(Saving& saving);
+    void save_engine();
+
+    Network& network_;
+    std::size_t node_;
+    gossip::Engine& engine_;
+    Disk& disk_;
+    host::ApiClock clock_;
+    host::NodeIdentity identity_;
+    config::Config config_;
+    host::Messaging messaging_{*this, clock_};
+    std::array<Saving, 2> savings_{
+        {{messaging_.feed(), disk_.readers}, {messaging_.groups(), disk_.groups}}};
+    std::map<gossip::PublishTicket, OnAccepted> on_accepted_;
+    std::optional<Instant> turn_at_;
+    bool is_stopping_ = false;
+    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace hearsay::sim

@@ -1,0 +1,119 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "daemon/gossip/told/replay.h"
+
+// What has happened in a story, as an observer outside hearsay knows it.
+namespace hearsay::sim {
+
+struct Period {
+    Instant from;
+    Instant until = Instant::max();
+};
+
+// Whether any of them touches the time between these two.
+inline bool touches(const std::vector<Period>& periods, Instant from, Instant until) {
+    return std::ranges::any_of(
+        periods, [&](const Period& one) { return one.from <= until && one.until >= from; });
+}
+
+struct HostHistory {
+    std::vector<Period> down;     // from the beginning of a stop until the next start
+    std::vector<Period> crashed;  // from a crash until the guarantee covers the host again
+    bool is_outcast = false;      // it is banned at some time
+};
+
+struct MessageHistory {
+    std::size_t publisher = 0;
+    std::uint8_t connection = 0;
+    std::string topic;
+    std::optional<std::size_t> to;  // a host
+    Instant published;
+    Duration lifetime{};
+    bool is_accepted = false;
+    // When each host's engine has delivered it, first and last.
+    std::map<std::size_t, Period> delivered{};
+
+    bool is_kept() const { return lifetime > std::chrono::hours(1); }
+    // It outlives every story.
+    bool lives_long() const { return lifetime >= std::chrono::hours(1); }
+};
+
+// A program that reads, over all its connections.
+struct ReaderHistory {
+    enum class Kind {
+        plain,     // ends with its connection
+        resuming,  // gives the id of its last message, as the libraries do
+        durable,
+        worker,
+    };
+    struct Message {
+        Instant first_seen;
+        std::optional<Instant> confirmed{};  // and the daemon has answered
+    };
+    struct Gap {
+        Instant at;
+        gossip::ReplayGap reason{};
+    };
+
+    Kind kind{};
+    std::size_t host = 0;
+    std::vector<std::string> patterns;
+    bool in_order = false;
+    Duration since{};
+    std::optional<Instant> began{};  // once its subscription was answered
+    bool has_ended = false;
+    bool is_dismissed = false;  // a worker that takes no more jobs
+    // Each time that it had no id to give, and resumed by age.
+    std::optional<Instant> resumed_by_age{};
+    std::map<std::size_t, Message> seen{};
+    std::vector<Gap> gaps{};
+};
+
+// So many attempts at a job are made: the default of a group.
+inline constexpr std::size_t kJobAttempts = 5;
+
+struct JobHistory {
+    std::size_t starts = 0;
+    std::size_t unflagged_starts = 0;
+    std::optional<Instant> confirmed;
+    bool is_reported = false;  // as failed or expired
+    bool has_failed = false;
+};
+
+struct RequestHistory {
+    std::size_t asker = 0;
+    bool is_for_one = false;
+    Instant asked;
+    Duration timeout{};
+    bool has_responder = false;                 // one had been there for some seconds, and stayed
+    std::map<std::size_t, std::size_t> runs{};  // by host
+    std::size_t answers = 0;
+    std::optional<Instant> ended{};
+};
+
+struct History {
+    std::vector<HostHistory> hosts;
+    std::vector<Period> cuts;             // of wires, and pauses
+    std::vector<Period> splits;           // those of them in which a group may do a job twice
+    std::vector<Period> noise;            // datagrams are lost, late or damaged, or a link is full
+    std::vector<std::string> restricted;  // topics that an ACL has covered at some time
+    std::optional<Instant> group_began;
+    bool has_failing_jobs = false;
+    bool has_had_faults = false;  // anything but workers that come and go
+    std::vector<MessageHistory> messages;
+    std::deque<ReaderHistory> readers;
+    std::map<std::size_t, JobHistory> jobs;  // by message
+    std::vector<RequestHistory> requests;
+
+    // How often that job fails before it succeeds: one in ten does, and some of those too often.
+    std::size_t failures_of(std::size_t message) const {
+        return has_failing_jobs && message % 10 == 0 ? message / 10 % (kJobAttempts + 2) : 0;
+    }
+};
+
+}  // namespace hearsay::sim

@@ -1,0 +1,130 @@
+#include "tests/sim/programs/hosts.h"
+
+#include <iostream>
+
+#include "api/names.h"
+#include "tests/sim/load/workload.h"
+
+namespace hearsay::sim {
+namespace {
+
+// docs/DELIVERY.md: a host is covered from five seconds after it first hears from a neighbour.
+constexpr Duration kCoveredAfter = 6s;
+
+}  // namespace
+
+Hosts::Hosts(Options options)
+    : random_(plan_random("programs", options.seed)),
+      disks_(options.nodes),
+      daemons_(options.nodes),
+      network_(with_tenant(std::move(options))) {
+    INSIST(network_.run_until([&] { return network_.members_agree(); }, 60s));
+    network_.run_for(kCoveredAfter);
+}
+
+// Connections end before their daemons, and those before their engines.
+Hosts::~Hosts() {
+    programs_.clear();
+    daemons_.clear();
+}
+
+Options Hosts::with_tenant(Options options) {
+    history_.hosts.resize(options.nodes);
+    options.tenant = this;
+    return options;
+}
+
+void Hosts::trace(const std::string& what) const {
+    if (is_verbose()) std::cout << network_.elapsed() / 1ms << " ms: " << what << std::endl;
+}
+
+void Hosts::wake(std::size_t host) {
+    if (daemons_[host]) daemons_[host]->wake();
+}
+
+void Hosts::publish(const Post& post) {
+    Daemon* const daemon = daemons_[post.publisher].get();
+    if (daemon == nullptr || network_.node(post.publisher).is_paused) return;
+    const std::size_t number = history_.messages.size();
+    std::string payload = std::to_string(number);
+    payload.resize(std::max(payload.size(), post.size), ' ');
+    gossip::PublishOptions options{post.lifetime, std::nullopt, post.connection};
+    if (post.to || gossip::is_kept(post.lifetime)) options.letter.emplace();
+    if (post.to) options.letter->to = {crypto::to_text(network_.node(*post.to).id)};
+    gossip::PublishTicket ticket = 0;
+    if (daemon->publish(post.topic, bytes_of(payload), options, ticket)) return;
+    history_.messages.push_back(
+        {post.publisher, post.connection, post.topic, post.to, network_.time(), post.lifetime});
+    daemon->when_accepted(ticket, [this, number](const gossip::MessageId& id) {
+        history_.messages[number].is_accepted = true;
+        numbers_[id] = number;
+    });
+    network_.settle(post.publisher);
+}
+
+void Hosts::prepare_start(std::size_t node, gossip::EngineSetup& setup) {
+    setup.values = disks_[node].values;
+    setup.kept = disks_[node].kept;
+}
+
+void Hosts::handle_start(std::size_t node) {
+    trace("host " + std::to_string(node) + " starts");
+    if (auto& down = history_.hosts[node].down; !down.empty()) down.back().until = network_.time();
+    Daemon& daemon = *(daemons_[node] = std::make_unique<Daemon>(network_, node, disks_[node]));
+    daemon.on_turn = [this, node, &daemon] {
+        for (const auto& program : programs_)
+            if (program->host() == node) program->take_turn(daemon);
+    };
+    daemon.messaging().groups().on_report = [this](const auto&, auto kind, const auto& jobs) {
+        note_report(kind, jobs);
+    };
+    daemon.wake();
+}
+
+void Hosts::note_report(std::string_view kind, const std::vector<host::JobTable::Lost>& jobs) {
+    for (const host::JobTable::Lost& lost : jobs) {
+        const auto number = numbers_.find(lost.id);
+        if (number == numbers_.end()) continue;
+        history_.jobs[number->second].is_reported = true;
+        history_.jobs[number->second].has_failed |= kind == "job_failed";
+    }
+}
+
+void Hosts::handle_outputs(std::size_t node, const gossip::Outputs& outputs) {
+    const Instant now = network_.time();
+    for (const gossip::Delivery& one : outputs.deliveries) {
+        if (one.topic.starts_with(api::kGroupPrefix) ||
+            (one.letter != nullptr && one.letter->kind != gossip::Letter::Kind::message))
+            continue;
+        auto& delivered = history_.messages.at(number_in(one.payload)).delivered;
+        delivered.try_emplace(node, Period{now}).first->second.until = now;
+    }
+    auto& crashed = history_.hosts[node].crashed;
+    for (const gossip::Event& event : outputs.events)
+        if (event.kind == gossip::EventKind::link_up && !crashed.empty())
+            crashed.back().until = std::min(crashed.back().until, now + kCoveredAfter);
+    daemons_[node]->handle_outputs(outputs);
+}
+
+void Hosts::handle_stop(std::size_t node) {
+    trace("host " + std::to_string(node) + " stops");
+    history_.hosts[node].down.push_back({network_.time()});
+    daemons_[node]->handle_stop();
+}
+
+void Hosts::handle_end(std::size_t node, bool is_crash) {
+    HostHistory& host = history_.hosts[node];
+    if (is_crash) {
+        trace("host " + std::to_string(node) + " crashes");
+        if (!daemons_[node]->is_stopping()) host.down.push_back({network_.time()});
+        if (host.crashed.empty() || host.crashed.back().until < network_.time())
+            host.crashed.push_back({network_.time()});
+        host.crashed.back().until = Instant::max();
+    }
+    daemons_[node]->handle_end(is_crash);
+    for (const auto& program : programs_)
+        if (program->host() == node) program->disconnect();
+    daemons_[node].reset();
+}
+
+}  // namespace hearsay::sim

@@ -1,0 +1,68 @@
+#pragma once
+
+#include "tests/sim/programs/programs.h"
+
+namespace hearsay::sim {
+
+// A simulated network with a daemon on each node, and programs beside it. It writes down all that
+// happens to them, for the Judge.
+class Hosts final : private Tenant {
+public:
+    // What a program publishes.
+    struct Post {
+        std::size_t publisher = 0;
+        std::string topic;
+        Duration lifetime{};
+        std::uint8_t connection = 1;
+        std::optional<std::size_t> to{};
+        std::size_t size = 0;  // at least
+    };
+
+    // Returns once the network has formed.
+    explicit Hosts(Options options);
+    ~Hosts();
+
+    Network& network() { return network_; }
+    History& history() { return history_; }
+    Judge& judge() { return judge_; }
+    crypto::Random& random() { return random_; }
+    // Null: it is not running.
+    Daemon* daemon(std::size_t host) { return daemons_[host].get(); }
+
+    // Nothing happens if its daemon is not running, or refuses.
+    void publish(const Post& post);
+    template <typename Program, typename... Arguments>
+    Program& add(Arguments... arguments) {
+        auto program = std::make_unique<Program>(Surroundings{network_, history_, judge_, random_},
+                                                 std::move(arguments)...);
+        Program& added = *program;
+        programs_.push_back(std::move(program));
+        wake(added.host());
+        return added;
+    }
+    // Its programs get a turn.
+    void wake(std::size_t host);
+    // With HEARSAY_SIM_VERBOSE it is printed, with the time.
+    void trace(const std::string& what) const;
+
+private:
+    void prepare_start(std::size_t node, gossip::EngineSetup& setup) override;
+    void handle_start(std::size_t node) override;
+    void handle_outputs(std::size_t node, const gossip::Outputs& outputs) override;
+    void end_turn(std::size_t node) override { daemons_[node]->end_turn(); }
+    void handle_stop(std::size_t node) override;
+    void handle_end(std::size_t node, bool is_crash) override;
+    Options with_tenant(Options options);
+    void note_report(std::string_view kind, const std::vector<host::JobTable::Lost>& jobs);
+
+    History history_;
+    crypto::Random random_;
+    std::vector<Disk> disks_;
+    std::map<gossip::MessageId, std::size_t> numbers_;  // of the accepted messages
+    std::vector<std::unique_ptr<Daemon>> daemons_;
+    std::vector<std::unique_ptr<SimulatedProgram>> programs_;
+    Network network_;  // starts the daemons, so it comes after all that they need
+    Judge judge_{history_, network_};
+};
+
+}  // namespace hearsay::sim

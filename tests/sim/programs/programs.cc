@@ -1,0 +1,194 @@
+#include "tests/sim/programs/programs.h"
+
+namespace hearsay::sim {
+namespace {
+
+using Item = Connection::Item;
+
+constexpr std::size_t kInboxRoom = 32;
+constexpr const char* kRequestTopic = "price";
+constexpr Duration kRequestTimeout = 2s;
+
+}  // namespace
+
+void SimulatedProgram::take_turn(Daemon& daemon) {
+    if (is_stopped) return disconnect();
+    if (!connection_ && !daemon.is_stopping() && wants_connection()) {
+        connection_ = std::make_unique<Connection>(daemon, kInboxRoom, [this](std::size_t message) {
+            around_.judge.check_handed(host_, message);
+        });
+        begin(*connection_);
+    }
+    if (!connection_) return;
+    connection_->subscriber().follower().follow();
+    if (around_.network.time() >= busy_until) read_inbox();
+}
+
+void SimulatedProgram::read_inbox() {
+    for (const Item& item : std::exchange(connection_->inbox, {})) handle(*connection_, item);
+}
+
+void SimulatedProgram::disconnect() {
+    if (!connection_) return;
+    read_inbox();
+    connection_.reset();
+    handle_disconnect();
+}
+
+ReadingProgram::ReadingProgram(Surroundings around, ReaderHistory reader, std::uint64_t limit)
+    : SimulatedProgram(around, reader.host),
+      reader_(around.history.readers.emplace_back(std::move(reader))),
+      name_("reader" + std::to_string(around.history.readers.size())),
+      work_time_(around.random.between(1ms, 30ms)),
+      limit_(limit > 0 ? limit : 1 + 15 * around.random.below(2)) {}
+
+void ReadingProgram::begin(Connection& connection) {
+    reader_.kind == ReaderHistory::Kind::worker ? join_group(connection) : subscribe(connection);
+}
+
+void ReadingProgram::subscribe(Connection& connection) {
+    const Instant now = around_.network.time();
+    host::FollowOptions options;
+    options.start.in_order = reader_.in_order;
+    if (reader_.kind == ReaderHistory::Kind::durable) {
+        options.name = name_;
+        if (reader_.since > 0s) options.start.since = reader_.since;
+    } else if (last_) {
+        options.start.after = last_;
+    } else if (reader_.kind == ReaderHistory::Kind::resuming) {
+        options.start.since = reader_.since + (now - reader_.began.value_or(now));
+        if (reader_.began) reader_.resumed_by_age = now;
+    }
+    INSIST(!connection.subscriber().subscribe(reader_.patterns, options));
+    const auto note_began = [this](const std::string&) {
+        reader_.began = reader_.began.value_or(around_.network.time());
+    };
+    host::Follower& follower = connection.subscriber().follower();
+    follower.is_unsaved() ? follower.when_placed(note_began) : note_began("");
+}
+
+void ReadingProgram::join_group(Connection& connection) {
+    host::QueueGroups& groups = connection.daemon().messaging().groups();
+    INSIST(!groups.subscribe({std::string(kGroup), reader_.patterns, {}, limit_, 10s}, connection));
+    const auto note_began = [this](const std::string&) {
+        reader_.began = reader_.began.value_or(around_.network.time());
+        around_.history.group_began = around_.history.group_began.value_or(*reader_.began);
+    };
+    groups.worker_of(connection)->is_unsaved ? groups.when_saved(connection, note_began)
+                                             : note_began("");
+}
+
+void ReadingProgram::handle(Connection& connection, const Item& item) {
+    if (item.kind == Item::Kind::gap) return around_.judge.note_gap(reader_, item.gap);
+    around_.judge.note_message(reader_, item.number, item.may_repeat);
+    last_ = item.id;
+    // One message in some takes much longer than the rest of its batch.
+    const bool is_slow = works_in_parallel_ && around_.random.below(16) == 0;
+    const Duration work = job_time.value_or(is_slow ? around_.random.between(1s, 4s) : work_time_);
+    if (reader_.kind == ReaderHistory::Kind::durable)
+        connection.after(work, [this, &connection, item] { confirm(connection, item); });
+    if (reader_.kind == ReaderHistory::Kind::worker)
+        connection.after(work, [this, &connection, item] { finish_job(connection, item); });
+}
+
+void ReadingProgram::confirm(Connection& connection, const Item& item) {
+    const auto on_saved = [this, number = item.number](const std::string&) {
+        reader_.seen.at(number).confirmed = around_.network.time();
+    };
+    // A paused daemon takes confirmations in any order, and then the later one has covered this.
+    connection.subscriber().follower().confirm(item.id, {}, works_in_parallel_, on_saved);
+}
+
+void ReadingProgram::finish_job(Connection& connection, const Item& item) {
+    JobHistory& job = around_.history.jobs[item.number];
+    host::QueueGroups& groups = connection.daemon().messaging().groups();
+    if (job.starts <= around_.history.failures_of(item.number))
+        groups.release(item.id, around_.random.between(0ms, 100ms), true, connection);
+    else if (groups.confirm(item.id, connection) && !job.confirmed)
+        job.confirmed = around_.network.time();
+}
+
+void ReadingProgram::dismiss() {
+    reader_.is_dismissed = true;
+    connection()->after({}, [this] {
+        connection()->daemon().messaging().groups().unsubscribe(std::nullopt, *connection());
+    });
+}
+
+void ReadingProgram::handle_disconnect() {
+    reader_.has_ended = reader_.kind == ReaderHistory::Kind::plain || reader_.is_dismissed;
+}
+
+void Responder::begin(Connection& connection) {
+    host::TopicPatterns topics;
+    topics.add(kRequestTopic);
+    connection.daemon().messaging().questions().listen(std::move(topics), connection);
+}
+
+void Responder::handle(Connection& connection, const Item& item) {
+    ++around_.history.requests[item.number].runs[host()];
+    connection.after(around_.random.between(1ms, 400ms), [&connection, id = item.id] {
+        Daemon& daemon = connection.daemon();
+        host::Questions& questions = daemon.messaging().questions();
+        const auto answer = questions.answering().take(id, connection);
+        if (!answer) return;
+        const ByteView payload = bytes_of("42");
+        if (answer->letter.asker == daemon.identity().id)
+            return questions.answer_here(answer->letter, payload);
+        gossip::PublishTicket ticket = 0;
+        const Duration lifetime = host::letter_lifetime(answer->until - daemon.now().monotonic);
+        if (!daemon.publish("", payload, {lifetime, answer->letter}, ticket))
+            questions.answering().note_said(answer->letter, payload, answer->until);
+    });
+}
+
+std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Letter letter,
+                                           Duration patience, Daemon::OnAccepted on_sent) {
+    letter.kind = gossip::Letter::Kind::question;
+    letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
+    gossip::PublishTicket ticket = 0;
+    const auto refusal =
+        connection.daemon().publish(kRequestTopic, bytes_of(std::to_string(*number_)),
+                                    {host::letter_lifetime(patience), std::move(letter)}, ticket);
+    if (!refusal) connection.daemon().when_accepted(ticket, std::move(on_sent));
+    return refusal;
+}
+
+void Asker::begin(Connection& connection) {
+    number_ = around_.history.requests.size();
+    around_.history.requests.push_back(
+        {host(), is_for_one_, around_.network.time(), kRequestTimeout, has_responder_});
+    host::Questions& questions = connection.daemon().messaging().questions();
+    if (is_for_one_) {
+        host::OneReplyQuestions::Request one{
+            .asker = &connection, .topic = kRequestTopic, .words = {}, .timeout = kRequestTimeout};
+        one.send = [this, &connection](const host::MeantHost& to, Duration patience, bool is_again,
+                                       Daemon::OnAccepted on_sent) {
+            gossip::Letter letter;
+            letter.to = {crypto::to_text(to.id)};
+            letter.is_for_one = true;
+            letter.is_again = is_again;
+            return send(connection, std::move(letter), patience, std::move(on_sent));
+        };
+        one.on_sent = [](const auto&, const auto&, const auto&) {};
+        one.on_end = [this](const auto&) { request().ended = around_.network.time(); };
+        return questions.for_one().ask(std::move(one));
+    }
+    gossip::Letter letter;
+    letter.kind = gossip::Letter::Kind::question;
+    std::vector<host::MeantHost> meant;
+    std::vector<std::string> warnings;
+    INSIST(!host::address_live(connection.daemon(), {}, letter, meant, warnings));
+    const auto on_sent = [this, &connection, &questions, meant](const gossip::MessageId& id) {
+        const Instant now = around_.network.time();
+        questions.asked().begin(id, kRequestTopic, connection, meant, now, now + kRequestTimeout);
+    };
+    if (send(connection, letter, kRequestTimeout, on_sent)) request().ended = request().asked;
+}
+
+void Asker::handle(Connection&, const Item& item) {
+    if (item.is_ok) ++request().answers;
+    if (item.kind == Item::Kind::end_of_question) request().ended = around_.network.time();
+}
+
+}  // namespace hearsay::sim

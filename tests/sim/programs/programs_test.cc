@@ -1,0 +1,21 @@
+// The delivery guarantee as programs see it: real engines, subscriptions, groups and requests.
+#include "tests/catch.h"
+#include "tests/sim/programs/story.h"
+
+namespace hearsay::sim {
+
+TEST_CASE("programs get what they were promised, whatever befalls their hosts", "[sim][programs]") {
+    constexpr std::uint64_t kSeedsForMarks = 24;
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 16);
+    std::set<std::string> missing = Story::all_marks();
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        Story story(seed);
+        story.tell();
+        for (const auto& [rule, what] : story.breaches())
+            FAIL_CHECK(rule << ": " << what << "; " << replay_hint(seed) << " [programs]");
+        for (const std::string& mark : story.marks()) missing.erase(mark);
+    }
+    if (count >= kSeedsForMarks) CHECK(missing == std::set<std::string>());
+}
+
+}  // namespace hearsay::sim

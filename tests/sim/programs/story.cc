@@ -1,0 +1,437 @@
+#include "tests/sim/programs/story.h"
+
+#include "tests/sim/chaos/chaos.h"
+#include "tests/sim/load/workload.h"
+
+namespace hearsay::sim {
+namespace {
+
+using ReaderKind = ReaderHistory::Kind;
+
+constexpr std::size_t kKeeper = 0;
+constexpr std::size_t kSlowHost = 2;
+constexpr std::uint64_t kStoreSize = 2 << 20;
+constexpr Duration kShortLifetime = 4s;
+// Longer than a loss takes to be reported, and than a late worker holds a job.
+constexpr Duration kCalmTime = 40s;
+// Heartbeats take about a tenth of it.
+constexpr std::uint64_t kQuietBytesPerHostSecond = 10'000;
+
+}  // namespace
+
+std::vector<Story::Episode> Story::all_episodes() {
+    return {{"programs stop", &Story::stop_programs},
+            {"programs fall behind", &Story::hold_up_programs},
+            {"a host restarts", &Story::restart_host},
+            {"a host crashes", &Story::crash_host},
+            {"a host starts before its network", &Story::restart_before_network},
+            {"a publisher restarts", &Story::restart_publisher},
+            {"all hosts restart", &Story::restart_all},
+            {"the workers move", &Story::move_workers},
+            {"workers come and go", &Story::change_workers},
+            {"wires are cut", &Story::cut_wires},
+            {"a host pauses", &Story::pause_host},
+            {"wires are disturbed", &Story::disturb_wires},
+            {"a topic is restricted", &Story::restrict_topic},
+            {"a host is banned", &Story::ban_host},
+            {"logs fill the stores", &Story::fill_stores},
+            {"a slow host is crowded", &Story::crowd_slow_host}};
+}
+
+Story::Plan Story::plan_of(std::uint64_t seed) {
+    crypto::Random random = plan_random("story", seed);
+    Plan plan{ethernet(4 + random.below(3), seed), {}};
+    plan.options.keepers = {kKeeper};
+    plan.options.config.limits.store = kStoreSize;
+    // Consecutive seeds begin with different kinds, so that a few of them have all.
+    const std::vector<Episode> all = all_episodes();
+    std::vector<Episode> kinds{all[seed % all.size()]};
+    for (std::uint64_t more = random.below(4); more > 0; --more)
+        kinds.push_back(all[random.below(all.size())]);
+    plan.episodes = kinds;
+    for (std::uint64_t more = 1 + random.below(3); more > 0; --more)
+        plan.episodes.push_back(kinds[random.below(kinds.size())]);
+    return plan;
+}
+
+Story::Story(std::uint64_t seed) : Story(plan_of(seed)) {}
+
+Story::Story(Plan plan) : episodes_(std::move(plan.episodes)), hosts_(std::move(plan.options)) {}
+
+void Story::tell() {
+    history_.has_failing_jobs = one_in(2);
+    add_reader(ReaderKind::durable, any_host());
+    if (!one_in(4)) add_reader(ReaderKind::worker, any_host());
+    for (std::uint64_t left = 2 + random_.below(5); left > 0; --left) add_any_reader(any_host());
+    for (std::uint64_t left = random_.below(3); left > 0; --left) {
+        hosts_.add<Responder>(any_host());
+        has_responder_ = true;
+    }
+    network_.run_for(2s);
+    for (const Episode& episode : episodes_) {
+        work_for(random_.between(500ms, 4s));
+        if (one_in(2)) add_any_reader(any_host());
+        hosts_.trace(episode.name);
+        happened_.insert(episode.name);
+        history_.has_had_faults |= episode.happen != &Story::change_workers;
+        (this->*episode.happen)();
+    }
+    work_for(1s);
+    calm_down();
+    hosts_.judge().check_end();
+    check_traffic_ends();
+}
+
+// ---- programs -----------------------------------------------------------------------------------
+
+ReadingProgram& Story::add_reader(ReaderKind kind, std::size_t host) {
+    static const std::array<std::vector<std::string>, 3> kPatterns{
+        {{"orders/*"}, {"orders/new"}, {"orders/*", "debug"}}};
+    ReaderHistory reader{kind, host, kPatterns.at(random_.below(kPatterns.size()))};
+    if (kind == ReaderKind::worker) reader.patterns = {"jobs/*"};
+    if (kind == ReaderKind::durable || kind == ReaderKind::resuming) {
+        reader.in_order = one_in(2);
+        if (one_in(4)) reader.since = 2s;
+    }
+    hosts_.trace("reader " + std::to_string(readers_.size()) + " of kind " +
+                 std::to_string(static_cast<int>(kind)) + " starts on host " +
+                 std::to_string(host));
+    return *readers_.emplace_back(&hosts_.add<ReadingProgram>(std::move(reader)));
+}
+
+void Story::add_any_reader(std::size_t host) {
+    add_reader(static_cast<ReaderKind>(random_.below(4)), host);
+}
+
+void Story::set_stopped(SimulatedProgram& program, bool is_stopped) {
+    program.is_stopped = is_stopped;
+    hosts_.wake(program.host());
+}
+
+// A burst of one connection, whose messages may differ in all that decides how they are batched.
+void Story::publish_some(std::size_t publisher) {
+    constexpr std::array kTopics{"debug", "orders/new", "orders/paid", "jobs/a", "jobs/b"};
+    const auto any_lifetime = [&] { return one_in(3) ? kShortLifetime : Duration(1h); };
+    Hosts::Post post{publisher, "", any_lifetime(),
+                     static_cast<std::uint8_t>(1 + random_.below(2))};
+    if (has_kept_ && one_in(6)) post.lifetime = 2h;
+    const bool is_varied = one_in(3) && post.lifetime <= 1h;
+    for (std::uint64_t left = 1 + random_.below(one_in(2) ? 2 : 12); left > 0; --left) {
+        post.topic = kTopics.at(random_.below(kTopics.size()));
+        post.to.reset();
+        if (is_varied) post.lifetime = any_lifetime();
+        if (is_varied && has_addressed_ && post.topic != "debug" && one_in(2)) post.to = any_host();
+        hosts_.publish(post);
+    }
+}
+
+void Story::work_for(Duration duration) {
+    for (const Instant end = network_.time() + duration; network_.time() < end;) {
+        publish_some(random_.below(network_.size()));
+        if (one_in(6)) hosts_.add<Asker>(any_host(), one_in(2), has_responder_);
+        network_.run_for(std::min(random_.between(1ms, 500ms), end - network_.time()));
+    }
+}
+
+void Story::stop_programs() {
+    std::vector<ReadingProgram*> stopped;
+    std::ranges::copy_if(readers_, std::back_inserter(stopped), [&](auto*) { return one_in(2); });
+    for (ReadingProgram* const reader : stopped) set_stopped(*reader, true);
+    // Sometimes only the topics of others expire meanwhile.
+    if (one_in(2)) work_for(random_.between(0s, 2s));
+    hosts_.publish({any_host(), "metrics", kShortLifetime});
+    network_.run_for(random_.between(0s, 3 * kShortLifetime));
+    if (one_in(3)) {
+        const std::size_t host = any_host();
+        stop_host(host);
+        network_.restart(host);
+    }
+    for (ReadingProgram* const reader : stopped) set_stopped(*reader, false);
+}
+
+void Story::hold_up_programs() {
+    const Duration time = random_.between(1s, 3 * kShortLifetime);
+    for (ReadingProgram* const reader : readers_)
+        if (one_in(2)) reader->busy_until = network_.time() + time;
+    work_for(time);
+    for (std::size_t host = 0; host < network_.size(); ++host) hosts_.wake(host);
+}
+
+// Each one that leaves finishes its jobs first, as under a service manager.
+void Story::change_workers() {
+    add_reader(ReaderKind::worker, any_host());
+    std::vector<ReadingProgram*> passing;
+    for (int turn = 0; turn < 12; ++turn) {
+        passing.push_back(&add_reader(ReaderKind::worker, any_host()));
+        work_for(random_.between(100ms, 1s));
+        ReadingProgram& worker = *passing[random_.below(passing.size())];
+        if (worker.connection() != nullptr && !worker.reader().is_dismissed) worker.dismiss();
+    }
+    work_for(5s);
+    for (ReadingProgram* const worker : passing)
+        if (worker->reader().is_dismissed) set_stopped(*worker, true);
+}
+
+// ---- hosts --------------------------------------------------------------------------------------
+
+void Story::restart_host() {
+    const std::size_t host = any_host();
+    if (one_in(2)) network_.run_for(2 * kShortLifetime);  // its readers finish everything
+    for (std::uint64_t left = 1 + random_.below(2); left > 0; --left) {
+        stop_host(host);
+        if (one_in(2)) work_for(random_.between(0s, 3 * kShortLifetime));
+        network_.restart(host);
+        network_.run_for(random_.between(0s, 1s));
+    }
+}
+
+void Story::crash_host() {
+    const std::size_t host = any_host();
+    network_.kill(host);
+    work_for(random_.between(0s, 2 * kShortLifetime));
+    network_.restart(host);
+}
+
+// Some of its programs have a backlog. Its network comes a little late, or after the store's wait.
+void Story::restart_before_network() {
+    const std::size_t host = any_host();
+    const bool is_undisturbed = history_.noise.empty() && happened_.size() == 1;
+    std::vector<ReadingProgram*> behind;
+    for (ReadingProgram* const reader : readers_)
+        if (reader->host() == host && !one_in(3)) behind.push_back(reader);
+    for (ReadingProgram* const reader : behind) set_stopped(*reader, true);
+    work_for(1s);
+    network_.run_for(500ms);
+    stop_host(host);
+    const Duration late = one_in(3) ? random_.between(0s, 4s) : random_.between(6s, 12s);
+    const Period cut{network_.time(), network_.time() + late};
+    history_.cuts.push_back(cut);
+    history_.splits.push_back(cut);
+    network_.fabric().set_group(host, 1);
+    network_.restart(host);
+    for (ReadingProgram* const reader : behind) set_stopped(*reader, false);
+    if (one_in(4)) {
+        network_.run_for(late / 2);
+        stop_host(host);
+        network_.restart(host);
+    }
+    network_.run_for(std::max(cut.until - network_.time(), Duration{}));
+    network_.heal();
+    INSIST(network_.run_until([&] { return network_.engine(host).link_count() > 0; }, 60s));
+    history_.cuts.back().until = history_.splits.back().until = network_.time();
+    network_.run_for(2s);
+    // All that lived when the network came is back by now, and the rest had expired by then.
+    if (!is_undisturbed || late < 6s || history_.hosts[host].down.size() > 1 ||
+        history_.cuts.size() > 1)
+        return;
+    ReadingProgram& late_reader = hosts_.add<ReadingProgram>(
+        ReaderHistory{ReaderKind::resuming, host, {"orders/*"}, false, 10min});
+    network_.run_for(100ms);
+    if (late_reader.connection()->subscriber().follower().is_replaying())
+        hosts_.judge().object("stalled", "a reader on host " + std::to_string(host) + " waits");
+}
+
+// Its last messages before the stop and its first after the start are on their way together.
+void Story::restart_publisher() {
+    const std::size_t host = any_host();
+    history_.noise.push_back({network_.time()});
+    network_.faults().loss = random_.unit() * 0.2;
+    for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) {
+        for (int i = 0; i < 5; ++i) publish_some(host);
+        stop_host(host);
+        network_.restart(host);
+        for (int i = 0; i < 5; ++i) publish_some(host);
+        network_.run_for(1s);
+    }
+    network_.faults().loss = 0;
+    history_.noise.back().until = network_.time();
+}
+
+// The stores lose everything, the farewells of groups too.
+void Story::restart_all() {
+    history_.splits.push_back({network_.time()});
+    for (std::size_t host = 0; host < network_.size(); ++host) network_.kill(host, Stop::clean);
+    network_.run_for(random_.between(3s, 8s));
+    for (std::size_t host = 0; host < network_.size(); ++host) network_.restart(host);
+    history_.splits.back().until = network_.time();
+}
+
+// The hosts with workers stop, and one that has just restarted takes over. It has only their
+// farewells to say which jobs are done, and those come back from its neighbours.
+void Story::move_workers() {
+    std::set<std::size_t> former;
+    for (const ReadingProgram* const reader : readers_)
+        if (reader->reader().kind == ReaderKind::worker) former.insert(reader->host());
+    const std::size_t next = any_host();
+    if (former.contains(next) || former.contains(kKeeper) || next == kKeeper) return;
+    network_.run_for(5s);
+    for (const std::size_t host : former) stop_host(host);
+    work_for(random_.between(0s, 1s));
+    stop_host(next);
+    // The store waits for five seconds, and so long the group must wait too.
+    history_.cuts.push_back({network_.time()});
+    network_.fabric().set_group(next, 1);
+    network_.restart(next);
+    add_reader(ReaderKind::worker, next);
+    network_.run_for(random_.between(0s, 4s));
+    network_.heal();
+    network_.connect(next, network_.node(kKeeper).at);
+    history_.cuts.back().until = network_.time();
+    work_for(3s);
+    for (const std::size_t host : former) network_.restart(host);
+}
+
+void Story::pause_host() {
+    const std::size_t host = any_host();
+    const Instant from = network_.time();
+    history_.cuts.push_back({from});
+    history_.splits.push_back({from});
+    network_.pause(host);
+    work_for(random_.between(100ms, 3 * kShortLifetime));
+    network_.resume(host);
+    history_.cuts.back().until = history_.splits.back().until = network_.time();
+}
+
+// ---- wires --------------------------------------------------------------------------------------
+
+void Story::cut_wires() {
+    history_.cuts.push_back({network_.time()});
+    history_.splits.push_back({network_.time()});
+    hosts_.trace(one_in(3) ? cut_one_way(network_) : partition_at_random(network_));
+    work_for(random_.between(1s, 4 * kShortLifetime));
+    network_.heal();
+    network_.run_until([&] { return network_.members_agree(); }, 60s);
+    history_.cuts.back().until = history_.splits.back().until = network_.time();
+}
+
+void Story::disturb_wires() {
+    const FaultClasses classes(random_.next());
+    history_.noise.push_back({network_.time()});
+    // A host that hears nothing for a while is cut off.
+    const bool cuts = classes[static_cast<std::size_t>(FaultClass::bursts)];
+    if (cuts) history_.splits.push_back({network_.time()});
+    const Faults before = std::exchange(network_.faults(), faults_of(classes, random_));
+    work_for(random_.between(2s, 10s));
+    network_.faults() = before;
+    history_.noise.back().until = network_.time();
+    if (cuts) history_.splits.back().until = network_.time();
+}
+
+// ---- the keeper ---------------------------------------------------------------------------------
+
+// One host is off meanwhile, and all programs have a backlog.
+void Story::decide(const gossip::Order& order) {
+    const std::size_t away = 1 + random_.below(network_.size() - 2);
+    const bool is_away_first = one_in(2);
+    if (is_away_first) stop_host(away);
+    for (ReadingProgram* const reader : readers_)
+        if (reader->reader().kind != ReaderKind::plain) set_stopped(*reader, true);
+    for (int i = 0; i < 30; ++i) {
+        publish_some(outcast());
+        work_for(30ms);
+    }
+    network_.run_for(500ms);
+    INSIST(!network_.decide(kKeeper, order));
+    network_.run_for(1s);
+    if (!is_away_first) stop_host(away);
+    network_.restart(away);
+    for (ReadingProgram* const reader : readers_) set_stopped(*reader, false);
+}
+
+void Story::restrict_topic() {
+    const std::string topic = one_in(2) ? "debug" : "jobs/b";
+    history_.restricted.push_back(topic);
+    decide(gossip::LimitTopics{topic, {"ops"}});
+}
+
+void Story::ban_host() {
+    if (std::exchange(history_.hosts[outcast()].is_outcast, true)) return;
+    decide(gossip::BanHost{network_.node(outcast()).id});
+}
+
+// ---- load ---------------------------------------------------------------------------------------
+
+// One program writes logs on many topics, and now and then an order with the same lifetime.
+void Story::fill_stores() {
+    const std::size_t publisher = any_host();
+    const std::size_t away = (publisher + 1) % outcast();
+    stop_host(away);
+    for (std::size_t round = 0; round < 100; ++round) {
+        for (int topic = 0; topic < 40; ++topic)
+            hosts_.publish({publisher, "logs/" + std::to_string(topic), 1h, 1, {}, 1000});
+        if (round % 4 == 0) hosts_.publish({publisher, "orders/new", 1h});
+        network_.run_for(30ms);
+    }
+    network_.restart(away);
+}
+
+// It becomes a leaf by itself, and then gets readers for topics that it has been spared.
+void Story::crowd_slow_host() {
+    if (network_.is_leaf(kSlowHost)) return;
+    network_.bottlenecks().set_access(kSlowHost, {2 * kMbit});
+    history_.noise.push_back({network_.time()});
+    history_.splits.push_back({network_.time()});
+    const auto write_logs = [&] {
+        hosts_.publish({kKeeper, "logs/bulk", kShortLifetime, 3, {}, 10'000});
+        network_.run_for(25ms);
+    };
+    for (int i = 0; i < 600 && !network_.is_leaf(kSlowHost); ++i) write_logs();
+    if (network_.is_leaf(kSlowHost)) happened_.insert("a host becomes a leaf");
+    network_.run_for(2s);
+    history_.noise.back().until = history_.splits.back().until = network_.time();
+    work_for(6s);
+    for (int i = 0; i < 2; ++i) add_any_reader(kSlowHost);
+    work_for(4s);
+    network_.bottlenecks().set_access(kSlowHost, {});
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+void Story::calm_down() {
+    hosts_.trace("all is calm");
+    network_.run_for(kCalmTime);
+    // A leaf that is a full host again fetches what it has been spared.
+    network_.run_until([&] { return !network_.is_leaf(kSlowHost); }, 2min);
+    if (happened_.contains("a host becomes a leaf")) network_.run_for(kCalmTime);
+}
+
+void Story::check_traffic_ends() {
+    constexpr std::uint64_t kSeconds = 10;
+    const std::uint64_t before = network_.traffic().bytes;
+    network_.run_for(std::chrono::seconds(kSeconds));
+    const std::uint64_t rate = (network_.traffic().bytes - before) / kSeconds / network_.size();
+    if (rate > kQuietBytesPerHostSecond)
+        hosts_.judge().object("traffic", "each host sends " + std::to_string(rate) + " B/s");
+}
+
+std::set<std::string> Story::marks() {
+    std::set<std::string> marks = happened_;
+    for (const ReaderHistory& reader : history_.readers) {
+        if (!reader.seen.empty()) marks.insert("a subscriber gets a message");
+        for (const ReaderHistory::Gap& gap : reader.gaps) marks.emplace(name_of(gap.reason));
+    }
+    for (const auto& [number, job] : history_.jobs) {
+        if (job.confirmed) marks.insert("a job is confirmed");
+        if (job.has_failed) marks.insert("a job is given up");
+        if (job.is_reported) marks.insert("a job is reported");
+    }
+    for (const RequestHistory& request : history_.requests)
+        if (request.answers > 0) marks.insert("a request is answered");
+    return marks;
+}
+
+std::set<std::string> Story::all_marks() {
+    std::set<std::string> marks{"a subscriber gets a message",
+                                "a job is confirmed",
+                                "a job is reported",
+                                "a job is given up",
+                                "a request is answered",
+                                "a host becomes a leaf",
+                                "dropped",
+                                "restarted",
+                                "never_came"};
+    for (const Episode& episode : all_episodes()) marks.insert(episode.name);
+    return marks;
+}
+
+}  // namespace hearsay::sim
