@@ -227,6 +227,7 @@ Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
     delivery.lifetime_ms = batch.header.lifetime_ms;
     delivery.letter = content_.letter ? &*content_.letter : nullptr;
     delivery.hops = batch.hops;
+    delivery.spared_at = batch.spared_at;
     delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;
     return delivery;
 }

@@ -127,6 +127,7 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
     }
     RangeSet unwanted;
     for (const auto& [state, range] : listing.runs) {
+        if (state == filtered && core_.was_auto_leaf) progress_.note_spared(key, {range.last, now});
         if (state == held && !parts_.filters.is_too_wide(listing)) {
             repair_.note_offer(from, key, range, false, now);
             if (range.first == overdue)

@@ -313,6 +313,10 @@ void Intake::note_age(Stream& stream, StoredBatch& batch, const Link* from, Now 
     batch.published_at = now.monotonic - age;
     batch.is_history =
         age >= kHistoryAge && from != nullptr && batch.published_at < from->opened_at;
+    if (core_.was_auto_leaf)
+        batch.spared_at = parts_.streams.progress().spared_at(
+            stream.key, batch.header.seq,
+            batch.is_age_known ? std::optional(batch.published_at) : std::nullopt);
 }
 
 void Intake::note_stored(Stream& stream, StoredBatch& batch, Instant now) {

@@ -88,6 +88,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.hops = 0;
     batch.first_from = 0;
     batch.is_urgent = batch.is_history = batch.is_age_known = false;
+    batch.spared_at = Instant::max();
     batch.own_messages = 0;
     batch.deferred_for = 0;
     const TopicKey key = key_of_topic(batch.topic);

@@ -142,6 +142,7 @@ struct StoredBatch {
     bool is_age_known = false;       // else `published_at` trusts the publisher's clock
     Instant stored_at;               // of messages, as is
     Instant published_at;            // by this node's clock, as near as is known
+    Instant spared_at = Instant::max();  // see Delivery
     Instant deadline;
     std::size_t byte_count = 0;
     std::uint32_t slot = 0;

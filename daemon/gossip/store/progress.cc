@@ -12,6 +12,9 @@ constexpr Duration kHeadTimeError = std::chrono::seconds(5);
 // those below it stays within Progress::kJoinTime.
 constexpr Duration kMilestoneError = std::chrono::seconds(2);
 
+// Hubs list what they have filtered out once a second (LeafFilters).
+constexpr Duration kListingDelayMax = std::chrono::seconds(2);
+
 bool may_live(const Progress::Entry& entry, Instant now) {
     return now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
 }
@@ -147,6 +150,25 @@ void Progress::account_filtered(const StreamKey& key, wire::NumberRange range) {
     account(key, range);
     if (const auto found = entries_.find(key); found != entries_.end())
         found->second.filtered_to = std::max(found->second.filtered_to, range.last);
+}
+
+void Progress::note_spared(const StreamKey& key, Milestone milestone) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end() || milestone.number > found->second.head) return;
+    std::vector<Milestone>& spared = found->second.spared;
+    if (!spared.empty() && milestone.number <= spared.back().number) return;
+    spared.push_back(milestone);
+    if (spared.size() > kMilestonesMax) thin_out(spared);
+}
+
+Instant Progress::spared_at(const StreamKey& key, std::uint64_t seq,
+                            std::optional<Instant> estimate) const {
+    const Entry* const entry = find(key);
+    if (entry == nullptr) return Instant::max();
+    const auto told = std::ranges::lower_bound(entry->spared, seq, {}, &Milestone::number);
+    if (told == entry->spared.end()) return Instant::max();
+    const Instant before = told == entry->spared.begin() ? told->at : std::prev(told)->at;
+    return std::clamp(estimate.value_or(told->at), before - kListingDelayMax, told->at);
 }
 
 void Progress::reopen(Instant now) {

@@ -54,6 +54,9 @@ public:
         // When numbers that can no longer be fetched were published, ascending. By these a host
         // that has found the network late tells what was before its time from what it has missed.
         std::vector<Milestone> milestones{};
+        // When hubs first told this automatic leaf of numbers that they had filtered out,
+        // ascending.
+        std::vector<Milestone> spared{};
 
         std::optional<wire::NumberRange> first_hole(std::uint64_t from = 1) const {
             return accounted.first_absent({from, head});
@@ -77,6 +80,12 @@ public:
     void note_milestone(const StreamKey& key, Milestone milestone);
     void account(const StreamKey& key, wire::NumberRange range);
     void account_filtered(const StreamKey& key, wire::NumberRange range);
+    // A hub has filtered that number out for this automatic leaf, by whichever of its filters.
+    void note_spared(const StreamKey& key, Milestone milestone);
+    // See Delivery::spared_at. `estimate` is trusted as far as it agrees with what hubs have said.
+    // In doubt the result is too late, as one that is too early would withhold a message.
+    Instant spared_at(const StreamKey& key, std::uint64_t seq,
+                      std::optional<Instant> estimate) const;
     // Whatever may still live becomes a hole again, excused: a leaf's filter has changed.
     // Letters do not depend on that, and must not be judged again by later tags.
     void reopen(Instant now);

@@ -55,6 +55,9 @@ struct Delivery {
     std::uint64_t kept_number = 0;
     bool changes_topic = false;  // the message before it in its batch has another, or other headers
     ByteView body_headers{};
+    // If an automatic leaf was spared it and has fetched it for a later reader: when a full host
+    // would have had it. It is not for readers that began after that.
+    Instant spared_at = Instant::max();
 
     // Encoded: headers.h.
     ByteView headers() const {

@@ -12,6 +12,10 @@ constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
 constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
 
+Duration age_of(WallTime time, Now now) {
+    return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
+}
+
 }  // namespace
 
 std::optional<ApiError> Follower::begin(const FollowOptions& options) {
@@ -33,6 +37,15 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
     filter_ = make_filter();
     feed_.add_follower();
     return std::nullopt;
+}
+
+Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& options) const {
+    const Now now = feed_.now();
+    // A message's id says nothing of when its reader began.
+    if (options.start.after && !is_resumed_) return Instant::min();
+    if (!options.name) return now.monotonic - options.start.since.value_or(Duration::zero());
+    const bool is_added = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
+    return now.monotonic - age_of(is_added ? named_->saved().used : named_->saved().began, now);
 }
 
 void Follower::when_placed(OnSaved on_placed) {
@@ -57,7 +70,7 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     gossip::Gap gap;
     if (!is_new) {
         start.after = saved.last;
-        start.since = std::chrono::milliseconds(now.wall.ms - std::min(saved.began, now.wall).ms);
+        start.since = age_of(saved.began, now);
         start.is_resuming = true;
     } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
         // It may have had a place, and nothing says where.
@@ -86,10 +99,12 @@ gossip::ReplayFilter Follower::make_filter() {
         return !pattern.starts_with(api::kGroupPrefix) && topics_.overlap(pattern) &&
                (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
     };
-    if (named_ == nullptr) return filter;
     filter.wants_message = [this](const gossip::Delivery& message) {
-        return !named_->has_finished(message);
+        const bool is_early =
+            message.spared_at != Instant::max() && !topics_.match(message.topic, message.spared_at);
+        return !is_early && (named_ == nullptr || !named_->has_finished(message));
     };
+    if (named_ == nullptr) return filter;
     filter.has_finished = [this](const gossip::ReplayBatch& batch) {
         return named_->has_finished(batch);
     };

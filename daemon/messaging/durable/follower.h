@@ -29,6 +29,8 @@ public:
 
     // If the request asks for it, and before its topics are added.
     std::optional<ApiError> begin(const FollowOptions& options);
+    // From when on a pattern of that request is wanted. Precondition: begin() has accepted it.
+    Instant beginning_of(const std::string& pattern, const FollowOptions& options) const;
     // A new name has its place on disk before the reply, and reads nothing until then.
     bool is_unsaved() const { return is_unsaved_; }
     // Precondition: is_unsaved().

@@ -19,6 +19,8 @@ std::optional<ApiError> Subscriber::subscribe(const std::vector<std::string>& pa
                                   : add_patterns(wanted, patterns);
     if (!error) error = follower_.begin(options);
     if (error) return error;
+    for (const std::string& pattern : patterns)
+        wanted.set_beginning(pattern, follower_.beginning_of(pattern, options));
     topics_ = std::move(wanted);
     note_patterns_changed();
     return std::nullopt;
@@ -47,7 +49,9 @@ void Subscriber::deliver(const gossip::Delivery& delivery) {
     const bool continues = offered_ && !delivery.changes_topic &&
                            delivery.id.index == offered_->index + 1 &&
                            delivery.id.uid == offered_->uid;
-    if (!continues && !(topics_.match(delivery.topic) && program_.admits(delivery))) return;
+    if (!continues &&
+        !(topics_.match(delivery.topic, delivery.spared_at) && program_.admits(delivery)))
+        return;
     offered_ = delivery.id;
     program_.offer_message(delivery);
 }

@@ -40,6 +40,7 @@ void JobReader::rewind(WallTime began, Now now) {
     const bool is_older = began < node_.identity().started_wall;
     if (is_older) note_catching_up(now.monotonic, now);
     const std::chrono::milliseconds age(now.wall.ms - std::min(began, now.wall).ms);
+    began_at_ = now.monotonic - age;
     cursor_.rewind(node_.begin_replay({.since = is_older ? kWholeStore : age}));
     ahead_for_.clear();
 }
@@ -93,7 +94,8 @@ gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
 
 void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now) {
     for (const gossip::Delivery& one : step.messages) {
-        const bool is_early = step.batch < caught_up_from_ && one.created < began_;
+        const bool is_early =
+            one.spared_at < began_at_ || (step.batch < caught_up_from_ && one.created < began_);
         if (is_early && jobs_.find(one.id) == nullptr) continue;
         JobMessage message{std::string(one.topic), one.created.ms, step.batch,
                            one.letter != nullptr && !one.letter->to.empty(),

@@ -61,6 +61,7 @@ private:
     std::optional<gossip::Cursor> broadcasts_;
     gossip::Position read_before_;  // of the last run of the daemon
     WallTime began_;
+    Instant began_at_{};               // the same moment
     gossip::Position caught_up_from_;  // before this place, the time of arrival means nothing
     std::span<const gossip::Delivery> found_;  // the batch that find() has read last
 };

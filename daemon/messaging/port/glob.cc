@@ -58,10 +58,9 @@ std::string with_own_wildcards(std::string_view pattern) {
 
 bool TopicPatterns::add(std::string_view pattern) {
     const bool is_glob = pattern.find_first_of("*?") != std::string_view::npos;
-    Pattern entry{std::string(pattern), is_glob};
-    if (std::find(patterns_.begin(), patterns_.end(), entry) != patterns_.end()) return true;
+    if (names(pattern)) return true;
     if (patterns_.size() >= kCountMax) return false;
-    patterns_.push_back(std::move(entry));
+    patterns_.push_back({std::string(pattern), is_glob});
     return true;
 }
 
@@ -69,9 +68,15 @@ void TopicPatterns::remove(std::string_view pattern) {
     std::erase_if(patterns_, [&](const Pattern& entry) { return entry.text == pattern; });
 }
 
-bool TopicPatterns::match(std::string_view topic) const {
+void TopicPatterns::set_beginning(std::string_view pattern, Instant began) {
+    const auto found = std::ranges::find(patterns_, pattern, &Pattern::text);
+    if (found != patterns_.end() && !found->began) found->began = began;
+}
+
+bool TopicPatterns::match(std::string_view topic, Instant published) const {
     return std::any_of(patterns_.begin(), patterns_.end(), [&](const Pattern& pattern) {
-        return pattern.is_glob ? glob_matches(pattern.text, topic) : pattern.text == topic;
+        return pattern.began <= published &&
+               (pattern.is_glob ? glob_matches(pattern.text, topic) : pattern.text == topic);
     });
 }
 

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/time.h"
 #include "config/text/glob.h"
 
 namespace hearsay::host {
@@ -27,7 +29,10 @@ public:
     void remove(std::string_view pattern);
     void clear() { patterns_.clear(); }
     bool empty() const { return patterns_.empty(); }
-    bool match(std::string_view topic) const;
+    // From when on the reader wants it. Only the first call for a pattern counts.
+    void set_beginning(std::string_view pattern, Instant began);
+    // Those that began after `published` do not count.
+    bool match(std::string_view topic, Instant published = Instant::max()) const;
     // Whether some topic matches both one of them and this pattern.
     bool overlap(std::string_view pattern) const;
     // Whether the topic itself is among them.
@@ -38,7 +43,7 @@ private:
     struct Pattern {
         std::string text;
         bool is_glob;
-        bool operator==(const Pattern&) const = default;
+        std::optional<Instant> began{};
     };
     std::vector<Pattern> patterns_;
 };
