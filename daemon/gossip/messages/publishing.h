@@ -1,10 +1,7 @@
 #pragma once
 
-#include <functional>
-#include <list>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "base/bytes.h"
@@ -12,6 +9,7 @@
 #include "daemon/gossip/messages/backpressure.h"
 #include "daemon/gossip/messages/fetch.h"
 #include "daemon/gossip/messages/mixing.h"
+#include "daemon/gossip/messages/publish_queue.h"
 #include "daemon/gossip/messages/throttle.h"
 #include "daemon/gossip/store/busy_topics.h"
 #include "daemon/gossip/told/outputs.h"
@@ -98,104 +96,6 @@ private:
     double step_bytes_ = 0;  // published in this step
     double late_ = 0;        // seconds: the moving mean of their messages
     bool has_heard_ = false;  // any of them in this step
-};
-
-// Messages that local applications have published and that wait to be signed: those of one topic,
-// lifetime and letter share a batch, and with it a signature. A sealed message is a batch of its
-// own. A small batch that leaves takes small ones of other topics with it, as far as Mixing allows.
-//
-// When a batch leaves (as Nagle did for TCP, RFC 896, but bounded in time): at once if the last
-// one left at least `delay` ago, so that a lone message never waits; else when `delay` has passed,
-// or as soon as it fills kChunksMax chunks. So messages wait for company only while they have any.
-//
-// Where processors are short, batches leave late; then the delay stretches, up to kStretchMax
-// times, and more messages share what each batch costs every node. With 16 nodes on two cores and
-// four of them publishing 30,000 messages a second together that halved what half of the messages
-// took.
-//
-// Order: messages of one topic and lifetime leave in the order they came in. Those of different
-// topics may overtake each other by one batch. Programs take turns, batch by batch, as far as that
-// keeps the order of each topic and of each program.
-//
-// Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
-class PublishQueue {
-public:
-    static constexpr std::size_t kMessagesMax = 16'384;
-    static constexpr std::size_t kBytesMax = 16 << 20;
-    static constexpr std::size_t kChunksMax = wire::kFloodedChunksMax;
-    // Bytes of payloads. A batch with more is worth a signature of its own.
-    static constexpr std::size_t kMixedMax = 16'384;
-    static constexpr std::size_t kShortMax = 2048;  // bytes of a batch's payloads
-    // Batches that are looked at for one that may overtake.
-    static constexpr std::size_t kLookedMax = 1024;
-    // A batch that has waited longer is dated when it leaves, or it might leave expired.
-    static constexpr Duration kDatedAgainAfter = std::chrono::milliseconds(250);
-    static constexpr double kStretchMax = 4;
-    static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
-    static constexpr double kStretchDecay = 0.97;   // with any other
-
-    // Those with the same answer may be mixed; nullopt: it stays alone.
-    using GroupOf = std::function<std::optional<std::uint64_t>(const Draft&)>;
-
-    bool has_room(std::size_t payload_size) const {
-        return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
-    }
-    // `is_alone`: no later message joins its batch.
-    // Precondition: has_room(), and a topic and payload within the protocol's limits.
-    void push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
-              PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
-              bool is_alone = false, ByteView headers = {});
-    // The next batch, if it is due; it counts as having left at `now`.
-    std::optional<Draft> take(Duration delay, Instant now, const GroupOf& group_of = nullptr);
-    // Out of turn: a short one, of a topic that is not busy.
-    std::optional<Draft> take_short(const BusyTopics& busy, Instant now);
-    // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
-    void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
-    std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
-    std::optional<Instant> next_deadline(Duration delay) const;
-    bool is_empty() const { return waiting_.empty(); }
-    // Half a batch or more waits.
-    bool is_flooded() const { return byte_count_ >= kChunksMax * wire::kChunkBudget / 2; }
-    // The next batch is one message of more than kChunksMax chunks.
-    bool is_next_large() const { return !waiting_.empty() && waiting_.front().is_large; }
-    std::size_t size() const { return message_count_; }
-    std::size_t batch_count() const { return waiting_.size(); }
-
-private:
-    struct Waiting {
-        Draft batch;
-        std::size_t room;   // bytes of its body that still fit kChunksMax chunks
-        std::uint64_t key;  // a hash of topic, lifetime and letter
-        bool is_open = true;
-        bool is_large = false;
-        bool is_alone = false;
-        std::uint64_t programs = 0;  // a bit for each that has a message in it
-
-        bool is_small() const { return !is_alone && batch.size() <= kMixedMax; }
-        // False when a payload of so many bytes no longer fits: nothing has changed then.
-        bool take_room(std::size_t payload_size);
-    };
-
-    Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
-                       std::uint32_t lifetime_ms, Bytes letter, Now now);
-    using Place = std::list<Waiting>::iterator;
-    void close(Waiting& waiting);
-    template <typename Fits>
-    Place first_free(const Fits& fits);
-    void pass_turn();
-    Draft remove(Place place, Instant now);
-    void mix_into(Draft& draft, const GroupOf& group_of, Instant now);
-    Instant due_at(Duration delay) const;
-    void note_lateness(Duration delay, Instant now);
-
-    std::list<Waiting> waiting_;  // in the order they were begun, but for the first
-    std::unordered_map<std::uint64_t, Waiting*> open_;  // by key
-    std::uint64_t served_ = 0;     // programs that have had their turn in this round
-    std::uint64_t batch_size_ = UINT64_MAX;
-    std::optional<Instant> last_left_;
-    double stretch_ = 1;  // of the delay
-    std::size_t message_count_ = 0;
-    std::size_t byte_count_ = 0;
 };
 
 // Whether what waits in the PublishQueue may be signed now, and if not, why: flood.rate, the pace

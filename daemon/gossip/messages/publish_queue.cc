@@ -1,0 +1,188 @@
+#include "daemon/gossip/messages/publish_queue.h"
+
+#include <algorithm>
+
+#include "base/insist.h"
+
+namespace hearsay::gossip {
+
+std::size_t PublishQueue::room_for(std::string_view topic) {
+    return kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax);
+}
+
+bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
+    const std::size_t size = wire::kMessageOverhead + payload_size;
+    if (size > room) return false;
+    room -= size;
+    return true;
+}
+
+PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
+                                               ByteView headers, std::uint32_t lifetime_ms,
+                                               Bytes letter, Now now) {
+    const std::hash<std::string_view> hash;
+    const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms;
+    if (const auto found = open_.find(key); found != open_.end()) {
+        Waiting& waiting = *found->second;
+        const Draft& batch = waiting.batch;
+        if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter &&
+            batch.size() < batch_size_ && waiting.take_room(payload_size + batch.cost_of(headers)))
+            return waiting;
+        close(waiting);  // full; nothing may come between it and the next
+    }
+    Waiting& fresh = waiting_.emplace_back(
+        Waiting{{std::string(topic), lifetime_ms, now, std::move(letter)}, room_for(topic), key});
+    if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
+    // One message that alone is more than that is a batch of its own.
+    fresh.is_open = fresh.take_room(payload_size + fresh.batch.cost_of(headers));
+    fresh.is_large = !fresh.is_open;
+    if (fresh.is_open) open_[key] = &fresh;
+    return fresh;
+}
+
+void PublishQueue::close(Waiting& waiting) {
+    if (std::exchange(waiting.is_open, false)) open_.erase(waiting.key);
+}
+
+void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
+                        PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
+                        bool is_alone, ByteView headers) {
+    INSIST(has_room(payload.size() + headers.size()));
+    Waiting& waiting =
+        batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), now);
+    waiting.programs |= std::uint64_t{1} << program;
+    waiting.is_alone = is_alone;
+    if (is_alone) close(waiting);
+    const std::size_t before = waiting.batch.size();
+    waiting.batch.add(payload, headers);
+    waiting.batch.tickets.push_back(ticket);
+    ++message_count_;
+    byte_count_ += waiting.batch.size() - before;
+}
+
+Instant PublishQueue::due_at(Duration delay) const {
+    const bool is_full = !waiting_.front().is_open;
+    if (is_full || !last_left_) return {};
+    return *last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_);
+}
+
+void PublishQueue::note_lateness(Duration delay, Instant now) {
+    const Instant due = std::max(due_at(delay), waiting_.front().batch.created.monotonic);
+    stretch_ = now - due > delay / 4 ? std::min(stretch_ * kStretchGrowth, kStretchMax)
+                                     : std::max(stretch_ * kStretchDecay, 1.0);
+}
+
+std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const GroupOf& group_of) {
+    if (waiting_.empty() || due_at(delay) > now) return std::nullopt;
+    // The delay is over for all that wait, however many batches they are.
+    if (waiting_.front().is_open) {
+        note_lateness(delay, now);
+        while (!open_.empty()) close(*open_.begin()->second);
+    }
+    last_left_ = now;
+    served_ |= waiting_.front().programs;
+    const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();
+    Draft batch = remove(waiting_.begin(), now);
+    if (may_mix) mix_into(batch, group_of, now);
+    pass_turn();
+    return batch;
+}
+
+void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) {
+    const auto group = group_of(draft);
+    if (!group) return;
+    const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
+    std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
+    std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
+    std::size_t overtaken = 0;               // bytes
+    std::uint64_t held = 0;  // programs that would overtake more than a batch of their own
+    std::size_t looks = kLookedMax;
+    for (Place next = waiting_.begin(); next != waiting_.end() && looks > 0;) {
+        const Place place = next++;
+        const Draft& other = place->batch;
+        if (!place->is_small() || (place->programs & held) != 0) passed_over.push_back(place->key);
+        if (other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
+            std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
+            --looks;
+            overtaken += other.mixed_size();
+            if (overtaken > room) held |= place->programs;
+            continue;
+        }
+        size += other.mixed_size();
+        if (size > room) return;
+        served_ |= place->programs;
+        draft.add(remove(place, now));
+    }
+}
+
+// The first that fits and has no batch of its topic or its programs before it.
+template <typename Fits>
+PublishQueue::Place PublishQueue::first_free(const Fits& fits) {
+    std::uint64_t before = 0;
+    std::size_t left = kLookedMax;
+    for (Place place = waiting_.begin(); place != waiting_.end() && left-- > 0; ++place) {
+        const auto has_its_topic = [&](const Waiting& other) {
+            return other.batch.topic == place->batch.topic;
+        };
+        if ((place->programs & before) == 0 && fits(*place) &&
+            std::none_of(waiting_.begin(), place, has_its_topic))
+            return place;
+        before |= place->programs;
+    }
+    return waiting_.end();
+}
+
+void PublishQueue::pass_turn() {
+    const Place next =
+        first_free([&](const Waiting& one) { return (one.programs & served_) == 0; });
+    if (next == waiting_.end()) {
+        served_ = 0;
+    } else if (next != waiting_.begin()) {
+        close(*next);
+        waiting_.splice(waiting_.begin(), waiting_, next);
+    }
+}
+
+std::optional<Draft> PublishQueue::take_short(const BusyTopics& busy, Instant now) {
+    const Place place = first_free([&](const Waiting& one) {
+        return one.batch.size() <= kShortMax && !busy.is_busy(one.batch.topic);
+    });
+    if (place == waiting_.end()) return std::nullopt;
+    place->batch.is_urgent = true;
+    return remove(place, now);
+}
+
+Draft PublishQueue::remove(Place place, Instant now) {
+    close(*place);
+    Draft batch = std::move(place->batch);
+    waiting_.erase(place);
+    message_count_ -= batch.sizes.size();
+    byte_count_ -= batch.size();
+    if (const Duration waited = now - batch.created.monotonic; waited > kDatedAgainAfter) {
+        batch.created.monotonic = now;
+        batch.created.wall.ms += static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1));
+    }
+    return batch;
+}
+
+std::vector<WaitingSnapshot::Topic> PublishQueue::topics(Instant now) const {
+    std::vector<WaitingSnapshot::Topic> found;
+    for (const Waiting& waiting : waiting_) {
+        const Draft& batch = waiting.batch;
+        auto topic = std::ranges::find(found, batch.topic, &WaitingSnapshot::Topic::topic);
+        if (topic == found.end()) {
+            if (found.size() == WaitingSnapshot::kTopicsMax) continue;
+            topic = found.insert(topic, {batch.topic, 0, 0, now - batch.created.monotonic});
+        }
+        topic->messages += batch.sizes.size();
+        topic->bytes += batch.bytes.size();
+    }
+    return found;
+}
+
+std::optional<Instant> PublishQueue::next_deadline(Duration delay) const {
+    if (waiting_.empty()) return std::nullopt;
+    return due_at(delay);
+}
+
+}  // namespace hearsay::gossip
