@@ -74,7 +74,9 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
     for (const Section& section : content.sections)
         entry.topics.add(section.topic, DeliveryLog::kBatchPatternsMax, section.end);
     arrived_.add(entry, now);
-    order_.add(stream, batch.header.seq, entry, now);
+    const wire::BatchHeader& header = batch.header;
+    order_.add(stream, {header.seq, header.flags, header.created_ms, batch.is_history},
+               std::move(entry), now);
 }
 
 void Deliveries::add_kept(const KeptMessage& message, Now now) {
@@ -339,21 +341,12 @@ PastDeliveries Deliveries::save(Now now) const {
         places[entry.uid] = static_cast<std::uint32_t>(past.arrived.size());
         past.arrived.push_back(std::move(batch));
     }
-    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten()) {
-        const auto place = places.find(entry.uid);
-        if (place == places.end()) continue;
-        past.ordered.push_back(place->second);
-        places.erase(place);
-    }
-    // Those that are held back: nobody has read them in order.
-    const auto held = static_cast<std::ptrdiff_t>(past.ordered.size());
-    for (const auto& [uid, place] : places)
-        if (past.arrived[place].seq != 0) past.ordered.push_back(place);
-    std::sort(past.ordered.begin() + held, past.ordered.end(), [&](auto left, auto right) {
-        const PastDeliveries::Batch& a = past.arrived[left];
-        const PastDeliveries::Batch& b = past.arrived[right];
-        return std::tie(a.stream, a.seq, left) < std::tie(b.stream, b.seq, right);
-    });
+    const auto add_in_order = [&](const crypto::Uid& uid) {
+        if (const auto place = places.extract(uid)) past.ordered.push_back(place.mapped());
+    };
+    for (const DeliveryLog::Entry& entry : ordered_.entries_with_forgotten())
+        add_in_order(entry.uid);
+    for (const crypto::Uid& uid : order_.held()) add_in_order(uid);
     return past;
 }
 

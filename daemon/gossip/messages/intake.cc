@@ -604,16 +604,15 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     const auto address = letter.empty() ? std::nullopt : decode_letter(letter);
     if (const auto sent_back = address ? send_back(header, built, *address, now) : std::nullopt)
         return *sent_back;
-    header.epoch = core_.epoch | (letter.empty() ? 0 : wire::kLetterEpoch);
-    header.seq = next_own_seq(header.epoch);
+    const bool is_message = !address || address->kind == Letter::Kind::message;
+    give_number(header, is_message && !draft.is_copy);
     const Instant deadline = draft.created.monotonic + std::chrono::milliseconds(draft.lifetime_ms);
     Stream& stream = parts_.streams.get({header.publisher, header.epoch}, now.monotonic);
     parts_.streams.touch(stream, now.monotonic);
     StoredBatch& batch = sign_and_store(header, built, deadline);
     batch.is_urgent = draft.is_urgent;
     batch.published_at = now.monotonic;
-    if (!address || address->kind == Letter::Kind::message)
-        batch.own_messages = static_cast<std::uint32_t>(draft.tickets.size());
+    if (is_message) batch.own_messages = static_cast<std::uint32_t>(draft.tickets.size());
     note_stored(stream, batch, now.monotonic);
     core_.message_bytes += header.body_size;
     settle(batch, now);
@@ -674,11 +673,17 @@ void Intake::publish_record(const Publication& publication, Now now) {
 }
 
 // Above whatever was used under our key in this epoch, even by a clone of us.
-std::uint64_t Intake::next_own_seq(std::uint64_t epoch) {
-    const Stream* stream = parts_.streams.find({core_.self_id, epoch});
-    std::uint64_t& last = epoch == core_.epoch ? own_seq_ : own_letter_seq_;
-    if (stream != nullptr) last = std::max({last, stream->top, stream->settled.top()});
-    return ++last;
+void Intake::give_number(wire::BatchHeader& header, bool is_read) {
+    const bool is_letter = header.kind == wire::Kind::letter;
+    OwnStream& own = is_letter ? own_letters_ : own_messages_;
+    const OwnStream& other = is_letter ? own_messages_ : own_letters_;
+    header.epoch = core_.epoch | (is_letter ? wire::kLetterEpoch : 0);
+    if (const Stream* const stream = parts_.streams.find(stream_of(header)))
+        own.top = std::max({own.top, stream->top, stream->settled.top()});
+    header.seq = ++own.top;
+    if (!is_read) return;
+    own.last_read = header.seq;
+    header.flags |= flags_for_following(other.last_read, other.top);
 }
 
 StoredBatch& Intake::sign_and_store(const wire::BatchHeader& header, const BuiltBatch& built,

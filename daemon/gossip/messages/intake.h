@@ -97,7 +97,7 @@ public:
     std::optional<Instant> next_deadline() const;
 
     // A new epoch counts from one again.
-    void start_own_stream() { own_seq_ = own_letter_seq_ = 0; }
+    void start_own_stream() { own_messages_ = own_letters_ = {}; }
     const DedupCache& dedup() const { return dedup_; }
 
     void configure() { rates_.configure(); }
@@ -105,6 +105,10 @@ public:
 
 private:
     enum class Gate { pass, refused };
+    struct OwnStream {
+        std::uint64_t top = 0;
+        std::uint64_t last_read = 0;  // that subscribers get: no question, answer or copy
+    };
 
     bool is_news(const wire::Chunk& chunk) const;
     Gate check_lifetime(const wire::BatchHeader& header, WallTime now);
@@ -139,7 +143,7 @@ private:
     void note_equivocation(const crypto::NodeId& publisher, std::uint64_t seq);
     StoredBatch& sign_and_store(const wire::BatchHeader& header, const BuiltBatch& built,
                                 Instant deadline);
-    std::uint64_t next_own_seq(std::uint64_t epoch);
+    void give_number(wire::BatchHeader& header, bool is_read);
 
     Core& core_;
     MessageParts parts_;
@@ -150,8 +154,8 @@ private:
     FloodRates rates_;
     ChunkProofs proofs_;
     TokenBucket equivocation_bucket_;
-    std::uint64_t own_seq_ = 0;
-    std::uint64_t own_letter_seq_ = 0;
+    OwnStream own_messages_;
+    OwnStream own_letters_;
     std::uint64_t sent_back_ = 0;
     std::uint64_t dedup_evicted_ = 0;
     std::vector<RemovedBatch> removed_;  // scratch, as are:

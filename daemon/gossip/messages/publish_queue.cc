@@ -1,10 +1,17 @@
 #include "daemon/gossip/messages/publish_queue.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/insist.h"
 
 namespace hearsay::gossip {
+namespace {
+
+// A bit for each program whose messages keep their order across topics.
+constexpr std::uint64_t kOrderedPrograms = ~std::uint64_t{1};
+
+}  // namespace
 
 std::size_t PublishQueue::room_for(std::string_view topic) {
     return kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax);
@@ -19,23 +26,30 @@ bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
 
 PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
                                                ByteView headers, std::uint32_t lifetime_ms,
-                                               Bytes letter, Now now) {
+                                               Bytes letter, std::uint8_t program, Now now) {
     const std::hash<std::string_view> hash;
     const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms;
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
-        if (batch.topic == topic && batch.lifetime_ms == lifetime_ms && batch.letter == letter &&
-            batch.size() < batch_size_ && waiting.take_room(payload_size + batch.cost_of(headers)))
+        if (program != 0 && waiting.number < last_of_[program])
+            close(waiting);  // the message would overtake the one before it
+        else if (batch.topic == topic && batch.lifetime_ms == lifetime_ms &&
+                 batch.letter == letter && batch.size() < batch_size_ &&
+                 waiting.take_room(payload_size + batch.cost_of(headers)))
             return waiting;
-        close(waiting);  // full; nothing may come between it and the next
+        else
+            make_due(waiting);  // full; nothing may come between it and the next
     }
-    Waiting& fresh = waiting_.emplace_back(
-        Waiting{{std::string(topic), lifetime_ms, now, std::move(letter)}, room_for(topic), key});
+    Waiting& fresh =
+        waiting_.emplace_back(Waiting{{std::string(topic), lifetime_ms, now, std::move(letter)},
+                                      room_for(topic),
+                                      key,
+                                      ++last_number_});
     if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
     // One message that alone is more than that is a batch of its own.
     fresh.is_open = fresh.take_room(payload_size + fresh.batch.cost_of(headers));
-    fresh.is_large = !fresh.is_open;
+    fresh.is_large = fresh.is_due = !fresh.is_open;
     if (fresh.is_open) open_[key] = &fresh;
     return fresh;
 }
@@ -44,15 +58,22 @@ void PublishQueue::close(Waiting& waiting) {
     if (std::exchange(waiting.is_open, false)) open_.erase(waiting.key);
 }
 
+void PublishQueue::make_due(Waiting& waiting) {
+    close(waiting);
+    waiting.is_due = true;
+}
+
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
                         bool is_alone, ByteView headers) {
     INSIST(has_room(payload.size() + headers.size()));
     Waiting& waiting =
-        batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), now);
+        batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), program, now);
     waiting.programs |= std::uint64_t{1} << program;
+    programs_ |= waiting.programs;
+    last_of_[program] = std::max(last_of_[program], waiting.number);
     waiting.is_alone = is_alone;
-    if (is_alone) close(waiting);
+    if (is_alone) make_due(waiting);
     const std::size_t before = waiting.batch.size();
     waiting.batch.add(payload, headers);
     waiting.batch.tickets.push_back(ticket);
@@ -61,8 +82,7 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
 }
 
 Instant PublishQueue::due_at(Duration delay) const {
-    const bool is_full = !waiting_.front().is_open;
-    if (is_full || !last_left_) return {};
+    if (is_due(waiting_.front()) || !last_left_) return {};
     return *last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_);
 }
 
@@ -75,8 +95,9 @@ void PublishQueue::note_lateness(Duration delay, Instant now) {
 std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const GroupOf& group_of) {
     if (waiting_.empty() || due_at(delay) > now) return std::nullopt;
     // The delay is over for all that wait, however many batches they are.
-    if (waiting_.front().is_open) {
+    if (!is_due(waiting_.front())) {
         note_lateness(delay, now);
+        due_to_ = last_number_;
         while (!open_.empty()) close(*open_.begin()->second);
     }
     last_left_ = now;
@@ -94,18 +115,18 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
     const std::size_t room = std::min<std::uint64_t>(room_for(draft.topic), batch_size_);
     std::size_t size = draft.mixed_size() + wire::kMessageOverhead + draft.letter.size();
     std::vector<std::uint64_t> passed_over;  // nothing of their topics may overtake them
-    std::size_t overtaken = 0;               // bytes
-    std::uint64_t held = 0;  // programs that would overtake more than a batch of their own
+    std::uint64_t held = 0;                  // nor anything of their programs
     std::size_t looks = kLookedMax;
-    for (Place next = waiting_.begin(); next != waiting_.end() && looks > 0;) {
+    for (Place next = waiting_.begin();
+         next != waiting_.end() && looks > 0 && (programs_ & ~held) != 0;) {
         const Place place = next++;
         const Draft& other = place->batch;
-        if (!place->is_small() || (place->programs & held) != 0) passed_over.push_back(place->key);
-        if (other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
+        const bool is_held = !place->is_small() || (place->programs & held) != 0;
+        if (is_held) passed_over.push_back(place->key);
+        if (is_held || other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
             std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
             --looks;
-            overtaken += other.mixed_size();
-            if (overtaken > room) held |= place->programs;
+            held |= place->programs & kOrderedPrograms;
             continue;
         }
         size += other.mixed_size();
@@ -120,7 +141,8 @@ template <typename Fits>
 PublishQueue::Place PublishQueue::first_free(const Fits& fits) {
     std::uint64_t before = 0;
     std::size_t left = kLookedMax;
-    for (Place place = waiting_.begin(); place != waiting_.end() && left-- > 0; ++place) {
+    for (Place place = waiting_.begin();
+         place != waiting_.end() && left-- > 0 && (programs_ & ~before) != 0; ++place) {
         const auto has_its_topic = [&](const Waiting& other) {
             return other.batch.topic == place->batch.topic;
         };
@@ -138,7 +160,7 @@ void PublishQueue::pass_turn() {
     if (next == waiting_.end()) {
         served_ = 0;
     } else if (next != waiting_.begin()) {
-        close(*next);
+        make_due(*next);
         waiting_.splice(waiting_.begin(), waiting_, next);
     }
 }
@@ -154,6 +176,10 @@ std::optional<Draft> PublishQueue::take_short(const BusyTopics& busy, Instant no
 
 Draft PublishQueue::remove(Place place, Instant now) {
     close(*place);
+    for (std::uint64_t left = place->programs; left != 0; left &= left - 1) {
+        const auto program = static_cast<std::size_t>(std::countr_zero(left));
+        if (last_of_[program] == place->number) programs_ &= ~(std::uint64_t{1} << program);
+    }
     Draft batch = std::move(place->batch);
     waiting_.erase(place);
     message_count_ -= batch.sizes.size();

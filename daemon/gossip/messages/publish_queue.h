@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <functional>
 #include <list>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "daemon/gossip/messages/draft.h"
 #include "daemon/gossip/store/busy_topics.h"
+#include "daemon/gossip/told/inputs.h"
 #include "daemon/gossip/told/snapshot.h"
 #include "wire/limits.h"
 
@@ -26,9 +28,10 @@ namespace hearsay::gossip {
 // four of them publishing 30,000 messages a second together that halved what half of the messages
 // took.
 //
-// Order: messages of one topic and lifetime leave in the order they came in. Those of different
-// topics may overtake each other by one batch. Programs take turns, batch by batch, as far as that
-// keeps the order of each topic and of each program.
+// Order: the messages of a program leave in the order they came in, and so do those of one topic,
+// lifetime and letter. Program 0 is the daemon itself, which needs only the latter. So a program
+// that changes topics begins a new batch each time, and mixing joins those again. Programs take
+// turns, batch by batch, as far as that order allows.
 //
 // Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
 class PublishQueue {
@@ -80,9 +83,11 @@ public:
 private:
     struct Waiting {
         Draft batch;
-        std::size_t room;   // bytes of its body that still fit kChunksMax chunks
-        std::uint64_t key;  // a hash of topic, lifetime and letter
-        bool is_open = true;
+        std::size_t room;          // bytes of its body that still fit kChunksMax chunks
+        std::uint64_t key;         // a hash of topic, lifetime and letter
+        std::uint64_t number = 0;  // in the order they were begun
+        bool is_open = true;       // later messages may join it
+        bool is_due = false;       // it waits for no company
         bool is_large = false;
         bool is_alone = false;
         std::uint64_t programs = 0;  // a bit for each that has a message in it
@@ -93,19 +98,28 @@ private:
     };
 
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
-                       std::uint32_t lifetime_ms, Bytes letter, Now now);
+                       std::uint32_t lifetime_ms, Bytes letter, std::uint8_t program, Now now);
     using Place = std::list<Waiting>::iterator;
     void close(Waiting& waiting);
+    void make_due(Waiting& waiting);
     template <typename Fits>
     Place first_free(const Fits& fits);
     void pass_turn();
     Draft remove(Place place, Instant now);
     void mix_into(Draft& draft, const GroupOf& group_of, Instant now);
+    bool is_due(const Waiting& waiting) const {
+        return waiting.is_due || waiting.number <= due_to_;
+    }
     Instant due_at(Duration delay) const;
     void note_lateness(Duration delay, Instant now);
 
     std::list<Waiting> waiting_;  // in the order they were begun, but for the first
     std::unordered_map<std::uint64_t, Waiting*> open_;  // by key
+    std::uint64_t last_number_ = 0;
+    std::uint64_t due_to_ = 0;  // the delay is over for the batches up to this number
+    // The number of the batch with each program's last message, and the programs of which it waits.
+    std::array<std::uint64_t, PublishOptions::kPrograms> last_of_{};
+    std::uint64_t programs_ = 0;
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
     std::uint64_t batch_size_ = UINT64_MAX;
     std::optional<Instant> last_left_;

@@ -6,92 +6,242 @@
 #include "base/insist.h"
 
 namespace hearsay::gossip {
+namespace {
 
-void PublisherOrder::add(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch,
+// The flags have room for a number modulo kCycle, and 0 for none. A publisher names none that lies
+// more than kBehindMax below its highest. A reader looks for it up to kAheadMax above the highest
+// that it knows of, and in the rest of the cycle below.
+constexpr std::uint64_t kCycle = (0x10000 >> wire::kFollowsShift) - 1;
+constexpr std::uint64_t kBehindMax = 256;
+constexpr std::uint64_t kAheadMax = 1024;
+
+StreamKey run_of(const StreamKey& key) { return {key.publisher, wire::run_of(key.epoch)}; }
+StreamKey other_of(const StreamKey& key) { return {key.publisher, key.epoch ^ wire::kLetterEpoch}; }
+std::size_t queue_of(const StreamKey& key) { return (key.epoch & wire::kLetterEpoch) == 0 ? 0 : 1; }
+
+std::uint64_t passed_of(const Stream* stream) { return stream == nullptr ? 0 : stream->passed; }
+
+}  // namespace
+
+std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top) {
+    if (last == 0) return 0;
+    const std::uint64_t number = std::max(last, top - std::min(top, kBehindMax));
+    return static_cast<std::uint16_t>((1 + number % kCycle) << wire::kFollowsShift);
+}
+
+std::uint64_t number_followed(std::uint16_t flags, std::uint64_t near) {
+    const std::uint64_t mark = flags >> wire::kFollowsShift;
+    if (mark == 0) return 0;
+    const std::uint64_t highest = std::min(near, Progress::kNumberMax - kAheadMax) + kAheadMax;
+    const std::uint64_t below = (highest % kCycle + kCycle - (mark - 1)) % kCycle;
+    return highest - std::min(highest, below);
+}
+
+// ---- what a batch waits for ---------------------------------------------------------------------
+
+// History is fetched from the lowest number up, and follows nothing that nobody has told of.
+std::uint64_t PublisherOrder::find_followed(const StreamKey& key, const Place& place) const {
+    if (place.flags >> wire::kFollowsShift == 0) return 0;
+    const Progress::Entry* const other = streams_.progress().find(other_of(key));
+    const std::uint64_t head = other == nullptr ? 0 : other->head;
+    if (!place.is_history || other == nullptr) return number_followed(place.flags, head);
+    const auto hole = other->first_hole(passed_of(streams_.find(other_of(key))) + 1);
+    return std::min(head, number_followed(place.flags, hole ? hole->first : head));
+}
+
+// An epoch is the time at which its run began.
+Duration PublisherOrder::youth_of(const Stream& stream, const Place& place) const {
+    const std::uint64_t began_ms = wire::run_of(stream.key.epoch);
+    const std::uint64_t age_ms = place.created_ms - std::min(place.created_ms, began_ms);
+    if (age_ms >= kRestartPatience / std::chrono::milliseconds(1) ||
+        stream.key.publisher == core_.self_id || has_begun(run_of(stream.key)))
+        return Duration::zero();
+    return kRestartPatience - std::chrono::milliseconds(age_ms);
+}
+
+bool PublisherOrder::has_begun(const StreamKey& run) const {
+    return passed_of(streams_.find(run)) > 0 || passed_of(streams_.find(other_of(run))) > 0;
+}
+
+// Whether one of these numbers may still come.
+bool PublisherOrder::lacks(const StreamKey& key, wire::NumberRange numbers,
+                           bool counts_excused) const {
+    if (numbers.first > numbers.last) return false;
+    if (const Progress::Entry* const progress = streams_.progress().find(key)) {
+        if (!counts_excused) numbers.first = std::max(numbers.first, progress->excused_to + 1);
+        if (numbers.first > numbers.last || !progress->accounted.first_absent(numbers))
+            return false;
+    }
+    const Stream* const stream = streams_.find(key);
+    if (stream == nullptr || numbers.last > stream->settled.top()) return true;
+    const auto missing = stream->settled.next_missing(numbers.first - 1);
+    return missing && missing->first <= numbers.last;
+}
+
+// Only the last earlier stream of each kind that has holes is looked at.
+bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
+    const std::set<StreamKey>& with_holes = streams_.progress().with_holes();
+    return std::ranges::any_of(std::array{run, other_of(run)}, [&](const StreamKey& key) {
+        const auto behind = with_holes.lower_bound(key);
+        if (behind == with_holes.begin()) return false;
+        const StreamKey& earlier = *std::prev(behind);
+        return earlier.publisher == key.publisher && queue_of(earlier) == queue_of(key) &&
+               lacks(
+                   earlier,
+                   {passed_of(streams_.find(earlier)) + 1, streams_.progress().find(earlier)->head},
+                   false);
+    });
+}
+
+// Of a batch before which nothing is held.
+bool PublisherOrder::waits(const StreamKey& key, std::uint64_t seq, std::uint64_t follows,
+                           bool counts_excused) const {
+    const Stream* const stream = streams_.find(key);
+    if (stream == nullptr) return false;
+    if (lacks(key, {stream->passed + 1, seq - 1}, counts_excused)) return true;
+    if (follows > stream->followed) {
+        const std::uint64_t passed =
+            std::max(stream->followed, passed_of(streams_.find(other_of(key))));
+        if (passed < follows && lacks(other_of(key), {passed + 1, follows}, counts_excused))
+            return true;
+    }
+    return stream->passed == 0 && !has_begun(run_of(key)) && lacks_earlier_run(run_of(key));
+}
+
+// ---- holding and releasing ----------------------------------------------------------------------
+
+void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry batch,
                          Instant now) {
-    const bool is_late = seq <= stream.passed;
-    if (is_late) return ordered_.add(batch, now);
-    const bool is_alone = held_.empty() || !held_.contains(stream.key);
-    if (!is_alone || has_gap(stream, seq)) return hold(stream, seq, batch, now);
-    stream.passed = seq;
-    ordered_.add(batch, now);
+    const StreamKey& key = stream.key;
+    const bool is_late = place.seq <= stream.passed;
+    if (is_late) return ordered_.add(std::move(batch), now);
+    Held held{std::move(batch), find_followed(key, place), now + kPatience};
+    const Duration youth = youth_of(stream, place);
+    if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
+        !waits(key, place.seq, held.follows, true))
+        return pass_on(&stream, place.seq, std::move(held), now);
+
+    const auto [run, is_new] = held_.try_emplace(run_of(key));
+    if (is_new) {
+        run->second.settles_at = now + std::max(youth, kFirstPatience);
+        run->second.is_young = youth > Duration::zero();
+        settling_.emplace(run->second.settles_at, run->first);
+    }
+    Queue& queue = run->second.queues[queue_of(key)];
+    by_time_.emplace(held.until, key, place.seq);
+    queue.emplace(place.seq, std::move(held));
+    if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
+        give_up_before(key, queue.begin()->first, now);
+    release_ready(key.publisher, now);
 }
 
-// Whether a number between what was passed on and `seq` may still come.
-bool PublisherOrder::has_gap(const Stream& stream, std::uint64_t seq) const {
-    if (seq == stream.passed + 1) return false;
-    const Progress::Entry* const progress = streams_.progress().find(stream.key);
-    if (progress != nullptr && !progress->accounted.first_absent({stream.passed + 1, seq - 1}))
-        return false;
-    const auto missing = stream.settled.next_missing(stream.passed);
-    return missing && missing->first < seq;
+PublisherOrder::Runs::iterator PublisherOrder::first_run_of(const crypto::NodeId& publisher) {
+    const auto run = held_.lower_bound({publisher, 0});
+    return run != held_.end() && run->first.publisher == publisher ? run : held_.end();
 }
 
-void PublisherOrder::hold(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch,
-                          Instant now) {
-    const Instant until = now + (stream.passed == 0 ? kFirstPatience : kPatience);
-    Queue& queue = held_[stream.key];
-    queue.emplace(seq, Held{batch, until});
-    by_time_.emplace(until, stream.key, seq);
-    const bool is_full = queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax;
-    if (is_full) release_to(stream.key, queue.begin()->first, now);
-    release_ready(stream.key, now);
+// Where the publisher does not say which is first, the one that came first is.
+bool PublisherOrder::is_letter_next(const Run& run, Queue::const_iterator message,
+                                    Queue::const_iterator letter) {
+    if (message == run.queues[0].end()) return true;
+    if (letter == run.queues[1].end()) return false;
+    return message->second.follows >= letter->first ||
+           (letter->second.follows < message->first &&
+            letter->second.until < message->second.until);
 }
 
-void PublisherOrder::release_first(Queues::iterator queue, Stream* stream, Instant now) {
-    const auto first = queue->second.begin();
-    const auto& [seq, held] = *first;
-    ordered_.add(held.batch, now);
-    if (stream != nullptr) stream->passed = std::max(stream->passed, seq);
-    by_time_.erase({held.until, queue->first, seq});
-    queue->second.erase(first);
-    if (queue->second.empty()) held_.erase(queue);
+StreamKey PublisherOrder::next_stream_of(Runs::const_iterator run) {
+    const auto& [messages, letters] = run->second.queues;
+    return is_letter_next(run->second, messages.begin(), letters.begin()) ? other_of(run->first)
+                                                                          : run->first;
 }
 
-// Everything held of the stream up to `seq`: what is missing among it is no longer waited for.
-void PublisherOrder::release_to(const StreamKey& key, std::uint64_t seq, Instant now) {
-    Stream* const stream = streams_.find(key);
-    if (stream != nullptr && stream->passed > 0) core_.count(Counter::order_given_up);
-    for (auto queue = held_.find(key); queue != held_.end() && queue->second.begin()->first <= seq;
-         queue = held_.find(key))
-        release_first(queue, stream, now);
+std::vector<crypto::Uid> PublisherOrder::held() const {
+    std::vector<crypto::Uid> uids;
+    for (const auto& [key, run] : held_) {
+        auto message = run.queues[0].begin();
+        auto letter = run.queues[1].begin();
+        for (std::size_t left = run.queues[0].size() + run.queues[1].size(); left > 0; --left)
+            uids.push_back(
+                (is_letter_next(run, message, letter) ? letter++ : message++)->second.batch.uid);
+    }
+    return uids;
+}
+
+void PublisherOrder::pass_on(Stream* stream, std::uint64_t seq, Held held, Instant now) {
+    ordered_.add(std::move(held.batch), now);
+    if (stream == nullptr) return;
+    stream->passed = std::max(stream->passed, seq);
+    stream->followed = held.follows;
+}
+
+void PublisherOrder::release_next(Runs::iterator run, Instant now) {
+    const StreamKey key = next_stream_of(run);
+    std::array<Queue, 2>& queues = run->second.queues;
+    auto next = queues[queue_of(key)].extract(queues[queue_of(key)].begin());
+    by_time_.erase({next.mapped().until, key, next.key()});
+    pass_on(streams_.find(key), next.key(), std::move(next.mapped()), now);
+    if (!queues[0].empty() || !queues[1].empty()) return;
+    settling_.erase({run->second.settles_at, run->first});
+    held_.erase(run);
 }
 
 // What waits for nothing any more.
-void PublisherOrder::release_ready(const StreamKey& key, Instant now) {
-    Stream* const stream = streams_.find(key);
-    for (auto queue = held_.find(key); queue != held_.end(); queue = held_.find(key)) {
-        if (stream != nullptr && has_gap(*stream, queue->second.begin()->first)) return;
-        release_first(queue, stream, now);
+void PublisherOrder::release_ready(const crypto::NodeId& publisher, Instant now) {
+    for (auto run = first_run_of(publisher); run != held_.end(); run = first_run_of(publisher)) {
+        const StreamKey key = next_stream_of(run);
+        const auto& [seq, held] = *run->second.queues[queue_of(key)].begin();
+        const bool is_settling = now < run->second.settles_at;
+        if ((is_settling && run->second.is_young) || waits(key, seq, held.follows, is_settling))
+            return;
+        release_next(run, now);
     }
 }
 
+// Releases that batch and all that stand before it, whatever is missing among them.
+void PublisherOrder::give_up_before(const StreamKey& key, std::uint64_t seq, Instant now) {
+    core_.count(Counter::order_given_up);
+    const auto is_held = [&] {
+        const auto run = held_.find(run_of(key));
+        return run != held_.end() && run->second.queues[queue_of(key)].contains(seq);
+    };
+    while (is_held()) release_next(first_run_of(key.publisher), now);
+}
+
 void PublisherOrder::handle_timeout(Instant now) {
+    while (!settling_.empty() && settling_.begin()->first <= now)
+        release_ready(settling_.extract(settling_.begin()).value().second.publisher, now);
     while (!by_time_.empty() && std::get<Instant>(*by_time_.begin()) <= now) {
         const auto [until, key, seq] = *by_time_.begin();
-        release_to(key, seq, now);
-        release_ready(key, now);
+        give_up_before(key, seq, now);
+        release_ready(key.publisher, now);
     }
     if (!std::exchange(has_skipped_, false)) return;
-    for (auto queue = held_.begin(); queue != held_.end();) {
-        const StreamKey key = queue->first;
-        release_ready(key, now);
-        queue = held_.upper_bound(key);
+    for (auto run = held_.begin(); run != held_.end();) {
+        const crypto::NodeId publisher = run->first.publisher;
+        release_ready(publisher, now);
+        run = held_.upper_bound({publisher, UINT64_MAX});
     }
 }
 
 std::optional<Instant> PublisherOrder::next_deadline() const {
     if (by_time_.empty()) return std::nullopt;
-    return has_skipped_ ? Instant{} : std::get<Instant>(*by_time_.begin());
+    if (has_skipped_) return Instant{};
+    const Instant first = std::get<Instant>(*by_time_.begin());
+    return settling_.empty() ? first : std::min(first, settling_.begin()->first);
 }
 
 void PublisherOrder::check_invariants() const {
-    INSIST(by_time_.size() <= kHeldInAllMax);
+    INSIST(by_time_.size() <= kHeldInAllMax && settling_.size() <= held_.size());
     std::size_t count = 0;
-    for (const auto& [key, queue] : held_) {
-        INSIST(!queue.empty() && queue.size() <= kHeldMax);
-        count += queue.size();
-        for (const auto& [seq, held] : queue) INSIST(by_time_.contains({held.until, key, seq}));
+    for (const auto& [first, run] : held_) {
+        INSIST(!run.queues[0].empty() || !run.queues[1].empty());
+        for (const StreamKey& key : {first, other_of(first)}) {
+            const Queue& queue = run.queues[queue_of(key)];
+            INSIST(queue.size() <= kHeldMax);
+            count += queue.size();
+            for (const auto& [seq, held] : queue) INSIST(by_time_.contains({held.until, key, seq}));
+        }
     }
     INSIST(count == by_time_.size());
 }

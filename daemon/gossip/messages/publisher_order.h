@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -10,56 +11,97 @@
 
 namespace hearsay::gossip {
 
+// The header flags of a batch that follows number `last` of its publisher's other stream, whose
+// highest number is `top`. Both are 0 while there is none.
+std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top);
+// That number again, from one that is near it. 0: it follows nothing, or the publisher does not
+// say.
+std::uint64_t number_followed(std::uint16_t flags, std::uint64_t near);
+
 // Passes what was delivered on to a second log, in which the batches of each publisher stand in the
-// order of their numbers. One that came early is held until those before it have come or are
-// settled, so will never come, and at most for kPatience. Nobody waits for another publisher.
+// order in which it has signed them: run by run, with the two streams of a run merged. One that
+// came early is held until those before it have come or will never come, and at most for kPatience.
+// Nobody waits for another publisher.
 //
 // What comes after it was no longer waited for is passed on when it comes: order is given up before
-// messages are. Of a stream heard of for the first time nobody knows whether lower numbers are old
-// or on their way: kFirstPatience is enough for those that have been overtaken.
+// messages are. Numbers from before this host's time may be old or on their way: kFirstPatience is
+// enough for those that have been overtaken.
 //
 // Bounds: kHeldMax batches are held of a stream and kHeldInAllMax of all, names only; beyond, the
-// stream of the newcomer no longer waits for what it lacks first. Whoever leaves gaps to fill this
-// table disorders its own messages.
+// publisher of the newcomer no longer waits for what it lacks first. Whoever leaves gaps to fill
+// this table disorders its own messages.
 class PublisherOrder {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(5);
     static constexpr Duration kFirstPatience = std::chrono::milliseconds(250);
+    // If the last batches of a run are lost, neighbours tell of them within a second. So a new run
+    // waits until it is this old.
+    static constexpr Duration kRestartPatience = std::chrono::milliseconds(1500);
     static constexpr std::size_t kHeldMax = 1024;
     static constexpr std::size_t kHeldInAllMax = 16'384;
+
+    // What a batch says of its place.
+    struct Place {
+        std::uint64_t seq = 0;
+        std::uint16_t flags = 0;
+        std::uint64_t created_ms = 0;
+        bool is_history = false;
+    };
 
     PublisherOrder(Core& core, Streams& streams, DeliveryLog& ordered)
         : core_(core), streams_(streams), ordered_(ordered) {}
 
     // A batch that was delivered. Precondition: its number is settled in its stream.
-    void add(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch, Instant now);
+    void add(Stream& stream, const Place& place, DeliveryLog::Entry batch, Instant now);
     // A number was settled without a delivery: at the next timeout nobody waits for it any more.
     void note_skipped() { has_skipped_ = !held_.empty(); }
 
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const;
+    // In the order in which they would be passed on.
+    std::vector<crypto::Uid> held() const;
     std::size_t size() const { return by_time_.size(); }
     void check_invariants() const;
 
 private:
     struct Held {
         DeliveryLog::Entry batch;
+        std::uint64_t follows = 0;  // in the other stream
         Instant until;
     };
-    using Queue = std::map<std::uint64_t, Held>;  // never empty
-    using Queues = std::map<StreamKey, Queue>;
+    using Queue = std::map<std::uint64_t, Held>;
+    struct Run {
+        std::array<Queue, 2> queues;  // of messages and of letters; never both empty
+        // Until then it also waits for numbers from before this host's time, and if it is young,
+        // for news of the run before it.
+        Instant settles_at;
+        bool is_young = false;
+    };
+    // By the key of the run's messages.
+    using Runs = std::map<StreamKey, Run>;
 
-    bool has_gap(const Stream& stream, std::uint64_t seq) const;
-    void hold(Stream& stream, std::uint64_t seq, const DeliveryLog::Entry& batch, Instant now);
-    void release_to(const StreamKey& key, std::uint64_t seq, Instant now);
-    void release_ready(const StreamKey& key, Instant now);
-    void release_first(Queues::iterator queue, Stream* stream, Instant now);
+    std::uint64_t find_followed(const StreamKey& key, const Place& place) const;
+    Duration youth_of(const Stream& stream, const Place& place) const;
+    bool has_begun(const StreamKey& run) const;
+    bool lacks(const StreamKey& key, wire::NumberRange numbers, bool counts_excused) const;
+    bool lacks_earlier_run(const StreamKey& run) const;
+    bool waits(const StreamKey& key, std::uint64_t seq, std::uint64_t follows,
+               bool counts_excused) const;
+    Runs::iterator first_run_of(const crypto::NodeId& publisher);
+    static bool is_letter_next(const Run& run, Queue::const_iterator message,
+                               Queue::const_iterator letter);
+    static StreamKey next_stream_of(Runs::const_iterator run);
+    void pass_on(Stream* stream, std::uint64_t seq, Held held, Instant now);
+    void release_next(Runs::iterator run, Instant now);
+    void release_ready(const crypto::NodeId& publisher, Instant now);
+    void give_up_before(const StreamKey& key, std::uint64_t seq, Instant now);
 
     Core& core_;
     Streams& streams_;
     DeliveryLog& ordered_;
-    Queues held_;
+    Runs held_;
     std::set<std::tuple<Instant, StreamKey, std::uint64_t>> by_time_;
+    std::set<std::pair<Instant, StreamKey>> settling_;  // the runs whose time has yet to come
     bool has_skipped_ = false;
 };
 

@@ -218,9 +218,12 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
         if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
         const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
-        return *group << 3 | busy_.quietness(key_of_topic(draft.topic));
+        return *group << 3 | (separates_ ? busy_.quietness(key_of_topic(draft.topic)) : 0);
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
+    if (batch)
+        separates_ = batch->size() > PublishQueue::kShortMax || queue_.is_empty() ||
+                     separations_.take(1, now);
     is_turn_of_copy_ = batch.has_value();
     return batch ? std::move(batch) : mixing_.take_copy(now);
 }

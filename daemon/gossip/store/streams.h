@@ -110,6 +110,7 @@ struct Stream {
     std::uint64_t top = 0;                        // highest seq seen verified
     std::uint64_t changed = 0;                    // when `whole` last grew, in Streams' counting
     std::uint64_t passed = 0;                     // PublisherOrder's: the highest passed on
+    std::uint64_t followed = 0;                   // and what that follows in the other stream
     std::optional<std::int64_t> news_age_ms{};    // see Intake::note_age()
     Instant evicted_until{};                      // a batch evicted here would live until then
     Instant forget_at;                            // nothing it carried can be alive after this

@@ -40,7 +40,8 @@ struct PublishOptions {
     std::optional<Duration> lifetime;  // default: [flood] lifetime
     std::optional<Letter> letter = std::nullopt;  // to some hosts, a question or an answer
     static constexpr std::size_t kPrograms = 64;
-    std::uint8_t program = 0;  // tells apart those that publish here: they take turns
+    // Tells apart those that publish here: they take turns, and each but 0 keeps its order.
+    std::uint8_t program = 0;
     // Encoded. Not for a sealed or kept message, a question or an answer: see Letter::headers.
     ByteView headers{};
 };

@@ -25,6 +25,7 @@ struct Pushed {
     std::string payload;
     bool is_alone = false;
     Bytes headers{};
+    std::uint8_t program = 0;
 };
 
 // Checks each batch as its receiver would read it.
@@ -56,7 +57,9 @@ struct QueueAudit {
         const bool is_in_group = pushed.topic == draft.topic ||
                                  (pushed.topic[0] == draft.topic[0] && pushed.topic[0] != 'x');
         const bool is_in_order =
-            std::exchange(last[{pushed.topic, pushed.lifetime_ms, pushed.letter}], ticket) < ticket;
+            std::exchange(last[{pushed.topic, pushed.lifetime_ms, pushed.letter}], ticket) <
+                ticket &&
+            (pushed.program == 0 || std::exchange(last_of[pushed.program], ticket) < ticket);
         const bool is_alone_kept = !pushed.is_alone || draft.tickets.size() == 1;
         if (!is_same || !is_in_group || !is_in_order || !is_alone_kept)
             FAIL("ticket " << ticket << ": " << is_same << is_in_group << is_in_order
@@ -65,10 +68,12 @@ struct QueueAudit {
 
     std::map<PublishTicket, Pushed> waiting;
     std::map<std::tuple<std::string, std::uint32_t, Bytes>, PublishTicket> last;
+    std::map<std::uint8_t, PublishTicket> last_of;
     std::size_t mixed = 0;
 };
 
-TEST_CASE("mixing loses nothing, doubles nothing, and keeps each topic's order", "[mixing]") {
+TEST_CASE("mixing loses nothing, doubles nothing, and keeps the order of topics and programs",
+          "[mixing]") {
     for (unsigned seed = 1; seed <= 40; ++seed) {
         CAPTURE(seed);
         std::mt19937 random(seed);
@@ -87,9 +92,10 @@ TEST_CASE("mixing loses nothing, doubles nothing, and keeps each topic's order",
             if (pushed.is_alone)
                 pushed.letter = Bytes(9);  // as a sealed one, which is told by that
             if (seed % 3 == 0 && random() % 3 != 0) pushed.headers.resize(random() % 3 * 1000, 1);
+            pushed.program = static_cast<std::uint8_t>(random() % 3);
             queue.push(pushed.topic, bytes_of(pushed.payload), pushed.lifetime_ms, ticket,
-                       ground::after(elapsed), pushed.letter,
-                       static_cast<std::uint8_t>(random() % 3), pushed.is_alone, pushed.headers);
+                       ground::after(elapsed), pushed.letter, pushed.program, pushed.is_alone,
+                       pushed.headers);
             audit.waiting[ticket] = std::move(pushed);
             if (random() % (std::uint64_t{2} * seed) != 0) continue;
             elapsed += 1ms * (random() % 3);
@@ -110,7 +116,7 @@ TEST_CASE("a thousand topics take about as many signatures as one", "[mixing]") 
         PublishQueue queue;
         for (std::size_t i = 0; i < 5000; ++i)
             queue.push("jobs/" + std::to_string(i % topics), Bytes(100), 60'000, i,
-                       ground::after(0s));
+                       ground::after(0s), {}, 1);
         std::size_t batches = 0;
         while (queue.take(1ms, kStart + 1s * batches, all_alike)) ++batches;
         return batches;

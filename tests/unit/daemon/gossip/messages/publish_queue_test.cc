@@ -54,6 +54,17 @@ TEST_CASE("programs take turns, and each program and each topic keeps its order"
     CHECK(scene.take(0s) == Batches{{1}, {4}, {2}, {3}, {5}, {6}});
 }
 
+TEST_CASE("a program that changes topics keeps its order, and still waits for company",
+          "[publish]") {
+    Scene scene;
+    scene.push("first");
+    scene.take(0s);
+    for (const char* topic : {"a", "a", "b", "a"}) scene.push_by(1, topic, 10);
+    scene.push_by(2, "b", 10);
+    CHECK(scene.take(500us).empty());
+    CHECK(scene.take(kDelay) == Batches{{2, 3}, {4, 6}, {5}});
+}
+
 TEST_CASE("out of turn leaves only what is short, of another topic and program", "[publish]") {
     Scene scene;
     scene.push_by(1, "logs", 50'000);

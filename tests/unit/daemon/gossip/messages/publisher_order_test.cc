@@ -25,14 +25,20 @@ struct Scene {
     StreamKey key(unsigned publisher) const { return {ground::node_of(publisher), 1}; }
     Stream& stream(unsigned publisher) { return streams.get(key(publisher), kStart); }
     void deliver(unsigned publisher, std::uint64_t seq, Duration at = 0s) {
-        stream(publisher).settled.settle(seq);
+        deliver(key(publisher), {.seq = seq, .created_ms = 1'000'000}, publisher, seq, at);
+    }
+    // passed(publisher) lists it as `label`.
+    void deliver(const StreamKey& key, const PublisherOrder::Place& place, unsigned publisher,
+                 std::uint64_t label, Duration at) {
+        Stream& stream = streams.get(key, kStart);
+        stream.settled.settle(place.seq);
         DeliveryLog::Entry entry;
         entry.uid.bytes[0] = static_cast<std::uint8_t>(publisher);
         for (std::size_t i = 0; i < 8; ++i)
-            entry.uid.bytes[8 + i] = static_cast<std::uint8_t>(seq >> (8 * i));
-        order.add(stream(publisher), seq, entry, kStart + at);
+            entry.uid.bytes[8 + i] = static_cast<std::uint8_t>(label >> (8 * i));
+        order.add(stream, place, entry, kStart + at);
         // It costs time in the size of the table.
-        if (order.size() < 100 || seq % 500 == 1) order.check_invariants();
+        if (order.size() < 100 || place.seq % 500 == 1) order.check_invariants();
     }
     // The numbers of a publisher as they were passed on.
     Seqs passed(unsigned publisher) const {
@@ -82,6 +88,7 @@ TEST_CASE("patience ends, is counted, and what comes later still is passed on", 
     Scene scene;
     scene.deliver(1, 1);
     scene.deliver(1, 3);
+    scene.order.handle_timeout(kStart + 1s);
     scene.deliver(1, 5, 1s);
     CHECK(scene.order.next_deadline() == kStart + PublisherOrder::kPatience);
     scene.order.handle_timeout(kStart + PublisherOrder::kPatience - 1ns);
@@ -100,14 +107,15 @@ TEST_CASE("patience ends, is counted, and what comes later still is passed on", 
 TEST_CASE("of a stream first heard of in its middle only those just overtaken are waited for",
           "[in_order]") {
     Scene scene;
-    scene.deliver(1, 1001);
-    scene.deliver(1, 1000, 10ms);
-    CHECK(scene.passed(1).empty());
+    scene.streams.progress().note_verified(scene.key(2), 1000, kStart, kStart);
+    scene.deliver(2, 1001);
+    scene.deliver(2, 1000, 10ms);
+    CHECK(scene.passed(2).empty());
     scene.order.handle_timeout(kStart + PublisherOrder::kFirstPatience);
-    CHECK(scene.passed(1) == Seqs{1000, 1001});
+    CHECK(scene.passed(2) == Seqs{1000, 1001});
     CHECK(scene.given_up() == 0);
-    scene.deliver(1, 1002, 300ms);
-    CHECK(scene.passed(1).back() == 1002);
+    scene.deliver(2, 1002, 300ms);
+    CHECK(scene.passed(2).back() == 1002);
 }
 
 TEST_CASE("a publisher that leaves gaps fills no table, and disorders only its own", "[in_order]") {
@@ -161,6 +169,53 @@ TEST_CASE("shuffled within its patience every stream comes out in order", "[in_o
         CHECK(seqs.size() == kCount);
         CHECK(std::is_sorted(seqs.begin(), seqs.end()));
     }
+    CHECK(scene.given_up() == 0);
+}
+
+TEST_CASE("the number that a batch follows is found again from any number near it", "[in_order]") {
+    CHECK(flags_for_following(0, 9) == 0);
+    CHECK(number_followed(wire::kFlagMixed, 9) == 0);
+    for (const std::uint64_t last : {1UL, 4094UL, 4095UL, 4096UL, 1'000'000UL})
+        for (std::uint64_t near = last - std::min(last, 1024UL); near < last + 3000; ++near)
+            REQUIRE(number_followed(flags_for_following(last, last + 9), near) == last);
+    CHECK(number_followed(flags_for_following(1, 100'000), 100'000) == 100'000 - 256);
+}
+
+// Method: one publisher restarts twice and changes between its two streams. Each batch is up to a
+// second late, which is also how long the neighbours take to tell of it.
+TEST_CASE("a publisher's streams and runs come out in the order of signing", "[in_order]") {
+    const unsigned seed = GENERATE(range(1U, 20U));
+    CAPTURE(seed);
+    std::mt19937 random_bits(seed);
+    struct Signed {
+        StreamKey key;
+        PublisherOrder::Place place;
+        std::uint64_t label;
+    };
+    std::multimap<Duration, Signed> arrivals;
+    std::uint64_t ms = 0;
+    for (int run = 0; run < 3; ++run) {
+        const std::uint64_t epoch = ++ms;
+        std::array<std::uint64_t, 2> tops{};
+        for (auto left = 1 + random_bits() % 200; left > 0; --left) {
+            const std::size_t kind = random_bits() % 2;
+            ms += random_bits() % 30;
+            const std::uint16_t flags = flags_for_following(tops.at(1 - kind), tops.at(1 - kind));
+            arrivals.emplace(1ms * (ms + random_bits() % 1000),
+                             Signed{{ground::node_of(5), epoch | kind * wire::kLetterEpoch},
+                                    {++tops.at(kind), flags, ms},
+                                    arrivals.size()});
+        }
+    }
+    Scene scene;
+    for (const auto& [at, batch] : arrivals) {
+        scene.order.handle_timeout(kStart + at);
+        scene.deliver(batch.key, batch.place, 5, batch.label, at);
+    }
+    scene.order.handle_timeout(kStart + 1ms * ms + 3s);
+    const Seqs labels = scene.passed(5);
+    CHECK(labels.size() == arrivals.size());
+    CHECK(std::ranges::is_sorted(labels));
     CHECK(scene.given_up() == 0);
 }
 
