@@ -1,0 +1,89 @@
+// Single situations, with the right values. Those that need no slow link also run with real
+// daemons, in tests/e2e/readers_test.py.
+#include "tests/catch.h"
+#include "tests/sim/load/workload.h"
+#include "tests/sim/programs/hosts.h"
+
+namespace hearsay::sim {
+namespace {
+
+using ReaderKind = ReaderHistory::Kind;
+
+TEST_CASE("a new reader on an automatic leaf gets what it would get on a full host",
+          "[sim][programs]") {
+    constexpr std::size_t kLeaf = 2;
+    const ReaderKind kind = GENERATE(ReaderKind::plain, ReaderKind::durable, ReaderKind::worker);
+    const Duration since = kind == ReaderKind::durable ? GENERATE(0s, 6s) : 0s;
+    CAPTURE(kind, since / 1s);
+    Hosts hosts(ethernet(4, base_seed()));
+    Network& network = hosts.network();
+    network.bottlenecks().set_access(kLeaf, {2 * kMbit});
+    const auto write_logs_for = [&](Duration duration) {
+        for (auto left = duration / 25ms; left > 0; --left) {
+            hosts.publish({0, "logs", 4s, 2, {}, 10'000});
+            network.run_for(25ms);
+        }
+    };
+    for (int i = 0; i < 20 && !network.is_leaf(kLeaf); ++i) write_logs_for(1s);
+    write_logs_for(2s);
+    const auto order = [&](Duration pause) {
+        hosts.publish({1, "orders", 1h});
+        write_logs_for(pause);
+    };
+    order(4s);
+    order(4s);
+    REQUIRE(network.is_leaf(kLeaf));
+    ReaderHistory wish{kind, kLeaf, {"orders"}, false, since};
+    const ReaderHistory& reader = hosts.add<ReadingProgram>(std::move(wish)).reader();
+    network.run_for(10ms);  // its hubs do not know yet
+    order(5s);
+
+    const std::size_t count =
+        kind == ReaderKind::worker ? hosts.history().jobs.size() : reader.seen.size();
+    CHECK(count == (since > 0s ? 2 : 1));
+    CHECK(reader.gaps.empty());
+}
+
+TEST_CASE("a slow worker gets fewer jobs, wherever it is", "[sim][programs]") {
+    const std::size_t slow = GENERATE(0U, 1U, 2U);
+    Hosts hosts(ethernet(3, base_seed()));
+    for (std::size_t host = 0; host < 3; ++host)
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::worker, host, {"jobs"}}, 1U).job_time =
+            host == slow ? 200ms : 20ms;
+    hosts.network().run_for(1s);
+    for (int i = 0; i < 1050; ++i) hosts.publish({0, "jobs", 60s});
+    hosts.network().run_for(12s);  // together they do 105 jobs a second, so 10 s is the ideal
+    CHECK(std::ranges::count_if(hosts.history().jobs, [](const auto& entry) {
+              return entry.second.confirmed && entry.second.starts == 1;
+          }) == 1050);
+}
+
+TEST_CASE("jobs that end while all hosts are stopped are counted afterwards", "[sim][programs]") {
+    Hosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    std::vector<ReadingProgram*> workers;
+    for (std::size_t host = 0; host < 2; ++host)
+        workers.push_back(
+            &hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::worker, host, {"jobs"}}));
+    network.run_for(1s);
+    for (ReadingProgram* const worker : workers) {
+        worker->is_stopped = true;
+        hosts.wake(worker->host());
+    }
+    network.run_for(1s);
+    for (int i = 0; i < 5; ++i) hosts.publish({0, "jobs", 3s});
+    network.run_for(200ms);
+    for (std::size_t host = 0; host < 2; ++host) network.kill(host, Stop::clean);
+    network.run_for(20s);
+    for (ReadingProgram* const worker : workers) worker->is_stopped = false;
+    for (std::size_t host = 0; host < 2; ++host) network.restart(host);
+    network.run_for(10s);
+    for (ReadingProgram* const worker : workers) {
+        const auto is_reported = [](const auto& entry) { return entry.second.is_reported; };
+        CHECK((std::ranges::count_if(hosts.history().jobs, is_reported) == 5 ||
+               !worker->reader().gaps.empty()));
+    }
+}
+
+}  // namespace
+}  // namespace hearsay::sim
