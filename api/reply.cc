@@ -5,6 +5,7 @@
 #include "api/kept.h"
 #include "api/links.h"
 #include "api/members.h"
+#include "api/rights.h"
 #include "api/rules.h"
 #include "api/runs.h"
 #include "api/selection.h"
@@ -48,6 +49,7 @@ HEARSAY_API_STRUCT(Network);
 HEARSAY_API_STRUCT(NetworkState);
 HEARSAY_API_STRUCT(Rates);
 HEARSAY_API_STRUCT(Recipients);
+HEARSAY_API_STRUCT(Rights);
 HEARSAY_API_STRUCT(Rules);
 HEARSAY_API_STRUCT(Runs);
 HEARSAY_API_STRUCT(Scan);

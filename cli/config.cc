@@ -13,6 +13,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "config/allow_lists.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/read_files.h"
@@ -64,6 +65,15 @@ struct ToJson {
             list.push_back({{"match", topic.match}, {"read", topic.read}, {"write", topic.write}});
         return list;
     }
+    Json operator()(const std::vector<config::Api::Account>* value) const {
+        Json list = Json::array();
+        for (const config::Api::Account& account : *value) {
+            Json& table = list.emplace_back(Json{{"users", account.users}});
+            for (const auto& [name, patterns] : config::kAllowLists)
+                table[std::string(name)] = account.*patterns;
+        }
+        return list;
+    }
     Json operator()(const config::LogLevel* value) const {
         return std::string(config::to_text(*value));
     }
@@ -90,6 +100,9 @@ config::Loaded load(const std::string& file) {
 }
 
 bool is_on_this_host(const std::string& account) {
+    if (account == config::kEverybody ||
+        config::account_number(account.substr(account.starts_with('@') ? 1 : 0)))
+        return true;
     return account.starts_with('@') ? getgrnam(account.c_str() + 1) != nullptr
                                     : getpwnam(account.c_str()) != nullptr;
 }
@@ -135,6 +148,8 @@ std::vector<std::string> doubts(const config::Loaded& loaded, const std::string&
         look_up("api.topic.read", topic.read);
         look_up("api.topic.write", topic.write);
     }
+    for (const config::Api::Account& account : api.accounts)
+        look_up("api.account.users", account.users);
     if (const std::string& group = loaded.config.files.group; !group.empty())
         look_up("files.group", {"@" + group});
     if (!api.group.empty() && api.group != config::Api().group)

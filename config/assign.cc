@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "config/allow_lists.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
 #include "config/text/range.h"
@@ -101,13 +102,10 @@ public:
     }
 
     bool operator()(std::vector<Api::Topic>* field) {
-        const auto topics = read_topic_tables(value_, file_, problems_);
-        if (!topics) return false;
-        const std::size_t count = field->size() + topics->size();
-        if (!is_within(key_, count))
-            return refuse(std::to_string(count) + " tables are out of range");
-        field->insert(field->end(), topics->begin(), topics->end());
-        return true;
+        return add_tables(field, read_topic_tables(value_, file_, problems_));
+    }
+    bool operator()(std::vector<Api::Account>* field) {
+        return add_tables(field, read_account_tables(value_, file_, problems_));
     }
 
     bool operator()(LogLevel* field) {
@@ -122,6 +120,16 @@ public:
 
 private:
     using Amount = std::optional<std::uint64_t>;
+
+    template <typename Table>
+    bool add_tables(std::vector<Table>* field, const std::optional<std::vector<Table>>& tables) {
+        if (!tables) return false;
+        const std::size_t count = field->size() + tables->size();
+        if (!is_within(key_, count))
+            return refuse(std::to_string(count) + " tables are out of range");
+        field->insert(field->end(), tables->begin(), tables->end());
+        return true;
+    }
 
     template <typename Number>
     static bool put(Number* field, Amount amount) {

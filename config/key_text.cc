@@ -1,4 +1,5 @@
 // The words for a key's bound and value: the part of keys.h that writes TOML.
+#include "config/allow_lists.h"
 #include "config/keys.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
@@ -55,6 +56,11 @@ struct Writer {
     std::string operator()(const std::vector<Api::Topic>* value) const {
         return list_text(*value, [](const Api::Topic& topic) {
             return "{ " + topic_table_text(topic, ", ") + " }";
+        });
+    }
+    std::string operator()(const std::vector<Api::Account>* value) const {
+        return list_text(*value, [](const Api::Account& account) {
+            return "{ " + account_table_text(account, ", ") + " }";
         });
     }
     std::string operator()(const LogLevel* value) const { return toml_string(to_text(*value)); }

@@ -193,6 +193,12 @@ constexpr Key kKeys[] = {
      "Rights for topics and keys of values, as tables [[api.topic]]: match is a pattern such as "
      "\"db/*\", read and write list users or @groups. A list that is left out restricts nobody. "
      "Every matching table must allow. The tables of all files add up."},
+    {"api", "account", Kind::topics, {0, 256}, kReloadable,
+     [](Config& c) -> Field { return &c.api.accounts; },
+     "Allow lists, as tables [[api.account]]: users lists users, uids, @groups or \"*\", who may "
+     "then do only what their tables list. publish, read, ask and answer list patterns of "
+     "topics, work and manage of queue groups, get and set of keys. The tables of all files "
+     "add up."},
     {"api", "clients", Kind::count, {1, 4096}, kFixed,
      [](Config& c) -> Field { return &c.api.clients; },
      "Maximum concurrent connections. A few more are reserved for root and for users who have "

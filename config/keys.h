@@ -22,7 +22,7 @@ enum class Kind {
     hosts,     // list of "host" or "host:port"; the bound is on its entries
     ranges,    // list of "10.1.2.0/24"; the bound is on its entries
     tags,      // table of strings; the bound is on its entries
-    topics,    // the tables [[api.topic]]; the bound is on their number
+    topics,    // the tables [[api.topic]] or [[api.account]]; the bound is on their number
     level,     // one of kLogLevels
 };
 
@@ -30,7 +30,7 @@ enum class Kind {
 using Field = std::variant<std::string*, bool*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
                            Duration*, std::vector<std::string>*, std::vector<HostPort>*,
                            std::vector<AddressRange>*, std::vector<Tag>*, std::vector<Api::Topic>*,
-                           LogLevel*>;
+                           std::vector<Api::Account>*, LogLevel*>;
 
 // Both ends are allowed. Always {0, 0} for flags and levels.
 struct Bound {

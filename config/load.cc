@@ -67,6 +67,18 @@ struct Place {
 
 constexpr const char* kTwice = "given twice in this file";
 
+// In a list of [api], 10001 means "10001".
+Value with_uids_as_text(Value value) {
+    for (Value& item : value.items) {
+        if (value.type == ValueType::list && item.type == ValueType::integer && item.integer >= 0) {
+            item.type = ValueType::string;
+            item.text = std::to_string(item.integer);
+        }
+        item = with_uids_as_text(std::move(item));
+    }
+    return value;
+}
+
 class Loading {
 public:
     void add(const std::string& file, std::string_view text) {
@@ -134,7 +146,7 @@ private:
                        in_quotes(without_marks(text)) +
                            " has a character that is not UTF-8; save the file in UTF-8");
             else
-                take(*key, value);
+                take(*key, key->section == "api" ? with_uids_as_text(value) : value);
         }
     }
 
@@ -181,7 +193,10 @@ private:
         const auto put = [this](const std::string& path, const Value& at) {
             places_[path] = {loaded_.files.size() - 1, at.line, at.column};
         };
-        std::size_t number = loaded_.config.api.topics.size() - value.items.size();
+        const Api& api = loaded_.config.api;
+        const bool is_topic = key.name == "topic";
+        std::size_t number =
+            (is_topic ? api.topics.size() : api.accounts.size()) - value.items.size();
         for (const Value& table : value.items) {
             const std::string path = key.path() + "[" + std::to_string(number++) + "]";
             put(path, table);
@@ -190,7 +205,7 @@ private:
                 put(part_path, part);
                 for (std::size_t i = 0; i < part.items.size(); ++i)
                     put(part_path + "[" + std::to_string(i) + "]", part.items[i]);
-                if (part.type == ValueType::list && part.items.empty())
+                if (is_topic && part.type == ValueType::list && part.items.empty())
                     note_doubt(key, part,
                                R"(an empty list restricts nobody; ["root"] leaves only root)");
             }

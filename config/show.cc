@@ -1,5 +1,6 @@
 #include "config/show.h"
 
+#include "config/allow_lists.h"
 #include "config/keys.h"
 #include "config/topic_tables.h"
 
@@ -11,7 +12,8 @@ bool is_new(const Key& key) {
     const std::string path = key.path();
     return key.section == "files" || path == "network.keeper" || path == "flood.rate" ||
            path == "flood.leaf" || path == "flood.topics" || path == "flood.site_tag" ||
-           path == "api.runners" || path == "api.keepers" || path == "api.topic";
+           path == "api.runners" || path == "api.keepers" || path == "api.topic" ||
+           path == "api.account";
 }
 
 // These two also change in files that have only the old keys flood.redundancy and flood.leaf.
@@ -39,6 +41,8 @@ std::string show(const Config& config, bool is_for_any) {
     // Last, because a key below such a table would belong to it.
     for (const Api::Topic& topic : config.api.topics)
         text += "\n[[api.topic]]\n" + topic_table_text(topic, "\n") + "\n";
+    for (const Api::Account& account : config.api.accounts)
+        text += "\n[[api.account]]\n" + account_table_text(account, "\n") + "\n";
     return text;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/allow_lists.h"
 #include "config/keys.h"
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
@@ -91,6 +92,10 @@ std::string check_account(std::string_view name) {
                ? ""
                : in_quotes(name) +
                      " is neither a user such as \"alice\" nor a group such as \"@wheel\"";
+}
+
+std::string check_account_or_all(std::string_view name) {
+    return name == kEverybody ? "" : check_account(name);
 }
 
 std::string check_sender(std::string_view word) {
@@ -272,6 +277,13 @@ private:
             names("api.topic", topic.read, check_account, index_text(i) + ".read");
             names("api.topic", topic.write, check_account, index_text(i) + ".write");
         }
+        for (std::size_t i = 0; i < api.accounts.size(); ++i) {
+            const Api::Account& account = api.accounts[i];
+            names("api.account", account.users, check_account_or_all, index_text(i) + ".users");
+            for (const auto& [name, patterns] : kAllowLists)
+                names("api.account", account.*patterns, check_pattern,
+                      index_text(i).append(".").append(name));
+        }
     }
 
     void flood() {
@@ -356,6 +368,13 @@ std::vector<Violation> find_doubts(const Config& config) {
             doubts.push_back(
                 {"api.topic", element, "", "has no effect without a name in read or write"});
     }
+    for (std::size_t i = 0; i < config.api.accounts.size(); ++i)
+        for (const auto& [name, patterns] : kAllowLists)
+            for (const std::string& pattern : config.api.accounts[i].*patterns)
+                if (const std::string doubt = pattern_doubt(pattern); !doubt.empty())
+                    doubts.push_back({"api.account",
+                                      "[" + std::to_string(i) + "]." + std::string(name), "",
+                                      in_quotes(pattern) + doubt});
     // No error, because `hearsay tags` can set the tag while the daemon runs.
     if (is_valid_tag_key(flood.site_tag) &&
         std::ranges::count(config.node.tags, flood.site_tag, &Tag::key) == 0)

@@ -55,12 +55,14 @@ std::string job_report_text(const hearsay_item& item) {
     if (item.kind != HEARSAY_EVENT) return missing_text(item);
     const std::int64_t count = number_at(item.line, "count");
     const bool has_failed = std::string_view(item.event) == "job_failed";
+    const std::string why = text_at(item.line, "why");
     return config::printable("the job " + text_at(item.line, "text") + " " +
                              text_at(item.line, "message") + " of the group " +
                              text_at(item.line, "group")) +
            (has_failed ? " has failed too often, and will not be retried"
                        : " expired before it was done") +
-           (count > 1 ? ", one of " + std::to_string(count) : "");
+           (count > 1 ? ", one of " + std::to_string(count) : "") +
+           (why.empty() ? "" : "; " + config::printable(why));
 }
 
 }  // namespace hearsay::platform

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <set>
 
+#include "config/allow_lists.h"
 #include "config/text/hint.h"
 
 namespace hearsay::client {
@@ -34,31 +35,40 @@ std::vector<std::string> groups_of_user(const std::string& name, gid_t primary) 
     std::vector<gid_t> ids(static_cast<std::size_t>(count), primary);
     getgrouplist(name.c_str(), primary, ids.data(), &count);
     std::vector<std::string> groups;
-    for (const gid_t id : ids)
+    for (const gid_t id : ids) {
+        groups.push_back("@" + std::to_string(id));
         if (const group* const found = getgrgid(id))
             groups.push_back(std::string("@") + found->gr_name);
+    }
     return groups;
 }
 
-// An empty list admits everybody.
-bool list_admits(const std::vector<std::string>& list, const SocketUser& user) {
-    return list.empty() || std::ranges::any_of(list, [&](const std::string& entry) {
-               return entry == user.name || std::ranges::count(user.groups, entry) > 0;
-           });
+bool list_names(const std::vector<std::string>& list, const SocketUser& user) {
+    return std::ranges::any_of(list, [&](const std::string& entry) {
+        return entry == user.name || entry == user.uid || entry == config::kEverybody ||
+               std::ranges::count(user.groups, entry) > 0;
+    });
 }
 
 bool holds_privilege(const SocketUser& user, Privilege privilege, const config::Api& api) {
+    const bool has_allow_list = std::ranges::any_of(
+        api.accounts, [&](const auto& account) { return list_names(account.users, user); });
+    // An empty list admits everybody who has no allow list.
+    const auto admits = [&](const std::vector<std::string>& list) {
+        return list.empty() ? !has_allow_list : list_names(list, user);
+    };
     switch (privilege) {
         case Privilege::administer:
-            return list_admits(api.administrators, user);
+            return admits(api.administrators);
         case Privilege::keep:
-            if (!api.keepers.empty()) return list_admits(api.keepers, user);
-            if (!api.administrators.empty()) return list_admits(api.administrators, user);
-            return list_admits(api.publishers, user) && list_admits(api.runners, user);
+            if (!api.keepers.empty()) return admits(api.keepers);
+            if (!api.administrators.empty()) return admits(api.administrators);
+            return admits(api.administrators) && admits(api.publishers) && admits(api.runners);
         case Privilege::run:
-            return list_admits(api.runners.empty() ? api.publishers : api.runners, user);
+            if (has_allow_list) return admits(api.runners);
+            return admits(api.runners.empty() ? api.publishers : api.runners);
         case Privilege::read_runs:
-            return list_admits(api.runners, user);
+            return admits(api.runners);
     }
     return false;
 }
@@ -133,7 +143,8 @@ std::vector<SocketUser> socket_users(const config::Api& api, std::optional<uid_t
         if (user == nullptr || user->pw_uid == 0 || user->pw_uid == daemon_user ||
             name == "_hearsay" || name == "_hearsay-web" || name == kFilesAccount)
             continue;
-        users.push_back({name, groups_of_user(name, user->pw_gid)});
+        const std::string uid = std::to_string(user->pw_uid);
+        users.push_back({name, groups_of_user(name, user->pw_gid), uid});
     }
     return users;
 }

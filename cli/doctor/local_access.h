@@ -16,7 +16,8 @@ namespace hearsay::client {
 
 struct SocketUser {
     std::string name;
-    std::vector<std::string> groups;  // as lists name them: "@sudo"
+    std::vector<std::string> groups;  // as lists name them: "@sudo", "@27"
+    std::string uid = {};
 };
 
 // The members of the socket's group, by name, without root, the daemon's user and hearsay's own

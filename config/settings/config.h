@@ -137,6 +137,23 @@ struct Api {
         bool operator==(const Topic&) const = default;
     };
 
+    // One [[api.account]]: its `users` may do what the tables that name them list, and no more.
+    struct Account {
+        std::vector<std::string> users;  // also @groups, and "*" for everybody
+        // Patterns of topics.
+        std::vector<std::string> publish = {};
+        std::vector<std::string> read = {};
+        std::vector<std::string> ask = {};
+        std::vector<std::string> answer = {};
+        // Patterns of the names of queues, such as queue groups.
+        std::vector<std::string> work = {};
+        std::vector<std::string> manage = {};
+        // Patterns of the keys of values.
+        std::vector<std::string> get = {};
+        std::vector<std::string> set = {};
+        bool operator==(const Account&) const = default;
+    };
+
     std::string socket = "/run/hearsay/hearsay.sock";
     std::string group = "hearsay";  // who may use it, beside root and the daemon's user
     // Users or @groups who may publish, and who may connect, reload, leave or change the
@@ -146,6 +163,7 @@ struct Api {
     std::vector<std::string> runners;  // who may use `hearsay run`; empty: the publishers
     std::vector<std::string> keepers;  // who may use secrets; empty: the administrators
     std::vector<Topic> topics;
+    std::vector<Account> accounts;
     std::uint32_t clients = 256;               // connections at once
     std::uint64_t subscriber_queue = 8 << 20;  // bytes queued for one slow reader
     bool operator==(const Api&) const = default;

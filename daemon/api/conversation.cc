@@ -16,6 +16,7 @@ std::vector<std::string> subjects_of(const ApiRequest& request) {
     const ApiRight right = request.op->right;
     if (right == read || right == answer) return *request.topics;
     if (right == get) return request.keys.value_or(std::vector<std::string>());
+    if (right == manage) return {*request.group};
     if (right == report) return {*request.name};
     return {right == set ? *request.key : ""};
 }
@@ -29,7 +30,8 @@ ApiRight right_for(const ApiRequest& request) {
 bool is_audited(const ApiRequest& request) {
     if (request.op->name == "network.plan") return false;  // each decision is, once it is made
     const ApiRight right = right_for(request);
-    return right == ApiRight::administer || right == ApiRight::keep || right == ApiRight::trust;
+    return right == ApiRight::manage || right == ApiRight::administer || right == ApiRight::keep ||
+           right == ApiRight::trust;
 }
 
 // Whether the request promises anything that outlasts a restart.

@@ -3,6 +3,7 @@
 #include "api/names.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/keeping.h"
+#include "daemon/api/answers/rights.h"
 #include "daemon/api/answers/selecting.h"
 #include "daemon/api/conversation.h"
 
@@ -116,8 +117,8 @@ ApiOperations api_operations() {
          many},
         {"publish.sealed", publish, "topic to", kPublishKeys,
          by_publisher<&Publisher::publish_messages>, "", many, true},
-        {"ask", publish, "topic", kAskKeys, by_publisher<&Publisher::ask>, "", one},
-        {"ask.sealed", publish, "topic to", kAskKeys, by_publisher<&Publisher::ask>, "", one, true},
+        {"ask", ask, "topic", kAskKeys, by_publisher<&Publisher::ask>, "", one},
+        {"ask.sealed", ask, "topic to", kAskKeys, by_publisher<&Publisher::ask>, "", one, true},
         {"recipients", inspect, "to", "where except", answer_recipients},
         {"select", inspect, "", "to where except lifetime", answer_select},
         // Only who was handed the question can reply.
@@ -132,7 +133,7 @@ ApiOperations api_operations() {
         {"release", inspect, "", "message messages delay failed",
          by_groups<&GroupOperations::release>},
         {"groups", inspect, "", "", list_groups},
-        {"group.leave", administer, "group", "", by_groups<&GroupOperations::leave_group>},
+        {"group.leave", manage, "group", "", by_groups<&GroupOperations::leave_group>},
         {"events", inspect, "", "on", by_subscriber<&SubscriberConnection::switch_events>},
         {"set", set, "value key", "lifetime while_connected sealed", by_values<&Values::set>,
          "values"},
@@ -153,6 +154,7 @@ ApiOperations api_operations() {
         {"key", inspect, "", "", answer_key},
         {"topics", inspect, "", "", answer_topics},
         {"config.show", inspect, "", "", answer_config},
+        {"rights", inspect, "", "uid gids topic", answer_rights},
         {"doctor", inspect, "", "", answer_doctor},
         {"tags", inspect, "", "", answer_tags},
         {"tags.set", administer, "tags", "persist", answer_set_tags, "tags"},

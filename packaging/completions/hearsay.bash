@@ -10,7 +10,7 @@ _hearsay()
         answer set get unset top metrics key network config handlers wait check reload leave version"
     local streams="--json --count --timeout --reconnect --exec --exec-jobs --exec-timeout"
     local selection="--to --to-file --where --except --except-exactly"
-    verbs+=" services duties once hold prepare-image setup"
+    verbs+=" services duties once hold prepare-image setup rights"
 
     case $prev in
         --socket | --config | --token-file | --to-file | --script)
@@ -143,6 +143,7 @@ _hearsay()
             [[ $sub ]] || choices+=" $(hearsay complete keys "${socket[@]}" 2>/dev/null)"
             ;;
         get) choices="--watch --reconnect --raw --json $(hearsay complete keys "${socket[@]}" 2>/dev/null)" ;;
+        rights) choices="--group --topic --json $(compgen -u)" ;;
         groups) choices="--leave --json" ;;
         kept) choices="--json $(hearsay complete topics "${socket[@]}" 2>/dev/null)" ;;
         withdraw) choices="--topic --json $(hearsay complete kept "${socket[@]}" 2>/dev/null)" ;;

@@ -78,6 +78,7 @@ complete -c hearsay -n __hearsay_verb_is -a hold -d 'One host runs a command, th
 complete -c hearsay -n __hearsay_verb_is -a network -d 'Create or join a network, and control access to it'
 complete -c hearsay -n __hearsay_verb_is -a setup -d 'Join a network, set tags, allow runs and files'
 complete -c hearsay -n __hearsay_verb_is -a config -d 'Check, show and harden the configuration'
+complete -c hearsay -n __hearsay_verb_is -a rights -d 'Show what a local account may do, and why'
 complete -c hearsay -n __hearsay_verb_is -a prepare-image -d 'Delete keys, state and shared files, for cloning'
 complete -c hearsay -n __hearsay_verb_is -a wait -d 'Wait until enough members are alive'
 complete -c hearsay -n __hearsay_verb_is -a check -d 'One line for monitoring'
@@ -257,6 +258,9 @@ for verb in check show
     complete -c hearsay -n "__hearsay_verb_is config $verb" -F
     complete -c hearsay -n "__hearsay_verb_is config $verb" -l json -d 'JSON, for programs'
 end
+complete -c hearsay -n '__hearsay_verb_is rights' -a '(__fish_complete_users)'
+complete -c hearsay -n '__hearsay_verb_is rights' -l group -x -a '(__fish_complete_groups)' -d 'As a member of this group'
+complete -c hearsay -n '__hearsay_verb_is rights' -l topic -x -a '(__hearsay_ask topics)' -d 'Only for this topic'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l dry-run -d 'Only print what would be deleted'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l keep-token -d 'Clones join the network'
 complete -c hearsay -n '__hearsay_verb_is prepare-image' -l delete-keeper-key -d 'Confirm deleting the admin key'

@@ -95,8 +95,9 @@ class _Worker(_Feed[Job]):
     def _jobs_in(self, line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
         kind, group = line.get("event"), self._request["group"]
         if kind in ("job_failed", "job_expired"):
-            _log.warning("%s: the group %s has not done %d job(s), such as %s of %r",
-                         kind, group, line.get("count", 1), line.get("message"), line.get("text"))
+            _log.warning("%s: the group %s has not done %d job(s), such as %s of %r%s",
+                         kind, group, line.get("count", 1), line.get("message"), line.get("text"),
+                         f"; {line['why']}" if "why" in line else "")
         if kind != "message":
             return _messages_in(line, payloads)
         self._unsettled += 1

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/allow_lists.h"
 #include "daemon/loop/background.h"
 
 namespace hearsay::host {
@@ -67,7 +68,7 @@ Account Account::of_user(const std::string& name) {
         return std::optional(own->pw_uid);
     return Account([name]() -> std::optional<id_t> {
         const auto entry = read_entry<passwd>(name, getpwnam_r);
-        return entry ? std::optional(entry->pw_uid) : std::nullopt;
+        return entry ? std::optional(entry->pw_uid) : config::account_number(name);
     });
 }
 
@@ -76,7 +77,7 @@ Account Account::of_group(const std::string& name) {
         return std::optional(own->gr_gid);
     return Account([name]() -> std::optional<id_t> {
         const auto entry = read_entry<group>(name, getgrnam_r);
-        return entry ? std::optional(entry->gr_gid) : std::nullopt;
+        return entry ? std::optional(entry->gr_gid) : config::account_number(name);
     });
 }
 

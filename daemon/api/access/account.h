@@ -20,7 +20,8 @@ public:
     // Asks on another thread, which may hang for as long as it likes.
     explicit Account(std::function<std::optional<id_t>()> ask);
 
-    // This host's own files answer at once.
+    // This host's own files answer at once. As for chown, digits that are nobody's name are the
+    // number itself.
     static Account of_user(const std::string& name);
     static Account of_group(const std::string& name);
 

@@ -11,7 +11,7 @@ namespace {
 // Only some operations are named by a verb.
 std::string refused_action(const ApiRequest& request, ApiRight right) {
     using enum ApiRight;
-    if (right == publish) return "publish";
+    if (right == publish || right == ask) return "publish";
     if (right == answer && request.group) return "join a group";
     const std::string name(request.op->name);
     const bool is_verb = right == read || right == answer || right == get || right == set;
@@ -60,6 +60,10 @@ std::vector<std::string> Caller::warn_of_missed(ApiRight right,
     for (const std::string& match : hidden)
         warnings.push_back(match + " is left out: an [[api.topic]] table of the configuration " +
                            "restricts it to other users");
+    for (const std::string& pattern : patterns)
+        if (is_restricted() && !may(right, pattern))
+            warnings.push_back("of " + pattern + ", all that no [[api.account]] table lists for " +
+                               "this user is left out");
     for (const std::string& pattern : patterns)
         if (const std::string own = with_own_wildcards(pattern); own != pattern)
             warnings.push_back(("in '" + pattern + "', >, # and + match only themselves: the ")

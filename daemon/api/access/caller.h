@@ -48,6 +48,8 @@ public:
     bool may(ApiRight right, std::string_view topic = {}) const {
         return !access_.rights().denial(peer_, right, topic);
     }
+    bool is_restricted() const { return !may(ApiRight::crowd); }
+    LocalAccess& access() const { return access_; }
     bool is_service(std::string_view topic) const {
         return access_.rights().is_service(peer_, topic);
     }

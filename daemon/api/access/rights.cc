@@ -5,24 +5,45 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "config/allow_lists.h"
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
+
+// Of one list of [api].
+struct LocalRights::Reasons {
+    std::string_view named;
+    std::string_view empty;
+    std::string_view denied;
+
+    static const Reasons kPublishers, kAdministrators, kRunners, kKeepers;
+};
+
+const LocalRights::Reasons LocalRights::Reasons::kPublishers{
+    "api.publishers names it", "api.publishers is empty",
+    "only root and the users in api.publishers may"};
+const LocalRights::Reasons LocalRights::Reasons::kAdministrators{
+    "api.administrators names it", "api.administrators is empty",
+    "only root and the users in api.administrators may"};
+const LocalRights::Reasons LocalRights::Reasons::kRunners{
+    "api.runners names it", "api.runners is empty", "only root and the users in api.runners may"};
+const LocalRights::Reasons LocalRights::Reasons::kKeepers{
+    "api.keepers names it", "api.keepers is empty", "only root and the users in api.keepers may"};
+
 namespace {
 
-using Denial = std::optional<std::string_view>;
+using RightsDecision = LocalRights::Decision;
 
-constexpr std::string_view kByPublishers = "only root and the users in api.publishers may";
-constexpr std::string_view kByAdministrators = "only root and the users in api.administrators may";
-constexpr std::string_view kByRunners = "only root and the users in api.runners may";
-constexpr std::string_view kByKeepers = "only root and the users in api.keepers may";
-constexpr std::string_view kByTopic =
-    "an [[api.topic]] table of the configuration restricts it to root and the users that it lists";
-constexpr std::string_view kByService = "this service account has only the rights that it needs";
-
-Denial unless(bool is_allowed, std::string_view reason) {
-    return is_allowed ? std::nullopt : Denial(reason);
-}
+constexpr RightsDecision kNamedByTopic{true, "an [[api.topic]] table names it"};
+constexpr RightsDecision kDeniedByTopic{
+    false,
+    "an [[api.topic]] table of the configuration restricts it to root and the users that it lists"};
+constexpr RightsDecision kOnAllowList{true, "an [[api.account]] table lists it"};
+constexpr RightsDecision kNotOnAllowList{
+    false, "no [[api.account]] table lists it for this user; see `hearsay rights`"};
+constexpr RightsDecision kNeededByService{true, "this service account needs it"};
+constexpr RightsDecision kNotNeededByService{
+    false, "this service account has only the rights that it needs"};
 
 bool is_about_runs(std::string_view topic) {
     return topic == api::kRunTopic || topic.starts_with(api::kReportPrefix);
@@ -31,7 +52,7 @@ bool is_about_runs(std::string_view topic) {
 // Other hosts take these for the word of this host's services: docs/API.md, "Reserved names".
 bool is_for_services(ApiRight right, std::string_view topic) {
     if (right == ApiRight::answer) return api::is_service_topic(topic);
-    return right == ApiRight::publish &&
+    return (right == ApiRight::publish || right == ApiRight::ask) &&
            (topic == api::kWholeFileTopic ||
             (topic.starts_with(api::kReportPrefix) && !api::run_cancelled_by(topic)));
 }
@@ -39,16 +60,40 @@ bool is_for_services(ApiRight right, std::string_view topic) {
 // It cannot publish an offer: handlers on other hosts may run as root for this host's files.
 bool is_needed_by_files(ApiRight right, std::string_view topic) {
     using enum ApiRight;
-    if (right == publish) return topic == api::kWholeFileTopic;
+    if (right == publish || right == ask) return topic == api::kWholeFileTopic;
     if (right == read || right == read_sealed || right == answer) return topic == api::kOffersTopic;
     if (right == get || right == set) return topic == api::kFilesKey;
-    return right == pin || (right == report && topic == "files");
+    return right == pin || right == crowd || (right == report && topic == "files");
 }
 
 // kServiceKeys is the pattern by which the page asks for the first two.
 bool is_shown_by_web(std::string_view key) {
     return key == api::kCheckerKey || key.starts_with(api::kServicePrefix) ||
            key == api::kServiceKeys || key.starts_with(api::kDutyPrefix);
+}
+
+// The list of an [[api.account]] that grants the right, and what its patterns have to match.
+std::pair<LocalRights::Patterns, std::string_view> allow_list_for(ApiRight right,
+                                                                  std::string_view topic) {
+    using Table = config::Api::Account;
+    if (right == ApiRight::answer && topic.starts_with(api::kGroupPrefix))
+        return {&Table::work, topic.substr(api::kGroupPrefix.size())};
+    constexpr std::pair<ApiRight, LocalRights::Patterns> kLists[] = {
+        {ApiRight::publish, &Table::publish}, {ApiRight::read, &Table::read},
+        {ApiRight::ask, &Table::ask},         {ApiRight::answer, &Table::answer},
+        {ApiRight::manage, &Table::manage},   {ApiRight::get, &Table::get},
+        {ApiRight::set, &Table::set}};
+    for (const auto& [listed, patterns] : kLists)
+        if (listed == right) return {patterns, topic};
+    return {nullptr, topic};
+}
+
+// "*" is meant for an application's topics. A file or a command may start handlers as root.
+bool allows_subject(std::string_view pattern, std::string_view subject) {
+    constexpr std::string_view kOwn = api::kOwnTopics;
+    constexpr std::string_view kPrefix = kOwn.substr(0, kOwn.size() - 1);
+    return (pattern.starts_with(kPrefix) || !subject.starts_with(kPrefix)) &&
+           glob_matches(pattern, subject);
 }
 
 }  // namespace
@@ -94,88 +139,127 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
     keepers_ = list_of(api.keepers);
     for (const config::Api::Topic& topic : api.topics)
         topics_.push_back({topic.match, list_of(topic.read), list_of(topic.write)});
+    for (const config::Api::Account& account : api.accounts) {
+        std::vector<std::string> users = account.users;
+        const bool is_for_everybody = std::erase(users, config::kEverybody) > 0;
+        accounts_.push_back({list_of(users), is_for_everybody, account});
+        // Digits are almost surely a number, so nobody has to wait for the directory server.
+        for (Entry& entry : accounts_.back().users)
+            if (!entry.former_id) entry.former_id = config::account_number(entry.name);
+    }
     const auto end = std::chrono::steady_clock::now() + kPatience;
     for_each_list([&](const std::string&, const List& list) {
         for (const Entry& entry : list) entry.account.wait_until(end);
     });
 }
 
-Denial LocalRights::denial(const Peer& peer, ApiRight right, std::string_view topic) const {
-    if (is_privileged(peer) || right == ApiRight::inspect) return std::nullopt;
-    if (peer.uid == files_user_.id()) return unless(is_needed_by_files(right, topic), kByService);
+RightsDecision LocalRights::decide(const Peer& peer, ApiRight right, std::string_view topic) const {
+    using enum ApiRight;
+    if (is_privileged(peer)) return {true, "root and the daemon's user may do everything"};
+    if (right == inspect) return {true, "everybody who can connect may"};
+    if (peer.uid == files_user_.id())
+        return is_needed_by_files(right, topic) ? kNeededByService : kNotNeededByService;
     // Joining a group needs the right to answer on its name. The rest is the daemon's business.
-    if ((right == ApiRight::publish || right == ApiRight::set) &&
-        topic.starts_with(api::kGroupPrefix))
-        return "that is for the daemon's own use";
+    if ((right == publish || right == ask || right == set) && topic.starts_with(api::kGroupPrefix))
+        return {false, "that is for the daemon's own use"};
     if (is_for_services(right, topic) && !runs_service(peer, topic))
-        return "that is for hearsay's own services";
+        return {false, "that is for hearsay's own services"};
     switch (right) {
-        case ApiRight::inspect:
+        case read:
+        case get:
+            return decide_reading(peer, right, topic);
+        case read_sealed:
+            return decide_sealed(peer, topic);
+        case publish:
+        case ask:
+        case set:
+            return decide_writing(peer, right, topic);
+        case answer:
+            return decide_answering(peer, topic);
+        case crowd:
+            if (!is_restricted(peer)) return {true, "it has no allow list"};
+            return {false, "it has an allow list"};
+        case manage:
+            if (is_listed(peer, right, topic)) return kOnAllowList;
+            [[fallthrough]];
+        case inspect:
+        case administer:
+        case pin:
+        case report:
+            return by_list(peer, administrators_, Reasons::kAdministrators);
+        case keep:
+            return decide_keeping(peer);
+        case trust:
             break;
-        case ApiRight::read:
-        case ApiRight::get:
-            return deny_reading(peer, right, topic);
-        case ApiRight::read_sealed:
-            return deny_sealed(peer, topic);
-        case ApiRight::publish:
-        case ApiRight::set:
-            return deny_writing(peer, right, topic);
-        case ApiRight::answer:
-            if (const auto denied = deny_writing(peer, right, topic)) return denied;
-            return deny_reading(peer, right, topic);
-        case ApiRight::administer:
-        case ApiRight::pin:
-        case ApiRight::report:
-            return unless(is_admitted(peer, administrators_), kByAdministrators);
-        case ApiRight::keep:
-            return deny_keeping(peer);
-        case ApiRight::trust:
-            return unless(is_named(peer, keepers_.empty() ? administrators_ : keepers_),
-                          "only root and the users in api.keepers (or, if that is empty, "
-                          "api.administrators) may");
     }
-    return std::nullopt;
+    if (is_named(peer, keepers_.empty() ? administrators_ : keepers_))
+        return {true, (keepers_.empty() ? Reasons::kAdministrators : Reasons::kKeepers).named};
+    return {
+        false,
+        "only root and the users in api.keepers (or, if that is empty, api.administrators) may"};
 }
 
-Denial LocalRights::deny_reading(const Peer& peer, ApiRight right, std::string_view topic) const {
+RightsDecision LocalRights::decide_reading(const Peer& peer, ApiRight right,
+                                           std::string_view topic) const {
     const bool is_run = right != ApiRight::get && is_about_runs(topic);
-    if (is_run && !runners_.empty()) return unless(is_named(peer, runners_), kByRunners);
-    const Verdict verdict = by_topics(peer, &Topic::read, topic);
-    if (verdict == Verdict::denied) return kByTopic;
-    if (peer.uid != web_user_.id() || (verdict == Verdict::named && !is_run)) return std::nullopt;
-    return unless(right == ApiRight::get && is_shown_by_web(topic), kByService);
+    if (is_run && (!runners_.empty() || is_restricted(peer)))
+        return by_list(peer, runners_, Reasons::kRunners);
+    const bool is_web = peer.uid == web_user_.id();
+    const auto decided = by_tables(peer, right, &Topic::read, topic);
+    if (decided && !(decided->is_allowed && is_run && is_web)) return *decided;
+    if (!is_web) return {true, "no table restricts it"};
+    return right == ApiRight::get && is_shown_by_web(topic) ? kNeededByService
+                                                            : kNotNeededByService;
 }
 
 // No default gives it away, but for reports: who may run could ask the host for them anyway.
-Denial LocalRights::deny_sealed(const Peer& peer, std::string_view topic) const {
-    if (topic == api::kRunTopic) return unless(is_named(peer, runners_), kByRunners);
-    if (is_about_runs(topic)) {
-        const Denial denied = deny_writing(peer, ApiRight::answer, topic);
-        return denied ? denied : deny_reading(peer, ApiRight::answer, topic);
-    }
-    return unless(by_topics(peer, &Topic::read, topic) == Verdict::named, kByTopic);
+RightsDecision LocalRights::decide_sealed(const Peer& peer, std::string_view topic) const {
+    if (topic == api::kRunTopic)
+        return is_named(peer, runners_) ? Decision{true, Reasons::kRunners.named}
+                                        : Decision{false, Reasons::kRunners.denied};
+    if (is_about_runs(topic)) return decide_answering(peer, topic);
+    const auto is_listed_for_any = [&](bool needs_name) {
+        return is_listed(peer, ApiRight::read, topic, needs_name) ||
+               is_listed(peer, ApiRight::answer, topic, needs_name);
+    };
+    const Verdict verdict = by_topics(peer, &Topic::read, topic);
+    if (verdict == Verdict::denied) return kDeniedByTopic;
+    if (is_listed_for_any(true)) return kOnAllowList;
+    if (is_restricted(peer) && !is_listed_for_any(false)) return kNotOnAllowList;
+    if (verdict == Verdict::named) return kNamedByTopic;
+    return {false, "only root may, and users that an [[api.topic]] or [[api.account]] table names"};
 }
 
 // A table such as `match = "*"` can take the right to run away, but never gives it.
-Denial LocalRights::deny_writing(const Peer& peer, ApiRight right, std::string_view topic) const {
+RightsDecision LocalRights::decide_writing(const Peer& peer, ApiRight right,
+                                           std::string_view topic) const {
     const bool is_run = right != ApiRight::set && is_about_runs(topic);
-    if (is_run && !runners_.empty()) return unless(is_named(peer, runners_), kByRunners);
-    const Verdict verdict = by_topics(peer, &Topic::write, topic);
-    if (verdict == Verdict::denied) return kByTopic;
-    if (verdict == Verdict::named && !is_run) return std::nullopt;
+    if (is_run && (!runners_.empty() || is_restricted(peer)))
+        return by_list(peer, runners_, Reasons::kRunners);
+    const auto decided = by_tables(peer, right, &Topic::write, topic);
+    if (decided && !decided->is_allowed) return *decided;
     // Who announces the key of this host's service could fetch its sealed files.
     if (right == ApiRight::set && topic == api::kFilesKey && !runs_service(peer, topic))
-        return "that key belongs to hearsay-files";
-    return unless(is_admitted(peer, publishers_), kByPublishers);
+        return {false, "that key belongs to hearsay-files"};
+    return decided && !is_run ? *decided : by_list(peer, publishers_, Reasons::kPublishers);
+}
+
+RightsDecision LocalRights::decide_answering(const Peer& peer, std::string_view topic) const {
+    const Decision writing = decide_writing(peer, ApiRight::answer, topic);
+    if (!writing.is_allowed) return writing;
+    const Decision reading = decide_reading(peer, ApiRight::answer, topic);
+    return reading.is_allowed ? writing : reading;
 }
 
 // The keeper key grants roles, so who may not even publish does not get it by a default.
-Denial LocalRights::deny_keeping(const Peer& peer) const {
-    if (!keepers_.empty()) return unless(is_named(peer, keepers_), kByKeepers);
-    if (!is_admitted(peer, administrators_)) return kByAdministrators;
-    if (!administrators_.empty()) return std::nullopt;
-    if (!is_admitted(peer, publishers_)) return kByPublishers;
-    return unless(is_admitted(peer, runners_), kByRunners);
+RightsDecision LocalRights::decide_keeping(const Peer& peer) const {
+    if (!keepers_.empty()) return by_list(peer, keepers_, Reasons::kKeepers);
+    const Decision administering = by_list(peer, administrators_, Reasons::kAdministrators);
+    if (!administering.is_allowed || !administrators_.empty()) return administering;
+    for (const Decision other : {by_list(peer, publishers_, Reasons::kPublishers),
+                                 by_list(peer, runners_, Reasons::kRunners)})
+        if (!other.is_allowed) return other;
+    return {true, "api.keepers and api.administrators are empty"};
 }
 
 bool LocalRights::runs_service(const Peer& peer, std::string_view topic) const {
@@ -198,8 +282,58 @@ bool LocalRights::is_named(const Peer& peer, const List& list) const {
     });
 }
 
-bool LocalRights::is_admitted(const Peer& peer, const List& list) const {
-    return list.empty() ? peer.uid != web_user_.id() : is_named(peer, list);
+RightsDecision LocalRights::by_list(const Peer& peer, const List& list,
+                                    const Reasons& reasons) const {
+    if (is_named(peer, list)) return {true, reasons.named};
+    if (!list.empty() || peer.uid == web_user_.id() || is_restricted(peer))
+        return {false, reasons.denied};
+    return {true, reasons.empty};
+}
+
+bool LocalRights::applies_to(const Peer& peer, const AllowLists& lists) const {
+    return (lists.is_for_everybody && peer.uid != web_user_.id()) || is_named(peer, lists.users);
+}
+
+bool LocalRights::is_restricted(const Peer& peer) const {
+    if (accounts_.empty() || is_privileged(peer) || peer.uid == files_user_.id()) return false;
+    const auto is_unknown = [](const Entry& entry) {
+        return !entry.account.is_answered() && !entry.former_id;
+    };
+    return std::ranges::any_of(accounts_, [&](const AllowLists& lists) {
+        return applies_to(peer, lists) || std::ranges::any_of(lists.users, is_unknown);
+    });
+}
+
+std::vector<std::string> LocalRights::allow_list(const Peer& peer, Patterns list) const {
+    std::vector<std::string> patterns;
+    for (const AllowLists& lists : accounts_)
+        if (applies_to(peer, lists))
+            patterns.insert(patterns.end(), (lists.table.*list).begin(), (lists.table.*list).end());
+    return patterns;
+}
+
+bool LocalRights::is_listed(const Peer& peer, ApiRight right, std::string_view topic,
+                            bool needs_name) const {
+    const auto wanted = allow_list_for(right, topic);
+    const auto allows = [&](const std::string& pattern) {
+        return allows_subject(pattern, wanted.second);
+    };
+    return wanted.first != nullptr && std::ranges::any_of(accounts_, [&](const AllowLists& lists) {
+               return (needs_name ? is_named(peer, lists.users) : applies_to(peer, lists)) &&
+                      std::ranges::any_of(lists.table.*wanted.first, allows);
+           });
+}
+
+std::optional<RightsDecision> LocalRights::by_tables(const Peer& peer, ApiRight right,
+                                                     List Topic::*list,
+                                                     std::string_view topic) const {
+    const Verdict verdict = by_topics(peer, list, topic);
+    if (is_restricted(peer)) {
+        if (!is_listed(peer, right, topic)) return kNotOnAllowList;
+        if (verdict != Verdict::denied) return kOnAllowList;
+    }
+    if (verdict == Verdict::silent) return std::nullopt;
+    return verdict == Verdict::named ? kNamedByTopic : kDeniedByTopic;
 }
 
 // Every table that matches and has the list must name the peer.
@@ -221,11 +355,14 @@ bool LocalRights::is_service(const Peer& peer, std::string_view topic) const {
 std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight right,
                                                     std::string_view pattern) const {
     std::vector<std::string> hidden;
-    // A service account is denied most patterns, whatever the table says.
-    for (const Topic& table : topics_)
-        if (globs_overlap(pattern, table.match) &&
-            denial(peer, right, table.match).value_or(kByService) != kByService)
+    for (const Topic& table : topics_) {
+        if (!globs_overlap(pattern, table.match)) continue;
+        // A service account and a restricted one are denied most patterns, whatever the table says.
+        const Decision decision = decide(peer, right, table.match);
+        if (!decision.is_allowed && decision.why != kNotNeededByService.why &&
+            decision.why != kNotOnAllowList.why)
             hidden.push_back(table.match);
+    }
     return hidden;
 }
 
@@ -239,6 +376,7 @@ void LocalRights::for_each_list(
         visit("api.topic " + table.match + ", read", table.read);
         visit("api.topic " + table.match + ", write", table.write);
     }
+    for (const AllowLists& lists : accounts_) visit("api.account", lists.users);
 }
 
 std::vector<std::string> LocalRights::problems() const {

@@ -41,18 +41,35 @@ inline constexpr const char* kFilesUser = "_hearsay-files";
 // rules as a table. Root and the daemon's own user may do everything.
 //
 // Names are looked up once, when it is made, and nothing waits for long: what a directory server
-// answers later counts from then on. Until then a name means what it meant to `former`.
+// answers later counts from then on. Until then a name means what it meant to `former`. If that is
+// nothing and the name has an allow list, it may be anybody's, so everybody is restricted.
 class LocalRights {
 public:
+    using Patterns = std::vector<std::string> config::Api::Account::*;
+
     static constexpr auto kPatience = std::chrono::milliseconds(100);
 
     LocalRights(const config::Api& api, uid_t own_user, const AccountNames& names,
                 const LocalRights* former = nullptr);
 
-    // The one place that decides. nullopt: allowed; else the reason, for people. `topic` is a
-    // topic, the key of a value, or a pattern of either, which is judged by its own text.
+    struct Decision {
+        bool is_allowed;
+        std::string_view why;  // for people
+    };
+    // The one place that decides. `topic` is a topic, the key of a value, the name of a queue to
+    // manage, or a pattern of one of them, which is judged by its own text.
+    Decision decide(const Peer& peer, ApiRight right, std::string_view topic) const;
+    // nullopt: allowed; else the reason.
     std::optional<std::string_view> denial(const Peer& peer, ApiRight right,
-                                           std::string_view topic) const;
+                                           std::string_view topic) const {
+        const Decision decision = decide(peer, right, topic);
+        return decision.is_allowed ? std::nullopt : std::optional(decision.why);
+    }
+    // Whether it may do only what its [[api.account]] tables list, and what other lists name it
+    // for.
+    bool is_restricted(const Peer& peer) const;
+    // The patterns of that list in those tables.
+    std::vector<std::string> allow_list(const Peer& peer, Patterns list) const;
     // Whether it is an account that hearsay's own service for that topic runs as.
     bool is_service(const Peer& peer, std::string_view topic) const;
     // The patterns of [[api.topic]] that overlap `pattern` and are denied.
@@ -62,6 +79,7 @@ public:
     std::vector<std::string> problems() const;
 
 private:
+    struct Reasons;
     struct Entry {
         std::string name;
         bool is_group;
@@ -76,6 +94,11 @@ private:
         List read;
         List write;
     };
+    struct AllowLists {
+        List users;
+        bool is_for_everybody;
+        config::Api::Account table;
+    };
     enum class Verdict { silent, named, denied };
 
     // `word` is a user or a @group.
@@ -85,15 +108,21 @@ private:
     // Root has made it the user of the service that this topic or key belongs to.
     bool runs_service(const Peer& peer, std::string_view topic) const;
     bool is_named(const Peer& peer, const List& list) const;
-    // An empty list admits everybody but the web user.
-    bool is_admitted(const Peer& peer, const List& list) const;
+    bool applies_to(const Peer& peer, const AllowLists& lists) const;
+    // An empty list admits everybody but the web user and restricted accounts.
+    Decision by_list(const Peer& peer, const List& list, const Reasons& reasons) const;
     Verdict by_topics(const Peer& peer, List Topic::*list, std::string_view topic) const;
-    std::optional<std::string_view> deny_reading(const Peer& peer, ApiRight right,
-                                                 std::string_view topic) const;
-    std::optional<std::string_view> deny_sealed(const Peer& peer, std::string_view topic) const;
-    std::optional<std::string_view> deny_writing(const Peer& peer, ApiRight right,
-                                                 std::string_view topic) const;
-    std::optional<std::string_view> deny_keeping(const Peer& peer) const;
+    // `needs_name`: a table for everybody does not count.
+    bool is_listed(const Peer& peer, ApiRight right, std::string_view topic,
+                   bool needs_name = false) const;
+    // By both kinds of table; nullopt: none says anything.
+    std::optional<Decision> by_tables(const Peer& peer, ApiRight right, List Topic::*list,
+                                      std::string_view topic) const;
+    Decision decide_reading(const Peer& peer, ApiRight right, std::string_view topic) const;
+    Decision decide_sealed(const Peer& peer, std::string_view topic) const;
+    Decision decide_writing(const Peer& peer, ApiRight right, std::string_view topic) const;
+    Decision decide_answering(const Peer& peer, std::string_view topic) const;
+    Decision decide_keeping(const Peer& peer) const;
     // Calls `visit(key, list)` for each list.
     void for_each_list(const std::function<void(const std::string&, const List&)>& visit) const;
 
@@ -106,6 +135,7 @@ private:
     List runners_;
     List keepers_;
     std::vector<Topic> topics_;
+    std::vector<AllowLists> accounts_;
 };
 
 }  // namespace hearsay::host

@@ -171,7 +171,8 @@ std::optional<Bytes> payload_for(const ApiCall& to, const gossip::ListedKept& ke
     const gossip::KeptMessage& message = *kept.message;
     const bool is_sealed = message.letter.is_sealed;
     if (kept.is_held_back || !(kept.is_for_here || message.publisher == self) ||
-        !to.caller.may(is_sealed ? ApiRight::read_sealed : ApiRight::read, message.topic))
+        !to.caller.may(ApiRight::read, message.topic) ||
+        (is_sealed && !to.caller.may(ApiRight::read_sealed, message.topic)))
         return std::nullopt;
     if (is_sealed) return to.context.target.open_kept(message);
     return Bytes(message.payload.begin(), message.payload.end());
@@ -230,6 +231,23 @@ std::optional<ApiError> address_kept(const NodeMessages& target, const Selection
     return std::nullopt;
 }
 
+std::optional<ApiError> refuse_beyond_share(const NodeMessages& target, const std::string& user,
+                                            std::size_t size) {
+    const crypto::NodeId self = target.status().id;
+    std::size_t count = 1;
+    for (const gossip::ListedKept& kept : target.kept()) {
+        const gossip::KeptMessage& message = *kept.message;
+        if (kept.is_withdrawn || message.publisher != self || message.letter.user != user) continue;
+        ++count;
+        size += message.payload.size() + gossip::encode_letter(message.letter).size();
+    }
+    if (count <= gossip::KeptUse::kShareMessages / 4 && size <= gossip::KeptUse::kShareBytes / 4)
+        return std::nullopt;
+    return ApiError{
+        "kept_share_full",
+        "a user with an allow list has at most 256 durable messages, of 2 MiB together"};
+}
+
 void answer_kept(const ApiCall& to) {
     const ApiRequest& request = to.request;
     TopicPatterns topics;
@@ -267,6 +285,10 @@ void answer_withdraw(const ApiCall& to) {
     const gossip::KeptMessage& message = *found.front().message;
     if (const auto why = to.caller.refuse(to.request, ApiRight::publish, message.topic))
         return to.refuse({"forbidden", *why});
+    if (to.caller.is_restricted() && message.letter.user != to.caller.user() &&
+        !to.caller.may(ApiRight::keep))
+        return to.refuse(
+            {"not_yours", "a user with an allow list can withdraw only its own messages"});
     // That of another host is withdrawn with the keeper key.
     if (message.publisher != target.status().id && to.caller.refuse(to.request, ApiRight::keep))
         return to.done(refusals::kNotYours);

@@ -22,6 +22,10 @@ std::optional<ApiError> address_kept(const NodeMessages& target, const Selection
                                      gossip::Letter& letter, KeptReach& reach,
                                      std::vector<std::string>& warnings);
 
+// For one more message of a restricted user, who gets a quarter of this host's room.
+std::optional<ApiError> refuse_beyond_share(const NodeMessages& target, const std::string& user,
+                                            std::size_t size);
+
 void answer_kept(const ApiCall& to);
 void answer_withdraw(const ApiCall& to);
 

@@ -110,6 +110,8 @@ struct ApiRequest {
     std::optional<std::uint64_t> attempts;
     std::optional<Duration> delay;
     std::optional<std::vector<std::string>> messages;
+    std::optional<std::uint64_t> uid;
+    std::optional<std::vector<std::string>> gids;
     bool one = false;
     bool retry = false;
     Bytes headers;        // encoded: daemon/gossip/told/headers.h
@@ -188,6 +190,8 @@ inline constexpr ApiKey kApiKeys[] = {
     {"attempts", &ApiRequest::attempts},
     {"delay", &ApiRequest::delay},
     {"messages", &ApiRequest::messages},
+    {"uid", &ApiRequest::uid},
+    {"gids", &ApiRequest::gids},
     {"one", &ApiRequest::one},
     {"retry", &ApiRequest::retry},
 };

@@ -114,6 +114,9 @@ void GroupOperations::release(const ApiRequest& request, SocketProgram& client) 
 
 void GroupOperations::report(const std::string& group, std::string_view kind,
                              const std::vector<JobTable::Lost>& jobs) {
+    const auto why_of = [&](const JobTable::Lost& job) {
+        return job.is_sealed ? groups_.why_withheld(group) : "";
+    };
     for (std::size_t i = 0; i < std::min(jobs.size(), kReportsMax + 1) && on_report; ++i) {
         std::string line;
         JsonWriter json(line);
@@ -124,6 +127,7 @@ void GroupOperations::report(const std::string& group, std::string_view kind,
         json.key("group").text(group).key("message").text(message_id_text(jobs[i].id));
         if (i == kReportsMax && jobs.size() > i + 1)
             json.key("count").number(std::uint64_t{jobs.size() - i});
+        if (const std::string why = why_of(jobs[i]); !why.empty()) json.key("why").text(why);
         json.key("text").text(jobs[i].topic).end_object();
         on_report(group, line + '\n');
     }
@@ -133,7 +137,8 @@ void GroupOperations::report(const std::string& group, std::string_view kind,
                  (first.topic.empty() ? "" : " on " + first.topic) +
                  (kind == "job_failed" ? " was given up after its last attempt"
                                        : " expired before it was done") +
-                 (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : ""));
+                 (jobs.size() > 1 ? ", and " + std::to_string(jobs.size() - 1) + " more" : "") +
+                 (why_of(first).empty() ? "" : "; " + why_of(first)));
 }
 
 }  // namespace hearsay::host

@@ -124,6 +124,10 @@ bool Publisher::publish_payload() {
     if (reader_.is_payload_too_large())
         return refuse_message(error_of(refusals::kPayloadTooLarge)), true;
 
+    if (publish.kept && caller_.is_restricted())
+        if (auto error = refuse_beyond_share(node_, publish.letter->user, reader_.payload().size()))
+            return refuse_message(std::move(*error)), true;
+
     if (publish.for_one) return ask_one(), true;
 
     gossip::PublishTicket ticket = 0;
@@ -347,7 +351,10 @@ std::optional<ApiError> Publisher::begin_letter(const ApiRequest& request) {
         return std::nullopt;
     gossip::Letter& letter = publish_->letter.emplace();
     letter.kind = publish_->kind;
-    if (api::is_service_topic(publish_->topic)) letter.user = caller_.user();
+    // The durable messages of a restricted user are counted, and withdrawn, by this name.
+    if (api::is_service_topic(publish_->topic) ||
+        (gossip::is_kept(request.lifetime) && caller_.is_restricted()))
+        letter.user = caller_.user();
     if (auto error = request.one ? begin_for_one(request) : address(request)) return error;
     if (publish_->kind == Kind::question) {
         const Duration timeout = request.timeout.value_or(kTimeoutDefault);

@@ -5,6 +5,7 @@
 
 #include "api/names.h"
 #include "api/service_record.h"
+#include "wire/limits.h"
 
 namespace hearsay::host {
 namespace {
@@ -13,6 +14,11 @@ using namespace std::chrono_literals;
 
 // Before somebody who reads slowly is told again.
 constexpr Duration kReaderPause = 100ms;
+
+// A quarter of gossip::Board's bounds for one host, and the time for which it keeps an unset key.
+constexpr std::size_t kRestrictedKeysMax = 64;
+constexpr std::size_t kRestrictedRecordsMax = 256;
+constexpr Duration kUnsetStays = 1h;
 
 }  // namespace
 
@@ -52,11 +58,36 @@ std::optional<ApiError> Values::refuse_key(const ApiRequest& request, const Outp
                                     "), which would overwrite it; choose another key"};
 }
 
+std::optional<ApiError> Values::refuse_beyond_share(const std::string& key, const Caller& caller) {
+    if (!caller.is_restricted()) return std::nullopt;
+    const crypto::NodeId self = node_.status().id;
+    const Instant now = now_().monotonic;
+    auto& written = written_[caller.peer().uid];
+    std::size_t others = 0;
+    bool is_new = true;
+    // By its allow list and not by who has set them, which is not known after a restart.
+    for (const gossip::Value* value : node_.values()) {
+        if (value->host != self || !caller.may(ApiRight::set, value->key)) continue;
+        is_new = is_new && value->key != key;
+        ++others;
+        if (const auto own = written.find(value->key); own != written.end()) own->second = now;
+    }
+    std::erase_if(written, [&](const auto& entry) { return entry.second + kUnsetStays < now; });
+    if (is_new && (others >= kRestrictedKeysMax ||
+                   (written.size() >= kRestrictedRecordsMax && !written.contains(key))))
+        return ApiError{"too_many_values",
+                        "a user with an allow list has at most 64 keys, and 256 within an hour"};
+    if (key.size() <= wire::kTopicSizeMax) written[key] = now;
+    return std::nullopt;
+}
+
 void Values::set(const ApiRequest& request, Output& client) {
     if (const auto error = refuse_key(request, client)) return client.reply_error(request, *error);
     if (request.sealed)
         return client.reply_error(
             request, {"bad_request", "a value cannot be sealed: every member can read it"});
+    if (const auto error = refuse_beyond_share(*request.key, client.caller()))
+        return client.reply_error(request, *error);
     gossip::ValueOrder order{*request.key, *request.value, 0, request.while_connected};
     if (request.lifetime) {
         if (*request.lifetime < 1s)

@@ -33,6 +33,8 @@ public:
 private:
     // Why it would only be overwritten, or take a service's place.
     std::optional<ApiError> refuse_key(const ApiRequest& request, const Output& client) const;
+    // A restricted user gets a quarter of this host's keys. Otherwise it notes the key.
+    std::optional<ApiError> refuse_beyond_share(const std::string& key, const Caller& caller);
     // The connection of the program of hearsay that maintains this key; null: none does.
     const Output* maintainer_of(const std::string& key) const;
 
@@ -41,6 +43,8 @@ private:
     const ApiClock& now_;
     std::map<std::string, const Output*> holders_;  // of values that end with their connection
     std::vector<std::string> released_;             // keys whose holder has gone
+    // By restricted user: when each key that it has set was last seen to stand.
+    std::map<uid_t, std::map<std::string, Instant>> written_;
     std::map<Output*, WatchedValues> watchers_;
     bool are_values_told_ = true;
     std::optional<Instant> tell_again_at_;  // values that a reader had no room for

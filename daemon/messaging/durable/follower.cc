@@ -28,7 +28,8 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
         problem.message =
             "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
     if (problem.message.empty() && options.name)
-        named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem);
+        named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem,
+                                       program_.may(ApiRight::crowd, ""));
     if (!problem.message.empty()) return problem;
     is_unsaved_ = named_ != nullptr && named_->is_new();
     is_resumed_ = named_ != nullptr && !is_unsaved_;

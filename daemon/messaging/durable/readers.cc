@@ -105,7 +105,8 @@ NamedReader* NamedReaders::find(uid_t user, const std::string& name) {
     return found == readers_.end() ? nullptr : &found->second;
 }
 
-NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime now, ApiError& why) {
+NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime now, ApiError& why,
+                                 bool may_crowd) {
     if (!is_valid_name(name)) {
         why = {"bad_name",
                "the name of a durable subscription has 1 to 64 letters, digits and . _ - @"};
@@ -123,7 +124,8 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
                                    [&](const auto& entry) { return entry.first.first == user; });
     const bool has_share = static_cast<std::size_t>(own) >= kShareMax;
     if ((has_share && !make_room(user)) ||
-        (readers_.size() >= kCountMax && !make_room(std::nullopt))) {
+        (readers_.size() >= kCountMax &&
+         !make_room(may_crowd ? std::nullopt : std::optional(user)))) {
         why = {"too_many_readers",
                "too many durable subscriptions are open: at most 16 for each user and 64 in all"};
         return nullptr;

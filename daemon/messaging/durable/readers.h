@@ -35,7 +35,9 @@ public:
     static bool is_valid_name(std::string_view name);
 
     // For somebody who begins to read: NamedReader::resume() follows. nullptr: `why` says why not.
-    NamedReader* enter(uid_t user, const std::string& name, WallTime now, ApiError& why);
+    // Unless it `may_crowd`, only a place of the same user makes room.
+    NamedReader* enter(uid_t user, const std::string& name, WallTime now, ApiError& why,
+                       bool may_crowd = true);
     NamedReader* find(uid_t user, const std::string& name);
     std::size_t size() const { return readers_.size(); }
     // The file could not be read, so a name that seems new may not be.

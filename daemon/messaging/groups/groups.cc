@@ -31,14 +31,23 @@ std::optional<ApiError> QueueGroups::refuse_request(const WorkRequest& request,
                                            ": use one connection for each group"};
     if (!may_join(node_.keeping(), node_.identity().id, name)) return no_role_for(name);
     const auto known = groups_.find(name);
-    if (known == groups_.end() && groups_.size() >= kCountMax)
-        return ApiError{
-            "too_many_groups",
-            "this host is already in 64 groups; leave one with `hearsay groups --leave NAME`"};
+    if (known == groups_.end() && !has_room_for(client))
+        return ApiError{"too_many_groups",
+                        "this host is already in " + std::to_string(groups_.size()) +
+                            " groups, and this user may add none; leave one with `hearsay groups "
+                            "--leave NAME`"};
     if (known != groups_.end() &&
         known->second.patterns().size() + request.topics.size() > kPatternsMax)
         return ApiError{"too_many_topics", "a group has at most 1024 patterns on one host"};
     return std::nullopt;
+}
+
+bool QueueGroups::has_room_for(const Program& client) const {
+    const auto own = static_cast<std::size_t>(std::ranges::count_if(
+        users_, [&](const auto& entry) { return entry.second == client.user(); }));
+    if (own >= kRestrictedMax && !client.may(ApiRight::crowd, "")) return false;
+    const std::size_t reserved = kReserved + (client.is_service("") ? kShare : 0);
+    return groups_.size() < kCountMax + (own < kShare ? reserved : 0);
 }
 
 std::optional<ApiError> QueueGroups::join(const WorkRequest& request) {
@@ -71,6 +80,7 @@ std::optional<ApiError> QueueGroups::subscribe(const WorkRequest& request, Progr
     if (!error && is_new) error = join(request);
     if (error) return error;
 
+    users_.try_emplace(name, client.user());
     LocalGroup& group = groups_.at(name);
     WorkerConnection& worker =
         workers_.try_emplace(&client, client, name, group.reader()).first->second;
@@ -96,8 +106,23 @@ void QueueGroups::when_saved(const Program& client, OnSaved on_saved) {
 }
 
 void QueueGroups::enter(WorkerConnection& worker) {
-    if (!has_left_) worker.enter(groups_.at(worker.group()).group().workers());
+    const auto on_withheld = [this, group = worker.group(), user = worker.program().user()](
+                                 const std::string& topic) { note_withheld(group, user, topic); };
+    if (!has_left_) worker.enter(groups_.at(worker.group()).group().workers(), on_withheld);
     is_changed_ = true;
+}
+
+void QueueGroups::note_withheld(const std::string& group, uid_t user, const std::string& topic) {
+    if (withheld_.contains(group)) return;
+    withheld_[group] = "the worker of uid " + std::to_string(user) +
+                       " may not read what is sealed on " + topic +
+                       ": name its user in `read` of an [[api.topic]] or [[api.account]] table";
+    if (warn) warn("group " + group + ": a sealed job waits, and " + withheld_[group]);
+}
+
+std::string QueueGroups::why_withheld(const std::string& group) const {
+    const auto found = withheld_.find(group);
+    return found == withheld_.end() ? "" : found->second;
 }
 
 void QueueGroups::unsubscribe(const std::optional<std::vector<std::string>>& patterns,
@@ -132,6 +157,8 @@ void QueueGroups::erase(const std::string& name) {
     // The sum of all revisions must not fall.
     revision_ += groups_.at(name).group().jobs().revision() + 1;
     groups_.erase(name);
+    users_.erase(name);
+    withheld_.erase(name);
     ++left_;
     feed_.note_patterns_changed();
 }
@@ -251,6 +278,7 @@ void QueueGroups::handle_event(const gossip::Event& event) {
 }
 
 void QueueGroups::handle_reload() {
+    withheld_.clear();
     for (auto& [client, worker] : workers_) enter(worker);
 }
 

@@ -22,7 +22,12 @@ struct WorkRequest {
 class QueueGroups final : public Persistent {
 public:
     // A new group replaces none, since that would drop its jobs without a report.
+    // The first kCountMax are anybody's. So that one user cannot shut out the others, a user with
+    // fewer than kShare may join more, up to kReserved for all, and root kShare beyond those.
     static constexpr std::size_t kCountMax = 64;
+    static constexpr std::size_t kShare = 8;
+    static constexpr std::size_t kReserved = 32;
+    static constexpr std::size_t kRestrictedMax = 16;  // of a user with an allow list
     static constexpr std::size_t kPatternsMax = 1024;  // of one group
     static constexpr std::uint64_t kLimitMax = NamedReader::kUnconfirmedMax;
     // Of `since`, a timeout and a delay: no job lives longer.
@@ -69,6 +74,9 @@ public:
     // All groups of the network, or only those that this host belongs to.
     std::vector<api::Group> list(bool only_own);
 
+    // Why a worker of this host was not given a sealed job of the group; empty: none was withheld.
+    std::string why_withheld(const std::string& group) const;
+
     // Null: it works in no group.
     const WorkerConnection* worker_of(const Program& client) const;
     // Whether it takes jobs although the ACLs of the network no longer let this host.
@@ -103,6 +111,8 @@ public:
 private:
     Now now() const { return feed_.now(); }
     std::optional<ApiError> refuse_request(const WorkRequest& request, const Program& client) const;
+    bool has_room_for(const Program& client) const;
+    void note_withheld(const std::string& group, uid_t user, const std::string& topic);
     std::optional<ApiError> join(const WorkRequest& request);
     void enter(WorkerConnection& worker);
     template <typename Act>
@@ -120,6 +130,9 @@ private:
     MemberNames& names_;
     std::map<std::string, LocalGroup> groups_;
     std::map<const Program*, WorkerConnection> workers_;
+    // By group, who has joined it first since this daemon started.
+    std::map<std::string, uid_t> users_;
+    std::map<std::string, std::string> withheld_;  // by group: why_withheld()
     std::set<crypto::NodeId> links_;
     Instant others_known_at_;
     std::uint64_t revision_ = 0;

@@ -60,7 +60,7 @@ void JobTable::make_room(Now now) {
     forget_if([&](const Job& job) {
         if (job.message.place || job.state.status != JobStatus::waiting) return false;
         if (job.message.topic.empty()) return true;
-        expired.push_back({job.id, job.message.topic});
+        expired.push_back({job.id, job.message.topic, job.message.is_sealed});
         ++counts_.expired;
         return true;
     });
@@ -180,7 +180,7 @@ void JobTable::sweep(Now now) {
         const bool is_waiting = job.state.status == JobStatus::waiting;
         const Duration untold_for = now.monotonic - job.changed_at;
         if (has_ended && (is_waiting || untold_for >= 3 * kRetellAfter)) {
-            if (is_waiting) expired.push_back({job.id, job.message.topic});
+            if (is_waiting) expired.push_back({job.id, job.message.topic, job.message.is_sealed});
             counts_.expired += is_waiting ? 1 : 0;
             ++revision_;
             erase(std::prev(entry));

@@ -56,6 +56,7 @@ public:
     struct Lost {
         JobId id;
         std::string topic;
+        bool is_sealed = false;
     };
     struct Counts {
         std::uint64_t confirmed = 0;

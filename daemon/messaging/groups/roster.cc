@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/names.h"
+#include "config/text/acl.h"
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
@@ -18,11 +19,9 @@ std::string group_key(std::string_view group) {
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
               const std::string& group) {
     const auto listed = std::ranges::find(keeping.hosts, host, &gossip::KeepingSnapshot::Host::id);
-    return std::ranges::all_of(keeping.rules, [&](const gossip::KeepingSnapshot::Rule& rule) {
-        return !glob_matches(rule.pattern, group_key(group)) ||
-               (listed != keeping.hosts.end() &&
-                std::ranges::find_first_of(listed->roles, rule.roles) != listed->roles.end());
-    });
+    const std::vector<std::string> none;
+    return config::acls_allow(keeping.rules, listed == keeping.hosts.end() ? none : listed->roles,
+                              group_key(group));
 }
 
 Rosters read_rosters(const NodePort& node) {

@@ -12,15 +12,19 @@ WorkerPort::Handed WorkerConnection::hand(const Job& job, bool is_repeat) {
     return Handed::yes;
 }
 
-void WorkerConnection::enter(Workers& workers) {
+void WorkerConnection::enter(Workers& workers,
+                             const std::function<void(const std::string&)>& on_withheld) {
     if (topics.empty() || is_unsaved) return workers.drain(*this);
     ProgramAccount account = program_.account();
     std::string queue = std::move(account.key);
     for (const std::string& pattern : topics.texts()) queue += '\0' + pattern;
     // These are copies, because the queue may outlast this connection.
-    const auto accepts = [topics = topics, may = account.may](const JobMessage& message) {
-        return topics.match(message.topic) && may(ApiRight::read, message.topic) &&
-               (!message.is_sealed || may(ApiRight::read_sealed, message.topic));
+    const auto accepts = [topics = topics, may = account.may,
+                          on_withheld](const JobMessage& message) {
+        if (!topics.match(message.topic) || !may(ApiRight::read, message.topic)) return false;
+        if (!message.is_sealed || may(ApiRight::read_sealed, message.topic)) return true;
+        on_withheld(message.topic);
+        return false;
     };
     workers.set(*this, queue, accepts, options);
 }

@@ -16,8 +16,8 @@ public:
     bool has_room() const override { return program_.has_room(); }
     Handed hand(const Job& job, bool is_repeat) override;
     // Tells `workers` what it accepts, by its patterns and by the rights of its user as they are
-    // now.
-    void enter(Workers& workers);
+    // now. `on_withheld` gets the topic of a sealed job that it would take if its user might.
+    void enter(Workers& workers, const std::function<void(const std::string&)>& on_withheld);
 
     const std::string& group() const { return group_; }
     Program& program() const { return program_; }

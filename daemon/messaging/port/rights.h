@@ -7,10 +7,13 @@ enum class ApiRight {
     inspect,      // status and lists, without payloads or values
     read,         // messages of a topic
     read_sealed,  // also those that were sealed for this host
-    publish,      // messages and questions on a topic
+    publish,      // messages on a topic
+    ask,          // questions on a topic
     answer,       // questions of a topic
     get,          // a value
     set,
+    manage,      // a queue, by its name
+    crowd,       // take more than a share of a table that all accounts use
     administer,  // this daemon
     keep,        // secrets and the keeper key, and in which network this host is
     pin,         // bind the grants of this host to its network

@@ -5,6 +5,7 @@
 
 #include "api/names.h"
 #include "api/values.h"
+#include "config/text/acl.h"
 
 namespace hearsay::host {
 namespace {
@@ -48,10 +49,8 @@ std::string announcement_of(const std::set<std::string>& patterns) {
 // Older releases announce nothing, and neither does a host that an ACL denies the key.
 bool can_announce(const KnownHosts::Host& host, const gossip::KeepingSnapshot& keeping) {
     if (!host.member.reads_headers) return false;  // both came with 0.3.0
-    return std::ranges::all_of(keeping.rules, [&](const gossip::KeepingSnapshot::Rule& rule) {
-        return !glob_matches(rule.pattern, api::kRespondersKey) ||
-               std::ranges::find_first_of(rule.roles, host.roles) != rule.roles.end();
-    });
+    static_assert(config::kAclRespondersKey == api::kRespondersKey);
+    return config::acls_allow(keeping.rules, host.roles, api::kRespondersKey);
 }
 
 }  // namespace

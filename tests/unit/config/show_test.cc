@@ -86,10 +86,12 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
     config.flood = {3600s, 1001ms, 0s, 4, false, 0, true, false, {"alarm/*", "a\"b"}, "site"};
     config.limits = {1, 16, 1 << 20, 1024, 16, 100, 1, 64};
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
-    config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, {}, {}, {}, 1, 64 << 10};
+    config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, {}, {}, {}, {}, 1, 64 << 10};
     config.api.runners = {"@sudo"};
     config.api.keepers = {"root"};
     config.api.topics = {{"db/*", {"postgres"}, {"@deploy", "ann"}}, {"a\"b", {}, {"bob"}}};
+    config.api.accounts = {
+        {{"10001", "*"}, {"a"}, {"b"}, {"c"}, {"d"}, {"e"}, {"f"}, {"g"}, {"h"}}};
     config.flood.rate = 1'000'000;
     config.files = {{"ops"}, "/srv/files", std::uint64_t{2} << 40, 20'000'000, 0, "backup"};
     config.log.level = LogLevel::error;
@@ -128,6 +130,9 @@ struct Randomize {
     }
     void operator()(std::vector<Api::Topic>* value) const {
         while (random() % 2 != 0) value->push_back({std::to_string(random()), {"ann"}, {}});
+    }
+    void operator()(std::vector<Api::Account>* value) const {
+        while (random() % 2 != 0) value->push_back({{"ann"}, {std::to_string(random())}});
     }
     void operator()(std::vector<Tag>* value) const {
         std::string text;

@@ -44,7 +44,7 @@ TEST_CASE("a mistake in a topic table is reported with its line", "[config][topi
         {"[[api.topic]]\nmatch = 'a'\nreed = ['a']", "f:3:8: api.topic: unknown key \"reed\""},
         {"[[api.topic]]\nmatch = 'a'\nrunners = ['a']", "above the first [[api.topic]]"},
         {"[[api.topic]]\nmatch = 'a'\nread = 'a'", "f:3:8: api.topic.read: expected a list"},
-        {"[[api.topic]]\nmatch = 'a'\nwrite = [0]", "f:3:10: api.topic.write: expected a string"},
+        {"[[api.topic]]\nmatch = 'a'\nwrite = [-1]", "f:3:10: api.topic.write: expected a string"},
         {"[[api.topic]]\nmatch = ['a']", "f:2:9: api.topic.match: expected one pattern"},
         {"[[api.topic]]\nmatch = ''", "f:2:9: api.topic: \"\" is not a topic pattern"},
         {"[[api.topic]]\nmatch = 'a'\nMATCH = 'b'", "api.topic.match: given twice"},

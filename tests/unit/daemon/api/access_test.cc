@@ -108,6 +108,22 @@ TEST_CASE("a slow directory server takes no right away at a reload") {
     CHECK_FALSE(may_publish(renewed, ann));
 }
 
+TEST_CASE("nobody is free while the name of a restricted account is being looked up") {
+    std::promise<std::optional<id_t>> answer;
+    AccountNames names = kNames;
+    names.user = [found = answer.get_future().share()](const std::string& name) {
+        return name == "shop" ? Account([found] { return found.get(); }) : Account(std::nullopt);
+    };
+    config::Api api;
+    api.accounts = {{.users = {"shop"}}};
+    const LocalRights rights(api, kDaemon, names);
+    CHECK_FALSE(may_publish(rights, {2000, 1, {}}));
+    answer.set_value(2000);
+    while (!rights.problems().empty()) std::this_thread::yield();
+    CHECK_FALSE(may_publish(rights, {2000, 1, {}}));
+    CHECK(may_publish(rights, {1000, 1, {}}));
+}
+
 TEST_CASE("a pattern is told of each denied table that it overlaps") {
     config::Api api;
     api.topics = {{"db/*", {"bob"}, {}}, {"caf?/key", {"bob"}, {}}};

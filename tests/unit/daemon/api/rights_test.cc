@@ -1,5 +1,6 @@
 #include <set>
 
+#include "config/allow_lists.h"
 #include "crypto/ids.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/accounts_fixture.h"
@@ -103,6 +104,7 @@ constexpr RightsRow kRightsRows[] = {
     {"key", "", kAnybody},
     {"topics", "", kAnybody},
     {"config.show", "", kAnybody},
+    {"rights", R"("uid":1000)", kAnybody},
     {"doctor", "", kAnybody},
     {"tags", "", kAnybody},
     {"tags.set", R"("tags":["a=b"])", kAdministrators},
@@ -200,6 +202,88 @@ TEST_CASE("each account may do what the table says, in each configuration", "[ri
                 f.hub.access().audit().end_interval();
             }
     }
+}
+
+// The one list of an [[api.account]] that makes a row possible; null: none does. A group needs
+// `read` too, which the test adds.
+LocalRights::Patterns list_that_allows(const RightsRow& row) {
+    using Table = config::Api::Account;
+    const auto has = [&](std::string_view text) { return row.arguments.find(text) != text.npos; };
+    if (has("hearsay/") || row.op == "withdraw") return nullptr;
+    if (row.op == "subscribe") return has("group") ? &Table::work : &Table::read;
+    if (row.op == "group.leave") return &Table::manage;
+    if (row.op == "unset") return &Table::set;
+    const auto* const list = std::ranges::find(
+        config::kAllowLists, row.op.substr(0, row.op.find('.')), &config::AllowList::name);
+    return list == config::kAllowLists.end() ? nullptr : list->patterns;
+}
+
+TEST_CASE("each allow list opens its own operations and no other", "[rights]") {
+    std::vector<LocalRights::Patterns> lists{nullptr};
+    for (const config::AllowList& list : config::kAllowLists) lists.push_back(list.patterns);
+    for (const std::string user : {"ann", "@hearsay", "*"})
+        for (std::size_t column = 0; column < lists.size(); ++column) {
+            const LocalRights::Patterns list = lists[column];
+            RightsFixture f;
+            config::Api::Account& table = f.api().accounts.emplace_back();
+            table.users = {user};
+            if (list != nullptr) table.*list = {"*"};
+            const bool works = list == &config::Api::Account::work;
+            if (works) table.read = {"*"};
+            for (const RightsRow& row : kRightsRows) {
+                const std::string line = R"({"op":")" + std::string(row.op) +
+                                         (row.arguments.empty() ? "\"" : "\",") +
+                                         std::string(row.arguments) + "}";
+                CAPTURE(user, column, line);
+                const auto needed = list_that_allows(row);
+                const bool is_allowed = row.allowed == kAnybody ||
+                                        (list != nullptr && needed == list) ||
+                                        (works && needed == &config::Api::Account::read);
+                const std::size_t effects = f.target.calls.size() + f.target.published.size();
+                CHECK((f.as("ann").refusal(line) != "forbidden") == is_allowed);
+                if (!is_allowed)
+                    CHECK(f.target.calls.size() + f.target.published.size() == effects);
+                f.clients.clear();
+                f.hub.access().audit().end_interval();
+            }
+        }
+}
+
+TEST_CASE("an allow list of one account changes nothing for the others", "[rights]") {
+    AccountsFixture f;
+    const AccountNames names = AccountsFixture::environment(f).names;
+    for (config::Api api : configurations()) {
+        const LocalRights before(api, 900, names);
+        api.accounts = {{.users = {"ann"}, .publish = {"*"}, .read = {"db/*"}}};
+        const LocalRights after(api, 900, names);
+        for (const uid_t uid : {0U, 900U, 950U, 951U, 1001U})
+            for (int right = 0; right <= static_cast<int>(ApiRight::report); ++right)
+                for (const char* topic : {"t", "db/x", "hearsay/run", "hearsay/files", "services"})
+                    CHECK(before.denial({uid, 50, {}}, static_cast<ApiRight>(right), topic) ==
+                          after.denial({uid, 50, {}}, static_cast<ApiRight>(right), topic));
+    }
+}
+
+TEST_CASE("an allow list gives no more than the tables of topics and api.runners", "[rights]") {
+    RightsFixture f;
+    f.api().publishers = {"bob"};
+    f.api().topics = {{"db/*", {"bob"}, {"bob"}}, {"logs/*", {"ann"}, {"ann"}}};
+    f.api().accounts = {{.users = {"ann"}, .publish = {"a/*", "db/*", "hearsay/*"}},
+                        {.users = {"*"}, .read = {"news/*"}},
+                        {.users = {"ann"}, .answer = {"price"}}};
+    const auto may = [&](ApiRight right, std::string_view topic) {
+        return f.as("ann").conversation.caller().may(right, topic);
+    };
+    CHECK(may(ApiRight::publish, "a/1"));
+    CHECK(may(ApiRight::publish, "hearsay/files"));
+    CHECK(may(ApiRight::read, "news/1"));
+    CHECK(may(ApiRight::read_sealed, "price"));
+    CHECK_FALSE(may(ApiRight::read_sealed, "news/1"));
+    for (const char* topic : {"db/1", "logs/1", "hearsay/run", "price"})
+        CHECK_FALSE(may(ApiRight::publish, topic));
+    CHECK_FALSE(may(ApiRight::read_sealed, "logs/1"));
+    f.api().runners = {"ann"};
+    CHECK(may(ApiRight::publish, "hearsay/run"));
 }
 
 TEST_CASE("a wildcard gets only what its account may read, live, replayed and kept", "[rights]") {

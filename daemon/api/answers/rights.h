@@ -1,0 +1,11 @@
+#pragma once
+
+#include "daemon/api/answers/operations.h"
+
+namespace hearsay::host {
+
+// What the caller or another account may do, and why. Anybody may ask, as anybody may read the
+// configuration that it follows from.
+void answer_rights(const ApiCall& to);
+
+}  // namespace hearsay::host
