@@ -3,7 +3,8 @@
 # A pod uses the daemon of its node with:
 #
 #   securityContext:
-#     supplementalGroups: [GID]  # the number of the group hearsay in the image
+#     runAsUser: 10001  # the daemon lets the uids 0 and 998 do everything
+#     supplementalGroups: [999]
 #   containers:
 #     - volumeMounts: [{name: hearsay, mountPath: /run/hearsay, readOnly: true}]
 #   volumes:
@@ -17,6 +18,23 @@ spec:
   publishNotReadyAddresses: true
   selector: {app: hearsay}
   ports: [{port: 4327, protocol: UDP}]
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: hearsay
+data:
+  00-rights.toml: |
+    [api]
+    administrators = ["root"]
+    runners = ["root"]
+    keepers = ["root"]
+
+    # To limit an application to its topics, name its uid: docs/ACCESS-CONTROL.md, Allow lists.
+    #[[api.account]]
+    #users = [10001]
+    #read = ["orders/*"]
+    #publish = ["invoices/*"]
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -32,22 +50,31 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
+      securityContext:
+        seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: folders  # a new hostPath belongs to root
-          image: hearsay:latest
+          image: hearsay:0.4.0
           command:
             - sh
             - -ec
             - |
-              install -d -o _hearsay -g hearsay -m 0700 /var/lib/hearsay
-              install -d -o _hearsay -g hearsay -m 0750 /run/hearsay
-          securityContext: {runAsUser: 0}
+              install -d -o 998 -g 999 -m 0700 /var/lib/hearsay
+              install -d -o 998 -g 999 -m 0750 /run/hearsay
+          securityContext:
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL], add: [CHOWN, DAC_OVERRIDE, FOWNER]}
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
+            limits: {memory: 64Mi}
           volumeMounts:
             - {name: state, mountPath: /var/lib/hearsay}
             - {name: socket, mountPath: /run/hearsay}
       containers:
         - name: hearsay
-          image: hearsay:latest
+          image: hearsay:0.4.0
           # Joins, and is retried until that succeeds. On a node that has joined already it changes nothing.
           startupProbe:
             exec:
@@ -55,15 +82,30 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 30
             failureThreshold: 30
+          # Whether the daemon answers. The state of the network is no reason to restart it.
+          livenessProbe: &answers
+            exec:
+              command: [hearsay, key, show]
+            periodSeconds: 10
+            timeoutSeconds: 5
+          readinessProbe: *answers
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+            limits: {memory: 512Mi}
           securityContext:
+            runAsNonRoot: true
+            runAsUser: 998
+            runAsGroup: 999
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: state, mountPath: /var/lib/hearsay}
             - {name: socket, mountPath: /run/hearsay}
+            - {name: config, mountPath: /etc/hearsay/conf.d, readOnly: true}
             - {name: token, mountPath: /run/secrets/hearsay, readOnly: true}
       volumes:
         - {name: state, hostPath: {path: /var/lib/hearsay, type: DirectoryOrCreate}}
         - {name: socket, hostPath: {path: /run/hearsay, type: DirectoryOrCreate}}
+        - {name: config, configMap: {name: hearsay}}
         - {name: token, secret: {secretName: hearsay}}
