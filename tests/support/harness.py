@@ -148,4 +148,4 @@ def key_of(daemon):
 
 
 def alive(daemon):
-    return {name for name, m in daemon.members().items() if m["state"] == "alive"}
+    return {m["name"] for m in daemon.call("members")["members"] if m["state"] == "alive"}

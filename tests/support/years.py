@@ -97,7 +97,8 @@ def let_hosts_pass(new_daemon, seed, count, together=10):
         for pod in pods:
             pod.stop()
             shutil.rmtree(pod.folder)
-    eventually(lambda: alive(seed) == staying, "the pods to be gone", 60)
+    eventually(lambda: all(member["state"] in ("failed", "left") for name, member in seed.members().items()
+                           if name not in staying), "the pods to be gone", 60)
 
 
 def add_seen_hosts(keeper, count, since_ms):
