@@ -42,11 +42,13 @@ void add_warning(std::string& reply, std::string_view warning) {
     std::string text;
     append_json_string(text, warning);
     const std::string_view list = json_member(reply, "warnings");
-    if (list.empty())
+    if (list.empty()) {
         reply.insert(reply.rfind('}'), R"(,"warnings":[)" + text + "]");
-    else
-        reply.insert(static_cast<std::size_t>(&list.back() - reply.data()),
-                     list == "[]" ? text : "," + text);
+        return;
+    }
+    // cppcheck-suppress mismatchingContainers ; `list` is a view into `reply`
+    const auto bracket = static_cast<std::size_t>(&list.back() - reply.data());
+    reply.insert(bracket, list == "[]" ? text : "," + text);
 }
 
 void append_ok(std::string& out, std::string_view id) { ApiReply(out, id, true).end(); }
