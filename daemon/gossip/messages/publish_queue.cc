@@ -6,12 +6,6 @@
 #include "base/insist.h"
 
 namespace hearsay::gossip {
-namespace {
-
-// A bit for each program whose messages keep their order across topics.
-constexpr std::uint64_t kOrderedPrograms = ~std::uint64_t{1};
-
-}  // namespace
 
 std::size_t PublishQueue::room_for(std::string_view topic) {
     return kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax);
@@ -32,7 +26,7 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
-        if (program != 0 && waiting.number < last_of_[program])
+        if ((ordered_ >> program & 1) != 0 && waiting.number < last_of_[program])
             close(waiting);  // the message would overtake the one before it
         else if (batch.topic == topic && batch.lifetime_ms == lifetime_ms &&
                  batch.letter == letter && batch.size() < batch_size_ &&
@@ -67,6 +61,8 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
                         bool is_alone, ByteView headers) {
     INSIST(has_room(payload.size() + headers.size()));
+    if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
+        ordered_ = kAllButDaemon;
     Waiting& waiting =
         batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), program, now);
     waiting.programs |= std::uint64_t{1} << program;
@@ -101,12 +97,28 @@ std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const Group
         while (!open_.empty()) close(*open_.begin()->second);
     }
     last_left_ = now;
-    served_ |= waiting_.front().programs;
+    const std::uint64_t programs = waiting_.front().programs;
+    served_ |= programs;
     const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();
     Draft batch = remove(waiting_.begin(), now);
     if (may_mix) mix_into(batch, group_of, now);
+    charge(batch, programs, now);
     pass_turn();
     return batch;
+}
+
+// A batch is short for the sake of order if more of its programs' messages wait behind it.
+void PublishQueue::charge(const Draft& batch, std::uint64_t programs, Instant now) {
+    const std::uint64_t cut_short = programs & programs_ & ordered_;
+    if (cut_short == 0 || batch.size() > kMixedMax / 2 || short_batches_.take(1, now)) return;
+    ordered_ &= ~cut_short;
+    ++orders_given_up_;
+}
+
+void PublishQueue::set_store_size(std::uint64_t bytes) {
+    const std::uint64_t count = bytes / kStoreBytesPerShortBatch;
+    const double most = std::max(static_cast<double>(count), 2 * kSeparationsMax);
+    if (std::exchange(short_batches_max_, most) != most) short_batches_ = {kShortBatchRate, most};
 }
 
 void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) {
@@ -126,7 +138,7 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
         if (is_held || other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
             std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
             --looks;
-            held |= place->programs & kOrderedPrograms;
+            held |= place->programs & ordered_;
             continue;
         }
         size += other.mixed_size();

@@ -5,8 +5,10 @@
 #include <list>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "daemon/gossip/core/rate_limit.h"
 #include "daemon/gossip/messages/draft.h"
 #include "daemon/gossip/store/busy_topics.h"
 #include "daemon/gossip/told/inputs.h"
@@ -33,6 +35,10 @@ namespace hearsay::gossip {
 // that changes topics begins a new batch each time, and mixing joins those again. Programs take
 // turns, batch by batch, as far as that order allows.
 //
+// What cannot be mixed stays a short batch, which costs every host a signature and half a kilobyte
+// of its store. Those have a budget. A program that has used it up keeps only the order of each
+// topic, lifetime and letter, until a quarter of the budget is back.
+//
 // Bounds: kMessagesMax messages and kBytesMax bytes wait; the caller answers "busy" beyond.
 class PublishQueue {
 public:
@@ -49,6 +55,13 @@ public:
     static constexpr double kStretchMax = 4;
     static constexpr double kStretchGrowth = 1.25;  // with each batch that is late by delay / 4
     static constexpr double kStretchDecay = 0.97;   // with any other
+
+    // The budget. Its rate is of the order of the 333 batches a second that the default delay
+    // allows each topic, and its burst takes at most a quarter of a store.
+    static constexpr double kShortBatchRate = 500;
+    static constexpr std::uint64_t kStoreBytesPerShortBatch = 2048;
+    // Of those, so many may be spent at once on keeping quiet topics apart from busy ones.
+    static constexpr double kSeparationsMax = 250;
 
     // Those with the same answer may be mixed; nullopt: it stays alone.
     using GroupOf = std::function<std::optional<std::uint64_t>(const Draft&)>;
@@ -70,6 +83,12 @@ public:
     std::optional<Draft> take_short(const BusyTopics& busy, Instant now);
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
     void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
+    void set_store_size(std::uint64_t bytes);
+    bool may_separate_topics(Instant now) const {
+        return short_batches_.level(now) > short_batches_max_ - kSeparationsMax;
+    }
+    // How often a program has used up the budget since the last call.
+    std::uint64_t take_orders_given_up() { return std::exchange(orders_given_up_, 0); }
     std::vector<WaitingSnapshot::Topic> topics(Instant now) const;
     std::optional<Instant> next_deadline(Duration delay) const;
     bool is_empty() const { return waiting_.empty(); }
@@ -104,6 +123,7 @@ private:
     void make_due(Waiting& waiting);
     template <typename Fits>
     Place first_free(const Fits& fits);
+    void charge(const Draft& batch, std::uint64_t programs, Instant now);
     void pass_turn();
     Draft remove(Place place, Instant now);
     void mix_into(Draft& draft, const GroupOf& group_of, Instant now);
@@ -120,6 +140,11 @@ private:
     // The number of the batch with each program's last message, and the programs of which it waits.
     std::array<std::uint64_t, PublishOptions::kPrograms> last_of_{};
     std::uint64_t programs_ = 0;
+    static constexpr std::uint64_t kAllButDaemon = ~std::uint64_t{1};
+    std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics
+    double short_batches_max_ = kMessagesMax;
+    TokenBucket short_batches_{kShortBatchRate, short_batches_max_};
+    std::uint64_t orders_given_up_ = 0;
     std::uint64_t served_ = 0;  // programs that have had their turn in this round
     std::uint64_t batch_size_ = UINT64_MAX;
     std::optional<Instant> last_left_;

@@ -135,6 +135,7 @@ PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressu
 void PublishGate::configure() {
     const std::uint64_t rate = core_.config.flood.rate;
     queue_.set_batch_size(rate == 0 ? UINT64_MAX : rate / 16);
+    queue_.set_store_size(core_.config.limits.store);
 }
 
 void PublishGate::pay(Instant now) {
@@ -214,16 +215,15 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
     if (std::exchange(is_turn_of_copy_, false))
         if (auto copy = mixing_.take_copy(now)) return copy;
     const std::size_t waiting = queue_.batch_count();
+    const bool separates = queue_.may_separate_topics(now);
     const auto group_of = [&](const Draft& draft) -> std::optional<std::uint64_t> {
         if (!mixing_.is_on(now) || !mixing_.is_worthwhile(waiting)) return std::nullopt;
         const auto group = mixing_.group_of(draft);
         if (!group) return std::nullopt;
-        return *group << 3 | (separates_ ? busy_.quietness(key_of_topic(draft.topic)) : 0);
+        return *group << 3 | (separates ? busy_.quietness(key_of_topic(draft.topic)) : 0);
     };
     auto batch = queue_.take(core_.config.flood.batch_delay, now, group_of);
-    if (batch)
-        separates_ = batch->size() > PublishQueue::kShortMax || queue_.is_empty() ||
-                     separations_.take(1, now);
+    core_.count(Counter::order_given_up, queue_.take_orders_given_up());
     is_turn_of_copy_ = batch.has_value();
     return batch ? std::move(batch) : mixing_.take_copy(now);
 }

@@ -124,10 +124,6 @@ public:
     // Of flood.rate: what may be saved up, and the debt beyond which no more is queued.
     static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
     static constexpr Duration kDebtMax = std::chrono::seconds(3);
-    // Short batches a second that are signed to keep quiet topics apart from busy ones. A program
-    // that keeps changing between them would need one for each message, and gets them mixed
-    // instead. At 0.1 ms for a signature and its check, this is at most a twentieth of a core.
-    static constexpr double kSeparationRate = 500;
 
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
                 Throttle& throttle, Mixing& mixing);
@@ -170,8 +166,6 @@ private:
     std::optional<Instant> held_at_;
     std::optional<Instant> passed_at_;
     BusyTopics busy_;  // by what has left in its turn
-    TokenBucket separations_{kSeparationRate, kSeparationRate / 2};
-    bool separates_ = true;
     bool is_turn_of_copy_ = false;
     bool is_copy_due_ = false;  // of the batch that left last
     std::size_t passes_ = 0;  // since the last turn

@@ -125,6 +125,39 @@ TEST_CASE("a thousand topics take about as many signatures as one", "[mixing]") 
         CHECK(batches_for(topics) <= 2 * batches_for(1));
 }
 
+TEST_CASE("a program that keeps changing lifetimes pays for its order only within the budget",
+          "[mixing]") {
+    const PublishQueue::GroupOf group_of = GENERATE(true, false) ? all_alike : nullptr;
+    constexpr std::size_t kBudget = 2000;
+    PublishQueue queue;
+    queue.set_store_size(kBudget * PublishQueue::kStoreBytesPerShortBatch);
+    Duration elapsed{};
+    std::size_t batches = 0;
+    // Whether they leave in order.
+    const auto publish = [&](std::size_t count) {
+        std::vector<PublishTicket> tickets;
+        for (PublishTicket ticket = 1; ticket <= count; ++ticket) {
+            queue.push("t", Bytes(100), ticket % 2 == 0 ? 60'000 : 30'000, ticket,
+                       ground::after(elapsed), {}, 1);
+            if (ticket % 1000 != 0) continue;
+            for (; !queue.is_empty(); elapsed += 1ms)
+                while (const auto draft = queue.take(1ms, kStart + elapsed, group_of)) {
+                    std::ranges::copy(draft->tickets, std::back_inserter(tickets));
+                    ++batches;
+                }
+        }
+        REQUIRE(tickets.size() == count);
+        return std::ranges::is_sorted(tickets);
+    };
+    CHECK(publish(kBudget));
+    CHECK(queue.take_orders_given_up() == 0);
+    CHECK_FALSE(publish(50'000));
+    CHECK(batches < 2 * kBudget);
+    CHECK(queue.take_orders_given_up() == 1);
+    elapsed += 3s;
+    CHECK(publish(1000));
+}
+
 TEST_CASE("a program's last word does not overtake its flood by being mixed", "[mixing]") {
     const std::size_t size = GENERATE(1'000U, 50'000U);  // in small batches, and in full ones
     PublishQueue queue;
