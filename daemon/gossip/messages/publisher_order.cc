@@ -9,11 +9,11 @@ namespace hearsay::gossip {
 namespace {
 
 // The flags have room for a number modulo kCycle, and 0 for none. A publisher names none that lies
-// more than kBehindMax below its highest. A reader looks for it up to kAheadMax above the highest
-// that it knows of, and in the rest of the cycle below.
+// more than kBehindMax below its highest. A reader allows for kOvertakenMax batches of one stream
+// to overtake one of the other.
 constexpr std::uint64_t kCycle = (0x10000 >> wire::kFollowsShift) - 1;
 constexpr std::uint64_t kBehindMax = 256;
-constexpr std::uint64_t kAheadMax = 1024;
+constexpr std::uint64_t kOvertakenMax = 1024;
 
 StreamKey run_of(const StreamKey& key) { return {key.publisher, wire::run_of(key.epoch)}; }
 StreamKey other_of(const StreamKey& key) { return {key.publisher, key.epoch ^ wire::kLetterEpoch}; }
@@ -29,24 +29,27 @@ std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top) {
     return static_cast<std::uint16_t>((1 + number % kCycle) << wire::kFollowsShift);
 }
 
-std::uint64_t number_followed(std::uint16_t flags, std::uint64_t near) {
+std::uint64_t number_followed(std::uint16_t flags, std::uint64_t next) {
     const std::uint64_t mark = flags >> wire::kFollowsShift;
     if (mark == 0) return 0;
-    const std::uint64_t highest = std::min(near, Progress::kNumberMax - kAheadMax) + kAheadMax;
-    const std::uint64_t below = (highest % kCycle + kCycle - (mark - 1)) % kCycle;
-    return highest - std::min(highest, below);
+    const std::uint64_t lowest =
+        std::clamp(next, kOvertakenMax + 1, Progress::kNumberMax - kCycle) - kOvertakenMax;
+    return lowest + (mark - 1 + kCycle - lowest % kCycle) % kCycle;
 }
 
 // ---- what a batch waits for ---------------------------------------------------------------------
 
-// History is fetched from the lowest number up, and follows nothing that nobody has told of.
+// It is looked for near the first number that is missing. History follows nothing that nobody has
+// told of, and news nothing far beyond that.
 std::uint64_t PublisherOrder::find_followed(const StreamKey& key, const Place& place) const {
     if (place.flags >> wire::kFollowsShift == 0) return 0;
     const Progress::Entry* const other = streams_.progress().find(other_of(key));
-    const std::uint64_t head = other == nullptr ? 0 : other->head;
-    if (!place.is_history || other == nullptr) return number_followed(place.flags, head);
+    if (other == nullptr) return number_followed(place.flags, 1);
     const auto hole = other->first_hole(passed_of(streams_.find(other_of(key))) + 1);
-    return std::min(head, number_followed(place.flags, hole ? hole->first : head));
+    const std::uint64_t number = number_followed(place.flags, hole ? hole->first : other->head + 1);
+    const std::uint64_t ahead = number - std::min(number, other->head);
+    return ahead <= (place.is_history ? 0 : kOvertakenMax) ? number
+                                                           : number - std::min(number, kCycle);
 }
 
 // An epoch is the time at which its run began.
@@ -94,12 +97,11 @@ bool PublisherOrder::lacks_earlier_run(const StreamKey& run) const {
 }
 
 // Of a batch before which nothing is held.
-bool PublisherOrder::waits(const StreamKey& key, std::uint64_t seq, std::uint64_t follows,
-                           bool counts_excused) const {
+bool PublisherOrder::waits(const StreamKey& key, const Place& place, bool counts_excused) const {
     const Stream* const stream = streams_.find(key);
     if (stream == nullptr) return false;
-    if (lacks(key, {stream->passed + 1, seq - 1}, counts_excused)) return true;
-    if (follows > stream->followed) {
+    if (lacks(key, {stream->passed + 1, place.seq - 1}, counts_excused)) return true;
+    if (const std::uint64_t follows = find_followed(key, place); follows > stream->followed) {
         const std::uint64_t passed =
             std::max(stream->followed, passed_of(streams_.find(other_of(key))));
         if (passed < follows && lacks(other_of(key), {passed + 1, follows}, counts_excused))
@@ -115,11 +117,11 @@ void PublisherOrder::add(Stream& stream, const Place& place, DeliveryLog::Entry 
     const StreamKey& key = stream.key;
     const bool is_late = place.seq <= stream.passed;
     if (is_late) return ordered_.add(std::move(batch), now);
-    Held held{std::move(batch), find_followed(key, place), now + kPatience};
+    Held held{std::move(batch), place, now + kPatience};
     const Duration youth = youth_of(stream, place);
     if (youth == Duration::zero() && first_run_of(key.publisher) == held_.end() &&
-        !waits(key, place.seq, held.follows, true))
-        return pass_on(&stream, place.seq, std::move(held), now);
+        !waits(key, place, true))
+        return pass_on(&stream, std::move(held), now);
 
     const auto [run, is_new] = held_.try_emplace(run_of(key));
     if (is_new) {
@@ -140,14 +142,18 @@ PublisherOrder::Runs::iterator PublisherOrder::first_run_of(const crypto::NodeId
     return run != held_.end() && run->first.publisher == publisher ? run : held_.end();
 }
 
-// Where the publisher does not say which is first, the one that came first is.
+// Where the flags say nothing, or contradict each other as the streams are far apart, time decides.
 bool PublisherOrder::is_letter_next(const Run& run, Queue::const_iterator message,
                                     Queue::const_iterator letter) {
     if (message == run.queues[0].end()) return true;
     if (letter == run.queues[1].end()) return false;
-    return message->second.follows >= letter->first ||
-           (letter->second.follows < message->first &&
-            letter->second.until < message->second.until);
+    const Place& one = message->second.place;
+    const Place& other = letter->second.place;
+    const bool follows_letter = number_followed(one.flags, other.seq) >= other.seq;
+    const bool follows_message = number_followed(other.flags, one.seq) >= one.seq;
+    if (follows_letter != follows_message) return follows_letter;
+    return std::pair(other.created_ms, letter->second.until) <
+           std::pair(one.created_ms, message->second.until);
 }
 
 StreamKey PublisherOrder::next_stream_of(Runs::const_iterator run) {
@@ -168,11 +174,11 @@ std::vector<crypto::Uid> PublisherOrder::held() const {
     return uids;
 }
 
-void PublisherOrder::pass_on(Stream* stream, std::uint64_t seq, Held held, Instant now) {
+void PublisherOrder::pass_on(Stream* stream, Held held, Instant now) {
     ordered_.add(std::move(held.batch), now);
     if (stream == nullptr) return;
-    stream->passed = std::max(stream->passed, seq);
-    stream->followed = held.follows;
+    stream->passed = std::max(stream->passed, held.place.seq);
+    stream->followed = find_followed(stream->key, held.place);
 }
 
 void PublisherOrder::release_next(Runs::iterator run, Instant now) {
@@ -180,7 +186,7 @@ void PublisherOrder::release_next(Runs::iterator run, Instant now) {
     std::array<Queue, 2>& queues = run->second.queues;
     auto next = queues[queue_of(key)].extract(queues[queue_of(key)].begin());
     by_time_.erase({next.mapped().until, key, next.key()});
-    pass_on(streams_.find(key), next.key(), std::move(next.mapped()), now);
+    pass_on(streams_.find(key), std::move(next.mapped()), now);
     if (!queues[0].empty() || !queues[1].empty()) return;
     settling_.erase({run->second.settles_at, run->first});
     held_.erase(run);
@@ -190,10 +196,9 @@ void PublisherOrder::release_next(Runs::iterator run, Instant now) {
 void PublisherOrder::release_ready(const crypto::NodeId& publisher, Instant now) {
     for (auto run = first_run_of(publisher); run != held_.end(); run = first_run_of(publisher)) {
         const StreamKey key = next_stream_of(run);
-        const auto& [seq, held] = *run->second.queues[queue_of(key)].begin();
+        const Place& place = run->second.queues[queue_of(key)].begin()->second.place;
         const bool is_settling = now < run->second.settles_at;
-        if ((is_settling && run->second.is_young) || waits(key, seq, held.follows, is_settling))
-            return;
+        if ((is_settling && run->second.is_young) || waits(key, place, is_settling)) return;
         release_next(run, now);
     }
 }

@@ -14,9 +14,10 @@ namespace hearsay::gossip {
 // The header flags of a batch that follows number `last` of its publisher's other stream, whose
 // highest number is `top`. Both are 0 while there is none.
 std::uint16_t flags_for_following(std::uint64_t last, std::uint64_t top);
-// That number again, from one that is near it. 0: it follows nothing, or the publisher does not
+// That number again, if it is less than 1,024 below `next` and less than 3,000 above.
+// 0: it follows nothing, or the publisher does not
 // say.
-std::uint64_t number_followed(std::uint16_t flags, std::uint64_t near);
+std::uint64_t number_followed(std::uint16_t flags, std::uint64_t next);
 
 // Passes what was delivered on to a second log, in which the batches of each publisher stand in the
 // order in which it has signed them: run by run, with the two streams of a run merged. One that
@@ -37,8 +38,8 @@ public:
     // If the last batches of a run are lost, neighbours tell of them within a second. So a new run
     // waits until it is this old.
     static constexpr Duration kRestartPatience = std::chrono::milliseconds(1500);
-    static constexpr std::size_t kHeldMax = 1024;
-    static constexpr std::size_t kHeldInAllMax = 16'384;
+    static constexpr std::size_t kHeldMax = 16'384;  // history is fetched one stream at a time
+    static constexpr std::size_t kHeldInAllMax = 4 * kHeldMax;
 
     // What a batch says of its place.
     struct Place {
@@ -66,7 +67,7 @@ public:
 private:
     struct Held {
         DeliveryLog::Entry batch;
-        std::uint64_t follows = 0;  // in the other stream
+        Place place;
         Instant until;
     };
     using Queue = std::map<std::uint64_t, Held>;
@@ -85,13 +86,12 @@ private:
     bool has_begun(const StreamKey& run) const;
     bool lacks(const StreamKey& key, wire::NumberRange numbers, bool counts_excused) const;
     bool lacks_earlier_run(const StreamKey& run) const;
-    bool waits(const StreamKey& key, std::uint64_t seq, std::uint64_t follows,
-               bool counts_excused) const;
+    bool waits(const StreamKey& key, const Place& place, bool counts_excused) const;
     Runs::iterator first_run_of(const crypto::NodeId& publisher);
     static bool is_letter_next(const Run& run, Queue::const_iterator message,
                                Queue::const_iterator letter);
     static StreamKey next_stream_of(Runs::const_iterator run);
-    void pass_on(Stream* stream, std::uint64_t seq, Held held, Instant now);
+    void pass_on(Stream* stream, Held held, Instant now);
     void release_next(Runs::iterator run, Instant now);
     void release_ready(const crypto::NodeId& publisher, Instant now);
     void give_up_before(const StreamKey& key, std::uint64_t seq, Instant now);

@@ -44,6 +44,28 @@ TEST_CASE("a new reader on an automatic leaf gets what it would get on a full ho
     CHECK(reader.gaps.empty());
 }
 
+TEST_CASE("an ordered reader gets the backlog of an outage in order", "[sim][programs]") {
+    // So many messages in a row are addressed, or are not.
+    const std::size_t in_a_row = GENERATE(1U, 700U);
+    constexpr std::size_t kCount = 9000;  // in each stream more than the flags can tell apart
+    Hosts hosts(ethernet(2, base_seed()));
+    Network& network = hosts.network();
+    ReadingProgram& program =
+        hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, 1, {"orders"}, true});
+    network.run_for(1s);
+    network.stop_and_wait(1);
+    for (std::size_t i = 0; i < kCount; ++i) {
+        Hosts::Post post{0, "orders", 1h};
+        if (i / in_a_row % 2 == 0) post.to = 1;
+        hosts.publish(post);
+        network.run_for(4ms);
+    }
+    network.restart(1);
+    const auto& seen = program.reader().seen;
+    REQUIRE(network.run_until([&] { return seen.size() == kCount; }, 60s));
+    CHECK(std::ranges::is_sorted(seen, {}, [](const auto& entry) { return entry.second.place; }));
+}
+
 TEST_CASE("a slow worker gets fewer jobs, wherever it is", "[sim][programs]") {
     const std::size_t slow = GENERATE(0U, 1U, 2U);
     Hosts hosts(ethernet(3, base_seed()));

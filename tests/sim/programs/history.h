@@ -52,7 +52,7 @@ struct ReaderHistory {
         worker,
     };
     struct Message {
-        Instant first_seen;
+        std::size_t place = 0;               // among those that it has seen
         std::optional<Instant> confirmed{};  // and the daemon has answered
     };
     struct Gap {

@@ -117,7 +117,8 @@ void Judge::note_message(ReaderHistory& reader, std::size_t number, bool may_rep
         object("early", gets());
     if (reader.kind == Kind::worker) return check_job_start(reader, number, may_repeat);
 
-    const auto [seen, is_new] = reader.seen.try_emplace(number, ReaderHistory::Message{now});
+    const auto [seen, is_new] =
+        reader.seen.try_emplace(number, ReaderHistory::Message{reader.seen.size()});
     if (is_new && reader.in_order) check_order(reader, number);
     if (!is_new &&
         (reader.kind == Kind::durable ? seen->second.confirmed.has_value() : !may_repeat))

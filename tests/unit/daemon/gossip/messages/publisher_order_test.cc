@@ -38,7 +38,7 @@ struct Scene {
             entry.uid.bytes[8 + i] = static_cast<std::uint8_t>(label >> (8 * i));
         order.add(stream, place, entry, kStart + at);
         // It costs time in the size of the table.
-        if (order.size() < 100 || place.seq % 500 == 1) order.check_invariants();
+        if (order.size() < 100 || place.seq % 8000 == 1) order.check_invariants();
     }
     // The numbers of a publisher as they were passed on.
     Seqs passed(unsigned publisher) const {
@@ -125,12 +125,12 @@ TEST_CASE("a publisher that leaves gaps fills no table, and disorders only its o
     for (std::uint64_t i = 1; i <= 2 * PublisherOrder::kHeldMax; ++i) scene.deliver(1, 2 * i + 1);
     CHECK(scene.order.size() == PublisherOrder::kHeldMax + 1);
     CHECK(scene.given_up() == PublisherOrder::kHeldMax);
-    for (unsigned publisher = 2; publisher < 20; ++publisher)
+    for (unsigned publisher = 2; publisher < 6; ++publisher)
         for (std::uint64_t i = 1; i <= PublisherOrder::kHeldMax; ++i)
             scene.deliver(publisher, 2 * i + 1);
     CHECK(scene.order.size() == PublisherOrder::kHeldInAllMax);
     scene.deliver(20, 2);
-    CHECK(scene.passed(20) == Seqs{1, 2, 3});
+    CHECK(scene.passed(20) == Seqs{2, 3});  // the log has forgotten the first
 }
 
 TEST_CASE("a stream that is forgotten keeps nothing back", "[in_order]") {
@@ -176,7 +176,7 @@ TEST_CASE("the number that a batch follows is found again from any number near i
     CHECK(flags_for_following(0, 9) == 0);
     CHECK(number_followed(wire::kFlagMixed, 9) == 0);
     for (const std::uint64_t last : {1UL, 4094UL, 4095UL, 4096UL, 1'000'000UL})
-        for (std::uint64_t near = last - std::min(last, 1024UL); near < last + 3000; ++near)
+        for (std::uint64_t near = last - std::min(last, 3000UL); near < last + 1024; ++near)
             REQUIRE(number_followed(flags_for_following(last, last + 9), near) == last);
     CHECK(number_followed(flags_for_following(1, 100'000), 100'000) == 100'000 - 256);
 }
