@@ -8,6 +8,8 @@ import unittest
 from support.harness import Case, alive
 from support.waiting import PATIENCE, eventually
 
+DURABLE = 7200  # seconds
+
 
 def send_all(daemon, requests):
     """Publishes on one connection without waiting for replies. Each payload is its message's number."""
@@ -70,19 +72,28 @@ class Readers(Case):
 
     def test_workers_get_no_waiting_job_of_a_host_that_may_no_longer_publish_it(self):
         a, b, c, d = self.network_of("alpha", "beta", "gamma", "delta")
-        for words in (("role", "shop", "alpha", "gamma", "delta"), ("allow", "jobs", "shop")):
+
+        def decide(*words):
             self.assertEqual(a.command("network", *words).returncode, 0)
+
+        decide("role", "shop", "alpha", "gamma", "delta")
+        decide("allow", "jobs", "shop")
         self.subscribe(b, "jobs", group="workers").close()
         for host in (c, d):
             eventually(lambda h=host: h.command("publish", "jobs", "0").returncode == 0, "the role")
-            publish(host, "jobs", range(1, 20))
+            publish(host, "jobs", range(1, 10))
+            publish(host, "jobs", range(10, 20), lifetime=DURABLE)
         self.has_arrived(b, "jobs", 40)
-        for words in (("role", "shop", "delta", "--remove"), ("ban", "gamma")):
-            self.assertEqual(a.command("network", *words).returncode, 0)
+        decide("role", "shop", "delta", "--remove")
+        decide("ban", "gamma")
         eventually(lambda: "gamma" not in b.members(), "beta to know")
         worker = self.subscribe(b, "jobs", group="workers", limit=100)
         publish(a, "jobs", [99])
-        self.assertEqual(numbers_from(worker, 1), [99])
+        self.assertEqual(worker.read_event()[1], b"99")
+        decide("role", "other", "beta")
+        self.assertTrue(worker.is_silent(0.6))
+        decide("role", "shop", "delta")
+        self.assertEqual(sorted(numbers_from(worker, 20)), list(range(20)))
 
     def test_an_ordered_reader_gets_what_a_connection_has_published_in_that_order(self):
         a, b = self.network_of("alpha", "beta")

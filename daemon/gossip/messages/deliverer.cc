@@ -137,9 +137,10 @@ void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
             replayed_.push_back(one);
     };
     if (entry.is_kept) {
-        Delivery kept = delivery_of(*kept_.find_delivered(entry.uid));
+        const KeptMessage& message = *kept_.find_delivered(entry.uid);
+        Delivery kept = delivery_of(message);
         kept.may_repeat |= entry.is_displaced;
-        if (wants_topic(kept.topic) && !keeping_.refusal(kept.publisher, kept.topic)) take(kept);
+        if (wants_topic(kept.topic) && kept_.is_allowed(message)) take(kept);
         return;
     }
     const StoredBatch& batch = *deliveries_.batch_of(entry);

@@ -579,8 +579,7 @@ std::vector<const KeptMessage*> Kept::take_due(Now now) {
 const KeptMessage* Kept::find_delivered(const crypto::Uid& uid) const {
     const KeptStatement* const held = shelf_.find(uid);
     const bool stands = held != nullptr && held->is_message() && held->says.ends_ms() > swept_ms_;
-    return stands && shelf_.mark_of(uid) != nullptr && is_allowed(held->says) ? &held->says
-                                                                              : nullptr;
+    return stands && shelf_.mark_of(uid) != nullptr ? &held->says : nullptr;
 }
 
 std::vector<ListedKept> Kept::list(Now now) const {

@@ -89,6 +89,8 @@ public:
     std::vector<const KeptMessage*> take_due(Now now);
     // For who reads later; null: it stands no more.
     const KeptMessage* find_delivered(const crypto::Uid& uid) const;
+    // By the decisions of this moment.
+    bool is_allowed(const KeptMessage& message) const;
 
     // Decisions or this host's tags have changed.
     void judge_again(Now now) { judge_at_ = earliest(now.monotonic, judge_at_); }
@@ -125,7 +127,6 @@ private:
     std::size_t room() const;
     KeptMessage own_head(std::uint64_t seq, std::uint64_t lifetime_ms, Now now) const;
     bool is_for_here(const KeptMessage& message) const;
-    bool is_allowed(const KeptMessage& message) const;
     bool is_reply(const KeptMessage& message) const;
     bool is_due(const KeptStatement& message) const;
     bool may_take(const KeptStatement& statement, Now now) const;

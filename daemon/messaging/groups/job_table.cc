@@ -69,7 +69,6 @@ void JobTable::make_room(Now now) {
 void JobTable::lose_message(Job& job, bool is_forbidden) {
     job.message.place = {};
     --readable_count_;
-    has_forbidden |= is_forbidden;
     dropped += is_forbidden ? 0 : 1;
 }
 

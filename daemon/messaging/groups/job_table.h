@@ -111,7 +111,6 @@ public:
     std::vector<Lost> failed;
     std::vector<Lost> expired;
     std::uint64_t dropped = 0;    // jobs whose message has left the store, or that found no room
-    bool has_forbidden = false;   // a later decision may allow such a job again
     std::uint64_t forgotten = 0;  // jobs that have ended, and nobody remembers how
 
 private:

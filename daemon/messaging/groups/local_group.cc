@@ -95,8 +95,7 @@ void LocalGroup::follow(const Rosters& rosters, std::optional<Instant> others_kn
 // ---- one turn -----------------------------------------------------------------------------------
 
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
-    if (std::exchange(has_new_rules_, false) && std::exchange(group_.jobs().has_forbidden, false))
-        reader_.rewind(began_, now);
+    if (std::exchange(has_new_rules_, false)) reader_.rewind(began_, now);
     const bool activates = active_at_ && *active_at_ <= now.monotonic && !has_left_;
     if (activates) {
         active_at_.reset();
