@@ -85,6 +85,7 @@ void Deliveries::add_kept(const KeptMessage& message, Now now) {
 }
 
 void Deliveries::note_withdrawn(const crypto::Uid& kept) {
+    if (kept_.shelf().mark_of(kept) == nullptr) return;  // it was not delivered here
     for (DeliveryLog* const log : {&arrived_, &ordered_})
         if (const DeliveryLog::Entry* const entry = log->find(kept)) log->write_off(entry->number);
 }
@@ -168,7 +169,7 @@ void Deliveries::follow_changes(Cursor& cursor) const {
         // Of a network that this node has left, or of none: then nothing is missing.
         if (cursor.position_.log_ != 0) cursor.gap_.reason = ReplayGap::restarted;
         cursor.position_ = position_at(0);
-        cursor.read_to_ = cursor.doubts_to_ = 0;
+        cursor.read_to_ = cursor.doubts_to_ = cursor.told_to_ = 0;
         cursor.unfinished_.clear();
         cursor.passed_.clear();
     }
@@ -193,9 +194,11 @@ const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFil
         return nullptr;
     }
     std::set<std::uint64_t>& unfinished = cursor.unfinished_;
-    const std::uint64_t first_new = std::max(number, cursor.read_to_);
-    if ((!unfinished.empty() && *unfinished.begin() < next) ||
-        (first_new < next && log.has_lost(first_new, cursor.began_, filter.may_want)))
+    const std::uint64_t first_new = std::max({number, cursor.read_to_, cursor.told_to_ + 1});
+    const std::uint64_t lost =
+        first_new < next ? log.last_lost(first_new, cursor.began_, filter.may_want) : 0;
+    cursor.told_to_ = std::max(cursor.told_to_, lost);
+    if (lost > 0 || (!unfinished.empty() && *unfinished.begin() < next))
         cursor.gap_.add({ReplayGap::dropped, 0});
     unfinished.erase(unfinished.begin(), unfinished.lower_bound(next));
     cursor.position_ = position_at(next);
@@ -236,15 +239,18 @@ bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
 void Deliveries::note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                               const ReplayFilter& filter) const {
     const std::uint32_t from = cursor.position_.index_;
-    if (cursor.has_revisited_ || !(entry.is_loss() || may_be_wanted(entry, from, filter))) return;
-    if (entry.is_awaited && cursor.takes_late_ && !awaited_.empty()) {
+    const bool is_news =
+        (entry.number >= cursor.read_to_ || cursor.unfinished_.contains(entry.number)) &&
+        (entry.is_loss() || entry.deadline > cursor.began_);
+    const bool may_come = entry.is_awaited && cursor.takes_late_ && !awaited_.empty();
+    if (cursor.has_revisited_ || !(is_news || may_come)) return;
+    if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
+    if (!may_be_wanted(entry, from, filter)) return;
+    if (may_come) {
         cursor.passed_.insert(entry.number);
         cursor.revisit_ = position_at(entry.number + 1);
     }
-    const bool is_unfinished = cursor.unfinished_.contains(entry.number);
-    if (entry.number < cursor.read_to_ && !is_unfinished) return;
-    if (entry.is_loss()) return cursor.gap_.add({ReplayGap::never_came, entry.message_count - 1});
-    if (entry.deadline <= cursor.began_) return;
+    if (!is_news) return;
     const bool is_of_last_run = entry.slot == DeliveryLog::kNoSlot && !entry.is_kept;
     cursor.gap_.add(
         {is_of_last_run ? ReplayGap::restarted : ReplayGap::dropped, entry.message_count - from});
@@ -387,6 +393,12 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.deadline = instant_of(batch.ends_ms, now);
         if (!entry.is_kept) entry.deadline = std::min(entry.deadline, now.monotonic + kLifetimeMax);
         entry.topics = topics_of(batch);
+        // Older releases have saved a kept message as if it had ended at its delivery.
+        if (const KeptMessage* const kept = kept_.find_delivered(batch.uid);
+            kept != nullptr && !batch.topics) {
+            entry.deadline = instant_of(kept->ends_ms(), now);
+            entry.topics.add(kept->topic, 1, 1);
+        }
         entry.is_awaited = has_neighbours && batch.seq != 0 && entry.deadline > now.monotonic;
         const std::uint64_t number = arrived_.restore(entry);
         if (!entry.is_awaited) continue;

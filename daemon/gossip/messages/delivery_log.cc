@@ -51,18 +51,19 @@ bool DeliveryLog::forget(const Entry& entry, Instant now) {
     if (entry.is_awaited && entry.deadline > now) return false;
     TopicSummary& lost = entry.deadline > now ? evicted_ : expired_;
     for (const TopicSummary::Item& topic : entry.topics.items())
-        lost.add(topic.pattern, kForgottenPatternsMax, entry.number, entry.deadline);
+        lost.add_aging(topic.pattern, kForgottenPatternsMax, entry.number, entry.deadline);
     return true;
 }
 
-bool DeliveryLog::has_lost(std::uint64_t number, Instant began,
-                           const std::function<bool(std::string_view)>& may_want) const {
-    const auto is_lost = [&](const TopicSummary::Item& item) {
-        return number <= item.number && item.deadline > began &&
-               (!may_want || may_want(item.pattern));
-    };
-    return std::ranges::any_of(evicted_.items(), is_lost) ||
-           std::ranges::any_of(expired_.items(), is_lost);
+std::uint64_t DeliveryLog::last_lost(std::uint64_t number, Instant began,
+                                     const std::function<bool(std::string_view)>& may_want) const {
+    std::uint64_t last = 0;
+    for (const TopicSummary* const lost : {&evicted_, &expired_})
+        for (const TopicSummary::Item& item : lost->items())
+            if (item.number >= std::max(number, last) && item.deadline > began &&
+                (!may_want || may_want(item.pattern)))
+                last = item.number;
+    return last;
 }
 
 std::vector<DeliveryLog::Entry> DeliveryLog::entries_with_forgotten() const {

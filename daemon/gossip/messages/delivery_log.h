@@ -74,10 +74,10 @@ public:
     StoredBatch* batch_of(const Entry& entry) const {
         return store_.find(ChunkRef{entry.slot, entry.generation, 0});
     }
-    // Whether one with this number or a higher one was forgotten that still lived at `began`, and
-    // had a topic that `may_want`.
-    bool has_lost(std::uint64_t number, Instant began,
-                  const std::function<bool(std::string_view pattern)>& may_want) const;
+    // The highest number of those that were forgotten, still lived at `began`, and had a topic that
+    // `may_want`. 0: there is none from `number` on.
+    std::uint64_t last_lost(std::uint64_t number, Instant began,
+                            const std::function<bool(std::string_view pattern)>& may_want) const;
     // All entries, and among them one that stands in for the forgotten ones of each pattern.
     std::vector<Entry> entries_with_forgotten() const;
     std::size_t size() const { return entries_.size(); }

@@ -30,26 +30,49 @@ void absorb(TopicSummary::Item& item, std::uint64_t number, Instant deadline) {
 
 }  // namespace
 
-void TopicSummary::add(std::string_view topic, std::size_t count_max, std::uint64_t number,
-                       Instant deadline) {
+void TopicSummary::add(std::string_view topic, std::size_t count_max, std::uint64_t number) {
     for (Item& item : items_)
-        if (covers(item.pattern, topic)) return absorb(item, number, deadline);
+        if (covers(item.pattern, topic)) return absorb(item, number, Instant::min());
+    append(topic, number, Instant::min());
+    if (items_.size() > count_max) merge(closest_pattern());
+}
+
+void TopicSummary::add_aging(std::string_view topic, std::size_t count_max, std::uint64_t number,
+                             Instant deadline) {
+    for (Item& item : items_)
+        if (item.pattern == "*" ? topic == "*" : covers(item.pattern, topic))
+            return absorb(item, number, deadline);
+    append(topic, number, deadline);
+    if (items_.size() <= count_max) return;
+    if (std::string pattern = closest_pattern(); pattern != "*") return merge(std::move(pattern));
+    std::ranges::sort(items_, {},
+                      [](const Item& item) { return std::pair(item.pattern != "*", item.number); });
+    items_[1].pattern = "*";
+    absorb(items_[1], items_[0].number, items_[0].deadline);
+    items_.erase(items_.begin());
+}
+
+void TopicSummary::append(std::string_view topic, std::uint64_t number, Instant deadline) {
     items_.push_back({topic.size() <= kPatternSizeMax
                           ? std::string(topic)
                           : widened(topic.substr(0, kPatternSizeMax - 1)),
                       number, deadline});
-    if (items_.size() > count_max) merge_closest();
 }
 
-// Precondition: there are two.
-void TopicSummary::merge_closest() {
+// The narrowest that covers two of them. Precondition: there are two.
+std::string TopicSummary::closest_pattern() {
     std::ranges::sort(items_, {}, &Item::pattern);
-    Item merged;
+    std::string closest;
     for (std::size_t i = 1; i < items_.size(); ++i) {
         const std::string_view pattern = items_[i].pattern;
         std::string wider = widened(pattern.substr(0, common_size(pattern, items_[i - 1].pattern)));
-        if (wider.size() > merged.pattern.size()) merged.pattern = std::move(wider);
+        if (wider.size() > closest.size()) closest = std::move(wider);
     }
+    return closest;
+}
+
+void TopicSummary::merge(std::string pattern) {
+    Item merged{std::move(pattern)};
     std::erase_if(items_, [&](const Item& item) {
         if (!covers(merged.pattern, item.pattern)) return false;
         absorb(merged, item.number, item.deadline);

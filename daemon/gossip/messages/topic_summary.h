@@ -25,12 +25,17 @@ public:
     };
 
     // `topic` may itself be a pattern of another summary.
-    void add(std::string_view topic, std::size_t count_max, std::uint64_t number = 0,
-             Instant deadline = Instant::min());
+    void add(std::string_view topic, std::size_t count_max, std::uint64_t number = 0);
+    // For a summary that lasts: a lone star takes in nothing new, or it would stand for the newest
+    // topic for ever. Where no patterns are similar, it stands for the two with the lowest numbers.
+    void add_aging(std::string_view topic, std::size_t count_max, std::uint64_t number,
+                   Instant deadline);
     const std::vector<Item>& items() const { return items_; }
 
 private:
-    void merge_closest();
+    void append(std::string_view topic, std::uint64_t number, Instant deadline);
+    std::string closest_pattern();
+    void merge(std::string pattern);
 
     std::vector<Item> items_;
 };

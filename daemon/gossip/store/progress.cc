@@ -14,6 +14,8 @@ constexpr Duration kMilestoneError = std::chrono::seconds(2);
 
 // Hubs list what they have filtered out once a second (LeafFilters).
 constexpr Duration kListingDelayMax = std::chrono::seconds(2);
+// A batch is dated by its first message, and clocks drift while a publisher is filtered out.
+constexpr Duration kEstimateError = std::chrono::milliseconds(500);
 
 bool may_live(const Progress::Entry& entry, Instant now) {
     return now - entry.grown_at < std::chrono::milliseconds(wire::kLifetimeMsMax);
@@ -168,7 +170,8 @@ Instant Progress::spared_at(const StreamKey& key, std::uint64_t seq,
     const auto told = std::ranges::lower_bound(entry->spared, seq, {}, &Milestone::number);
     if (told == entry->spared.end()) return Instant::max();
     const Instant before = told == entry->spared.begin() ? told->at : std::prev(told)->at;
-    return std::clamp(estimate.value_or(told->at), before - kListingDelayMax, told->at);
+    return std::clamp(estimate ? *estimate + kEstimateError : told->at, before - kListingDelayMax,
+                      told->at);
 }
 
 void Progress::reopen(Instant now) {

@@ -21,6 +21,7 @@ std::vector<std::string_view> characters_of(std::string_view text) {
 }  // namespace
 
 bool globs_overlap(std::string_view one, std::string_view other) {
+    if (other.find_first_of("*?") == std::string_view::npos) return glob_matches(one, other);
     const auto rows = characters_of(one);
     const auto columns = characters_of(other);
     // Whether the first `row` and the first `column` characters can stand for the same text.
@@ -81,7 +82,6 @@ bool TopicPatterns::match(std::string_view topic, Instant published) const {
 }
 
 bool TopicPatterns::overlap(std::string_view pattern) const {
-    if (pattern.find_first_of("*?") == std::string_view::npos) return match(pattern);
     return std::ranges::any_of(
         patterns_, [&](const Pattern& own) { return globs_overlap(own.text, pattern); });
 }

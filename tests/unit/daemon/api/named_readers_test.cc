@@ -94,7 +94,10 @@ TEST_CASE("a stopped reader gets a gap for what has expired, if it was for that 
     NamedFixture f;
     f.subscribe(R"("name":"jobs")");
     f.reader.reset();
-    for (int i = 0; i < 100; ++i) f.store.add(topic, "expires", 60s);
+    for (int i = 0; i < 100; ++i) {
+        f.store.add(topic, "expires", 60s);
+        f.store.add("other", "stays between them");
+    }
     f.store.run_for(64s);
     for (std::size_t i = 0; i < later; ++i) f.store.add("logs", "", 1s);
     f.deliver("t", "last");

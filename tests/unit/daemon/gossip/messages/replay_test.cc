@@ -220,10 +220,11 @@ TEST_CASE("names are remembered for a while after their messages, in bounded mem
     CHECK(log.find(uid_of(100'000 - DeliveryLog::kRemembered)) != nullptr);
     CHECK(log.find(uid_of(2)) == nullptr);
     // They lived while a reader that has stalled was there, but not when one begins now.
-    CHECK(log.has_lost(3, after(0s).monotonic, nullptr));
-    CHECK_FALSE(log.has_lost(3, after(100s).monotonic, nullptr));
-    CHECK(log.has_lost(2, after(100s).monotonic, nullptr));  // it has gone, and would still live
-    CHECK_FALSE(log.has_lost(2, after(0s).monotonic, [](auto topic) { return topic != "t"; }));
+    CHECK(log.last_lost(3, after(0s).monotonic, nullptr) > 0);
+    CHECK(log.last_lost(3, after(100s).monotonic, nullptr) == 0);
+    CHECK(log.last_lost(2, after(100s).monotonic, nullptr) >
+          0);  // it has gone, and would still live
+    CHECK(log.last_lost(2, after(0s).monotonic, [](auto topic) { return topic != "t"; }) == 0);
 }
 
 }  // namespace hearsay::gossip

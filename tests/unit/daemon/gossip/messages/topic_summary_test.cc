@@ -25,7 +25,10 @@ TEST_CASE("a summary covers every topic that it was given, within its bounds", "
         for (std::size_t number = 0; number < topics.size(); ++number) {
             for (std::size_t left = 1 + random() % 5; left > 0; --left)
                 topics[number] += parts.at(random() % parts.size());
-            summary.add(topics[number], count_max, number);
+            if (seed % 2 == 0)
+                summary.add(topics[number], count_max, number);
+            else
+                summary.add_aging(topics[number], count_max, number, {});
         }
         REQUIRE(summary.items().size() <= count_max);
         for (const TopicSummary::Item& item : summary.items())
@@ -41,6 +44,15 @@ TEST_CASE("a thousand topics of one family take one pattern, which covers no oth
     for (int i = 0; i < 1000; ++i) summary.add("logs/" + std::to_string(i), 4);
     CHECK(summary.items().size() == 2);
     CHECK_FALSE(covers(summary, "orders/new"));
+}
+
+TEST_CASE("a star of long ago does not stand for what is added later", "[replay]") {
+    TopicSummary summary;
+    summary.add_aging("*", 3, 1, {});
+    for (std::uint64_t number = 2; number <= 9; ++number)
+        summary.add_aging(std::string(1, static_cast<char>('a' + number)), 3, number, {});
+    CHECK(covers(summary, "alarms", 7));
+    CHECK_FALSE(covers(summary, "alarms", 8));
 }
 
 }  // namespace
