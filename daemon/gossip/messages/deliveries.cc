@@ -288,6 +288,7 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
         } else if (has_unread && yields(cursor, *entry, load)) {
             if (cursor.gap_) break;
             step.batch = position_at(entry->number);
+            step.follows_open = !cursor.passed_.empty();
             step.may_repeat = entry->number < cursor.doubts_to_;
             pass(cursor, *entry);
             --looks;

@@ -131,6 +131,7 @@ struct ReplayStep {
     Gap gap{};
     ReplayState state = ReplayState::readable;
     Position batch{};
+    bool follows_open = false;  // see ReplayBatch
     bool may_repeat = false;  // for this reader; the messages say so too
 
     Position position_of(const Delivery& message) const {

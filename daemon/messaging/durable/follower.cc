@@ -67,10 +67,12 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     NamedReader::Saved& saved = named_->saved();
     if (options.keep) saved.keep = std::clamp(*options.keep, Duration::zero(), NamedReaders::kKeep);
     const bool is_new = named_->is_new();
+    const auto last = saved.last;
+    const bool changes_order = saved.in_order != start.in_order;
     if (auto cursor = named_->resume(start.in_order)) return std::move(*cursor);
     gossip::Gap gap;
     if (!is_new) {
-        start.after = saved.last;
+        start.after = last;
         start.since = age_of(saved.began, now);
         start.is_resuming = true;
     } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
@@ -86,6 +88,10 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
             std::min(saved.began.ms,
                      static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1)));
     gossip::Cursor cursor = feed_.node().begin_replay(start);
+    // In the other order, what it has yet to read may stand before its last message.
+    if (!is_new && changes_order)
+        cursor.rewind(
+            feed_.node().begin_replay({.since = start.since, .in_order = start.in_order}));
     cursor.add_gap(gap);
     return cursor;
 }
@@ -178,16 +184,14 @@ void Follower::send(const gossip::ReplayStep& step) {
     for (const gossip::Delivery& delivery : step.messages) {
         if (!has_room_to_follow()) return cursor_->put_back(step.position_of(delivery));
         if (!program_.admits(delivery)) continue;
-        if (named_ != nullptr)
-            named_->note_sent(delivery, step.position_of(delivery),
-                              &delivery == &step.messages.back());
+        if (named_ != nullptr) named_->note_sent(delivery, step);
         program_.add_message(delivery);
     }
 }
 
 void Follower::tell_gap(const gossip::Gap& gap) {
     if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
-    if (named_ != nullptr) named_->note_gap(gap);
+    if (named_ != nullptr) named_->note_gap(gap, feed_.now().wall);
     // Its own id a named reader cannot have made up.
     const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;
     program_.add_gap(is_own_id ? gossip::ReplayGap::restarted : gap.reason, gap.missed);

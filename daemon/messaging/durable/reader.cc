@@ -68,6 +68,7 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
     }
     last_gap_ = {};
     is_gap_queued_ = false;
+    newest_.reset();
     sent_.clear();
     sent_bytes_ = 0;
     return std::exchange(cursor_, std::nullopt);
@@ -75,6 +76,7 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
 
 void NamedReader::leave(gossip::Cursor cursor, WallTime now) {
     cursor_ = std::move(cursor);
+    is_gap_queued_ |= now.ms < last_gap_at_.ms + kGapReadMs;
     saved_.used = now;
     is_read_ = false;
 }
@@ -107,31 +109,32 @@ bool NamedReader::has_finished(const gossip::Delivery& delivery) const {
            delivery.id.index <= saved_.begun->index;
 }
 
-void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::Position& position,
-                            bool is_last) {
+void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
     const bool is_kept = delivery.kept_number != 0;  // numbered as in gossip::ReplayBatch
     sent_.push_back({delivery.id,
                      is_kept ? StreamName{{}, delivery.kept_epoch}
                              : StreamName{delivery.publisher, delivery.epoch},
                      is_kept ? delivery.kept_number : delivery.seq,
-                     delivery.created.ms + delivery.lifetime_ms, position, delivery.payload.size(),
-                     false, false, std::exchange(last_gap_, {})});
+                     delivery.created.ms + delivery.lifetime_ms, step.position_of(delivery),
+                     delivery.payload.size(), false, false, step.follows_open,
+                     std::exchange(last_gap_, {})});
     is_gap_queued_ = false;
     sent_bytes_ += delivery.payload.size();
-    newest_ = delivery.id;
-    if (is_last) end_batch();
+    if (!step.follows_open) newest_ = delivery.id;
+    if (&delivery == &step.messages.back()) end_batch();
 }
 
 // The rest of the newest message's batch is finished or has other topics, so none of it is missed.
 void NamedReader::end_batch() {
     const crypto::Uid batch = sent_.back().id.uid;
     sent_.back().is_last = true;
-    newest_ = behind(batch);
+    if (!sent_.back().follows_open) newest_ = behind(batch);
     for (auto sent = sent_.rbegin(); sent != sent_.rend() && sent->id.uid == batch; ++sent)
         sent->is_batch_sent = true;
 }
 
-void NamedReader::note_gap(const gossip::Gap& gap) {
+void NamedReader::note_gap(const gossip::Gap& gap, WallTime now) {
+    last_gap_at_ = now;
     last_gap_.add(gap);
     is_gap_queued_ = !sent_.empty();
 }
@@ -139,14 +142,20 @@ void NamedReader::note_gap(const gossip::Gap& gap) {
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
     const auto found = std::find_if(sent_.begin(), sent_.end(),
                                     [&](const Sent& sent) { return sent.id == message; });
-    if (found == sent_.end()) return saved_.last == message || saved_.last == behind(message.uid);
+    if (found == sent_.end())
+        return confirmed_ == message || saved_.last == message ||
+               saved_.last == behind(message.uid);
     if (alone && found != sent_.begin()) {
         take_out(found);
         return true;
     }
-    const gossip::MessageId last = found->is_last ? behind(message.uid) : message;
-    for (auto left = found - sent_.begin(); left >= 0; --left) take_out(sent_.begin());
-    saved_.last = sent_.empty() ? newest_ : last;
+    for (auto left = found - sent_.begin(); left >= 0; --left) {
+        const Sent& sent = sent_.front();
+        if (!sent.follows_open) saved_.last = sent.is_last ? behind(sent.id.uid) : sent.id;
+        take_out(sent_.begin());
+    }
+    if (sent_.empty() && newest_) saved_.last = newest_;
+    confirmed_ = message;
     return true;
 }
 

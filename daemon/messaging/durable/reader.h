@@ -53,6 +53,9 @@ public:
     // Ranges are counted after so many batches, so there can be so many more.
     static constexpr std::size_t kTrimInterval = 1024;
 
+    // Nothing confirms a gap. A program that ends this soon after one may have failed at its start.
+    static constexpr std::uint64_t kGapReadMs = 10'000;
+
     struct StreamName {
         crypto::NodeId publisher;
         std::uint64_t epoch = 0;
@@ -87,11 +90,10 @@ public:
     bool has_finished(const gossip::Delivery& delivery) const;
     // Nothing more of that batch is for this reader.
     void note_skipped(const gossip::ReplayBatch& batch);
-    // `is_last`: of those in its batch that are for this reader.
-    void note_sent(const gossip::Delivery& delivery, const gossip::Position& position,
-                   bool is_last);
-    // A reader that ends before it has got to this gap is sent it again.
-    void note_gap(const gossip::Gap& gap);
+    // `delivery` is one of the step's.
+    void note_sent(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
+    // A reader that ends before it has got to this gap, or within kGapReadMs, is sent it again.
+    void note_gap(const gossip::Gap& gap, WallTime now);
     // An earlier place of this name had to make room for another reader.
     bool was_evicted() const { return was_evicted_; }
     void set_evicted() { was_evicted_ = true; }
@@ -119,6 +121,7 @@ private:
         std::size_t size = 0;
         bool is_last = false;        // of its batch
         bool is_batch_sent = false;  // to its end
+        bool follows_open = false;   // so the place on disk must stay before it
         gossip::Gap gap_before;
     };
     void end_batch();
@@ -129,9 +132,11 @@ private:
     Saved saved_;
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
-    gossip::MessageId newest_;              // the place once all that was sent is confirmed
+    std::optional<gossip::MessageId> newest_;  // the place once all that was sent is confirmed
     std::optional<gossip::Cursor> cursor_;  // of this run of the daemon, while nobody reads
     gossip::Gap last_gap_;                  // sent after the newest message
+    WallTime last_gap_at_;
+    std::optional<gossip::MessageId> confirmed_;  // last, so that it may be confirmed again
     bool is_gap_queued_ = false;  // behind unconfirmed messages, so perhaps never read
     bool has_confirmed_kept_ = false;
     std::size_t finished_count_ = 0;

@@ -78,6 +78,7 @@ struct ReaderHistory {
 inline constexpr std::size_t kJobAttempts = 5;
 
 struct JobHistory {
+    Instant last_handed{};  // a busy worker starts it later
     std::size_t starts = 0;
     std::size_t unflagged_starts = 0;
     std::optional<Instant> confirmed;

@@ -89,6 +89,7 @@ bool Judge::is_calm(Instant from, Instant until) const {
 
 void Judge::check_handed(std::size_t host, std::size_t number) {
     const MessageHistory& message = history_.messages[number];
+    if (message.topic.starts_with("jobs/")) history_.jobs[number].last_handed = network_.time();
     if (!is_exempt(message)) return;
     const gossip::KeepingSnapshot known = network_.engine(host).keeping();
     const auto publisher = std::ranges::find(known.hosts, network_.node(message.publisher).id,
@@ -155,7 +156,7 @@ void Judge::check_job_start(const ReaderHistory& worker, std::size_t number, boo
         return touches(host.crashed, from, network_.time());
     });
     job.unflagged_starts += may_repeat ? 0 : 1;
-    const bool is_done = job.confirmed && *job.confirmed + kNewsTime < network_.time() &&
+    const bool is_done = job.confirmed && *job.confirmed + kNewsTime < job.last_handed &&
                          !had_crash && !touches(history_.noise, from, network_.time());
     const bool is_faultless = !history_.has_had_faults;
     if (is_faultless && may_repeat && job.starts == 1)

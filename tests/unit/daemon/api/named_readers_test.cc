@@ -223,7 +223,7 @@ bool is_sent(NamedReader& reader, std::uint64_t seq, std::uint32_t lifetime_ms =
     header.seq = message.seq = seq;
     message.lifetime_ms = lifetime_ms;
     if (reader.has_finished(gossip::ReplayBatch{header, message.id.uid})) return false;
-    reader.note_sent(message, {}, true);
+    reader.note_sent(message, {.messages = {&message, 1}});
     return reader.confirm(message.id, false);
 }
 
@@ -250,7 +250,8 @@ TEST_CASE("partly finished batches displace no publisher's numbers") {
     message.lifetime_ms = 60'000;
     for (std::size_t i = 0; i <= NamedReader::kStreamsMax; ++i) {
         std::memcpy(message.id.uid.bytes.data(), &i, sizeof i);
-        reader.note_sent(message, {}, false);
+        const std::array batch{message, message};
+        reader.note_sent(batch[0], {.messages = batch});
         REQUIRE(reader.confirm(message.id, true));
     }
     CHECK(reader.saved().streams.size() == NamedReader::kStreamsMax);
@@ -293,8 +294,23 @@ TEST_CASE("a reader that ends with the message before a gap gets the gap next ti
     f.confirm(f.last);
     f.subscribe(R"("name":"jobs")");
     CHECK(f.read() == Texts{"gap"});
+    f.subscribe(R"("name":"jobs")");  // it may have failed before it read that
+    CHECK(f.read() == Texts{"gap"});
+    f.now.wall.ms += NamedReader::kGapReadMs;
     f.subscribe(R"("name":"jobs")");
     CHECK(f.read().empty());
+}
+
+TEST_CASE("a name that changes its order gets no gap for what it has confirmed") {
+    NamedFixture f;
+    f.subscribe(R"("name":"jobs","since":60)");
+    f.store.add("t", "1", 1s);
+    REQUIRE(f.read() == Texts{"1"});
+    f.confirm(f.last);
+    f.store.run_for(5s);
+    f.deliver("t", "2");
+    f.subscribe(R"("name":"jobs","ordered":true)");
+    CHECK(f.read() == Texts{"2"});
 }
 
 TEST_CASE("short-lived readers evict no lasting place, and an evicted reader gets a gap") {
