@@ -65,6 +65,7 @@ void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t 
         ordered_ = kAllButDaemon;
     Waiting& waiting =
         batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), program, now);
+    if ((waiting.programs >> program & 1) == 0) ++count_of_[program];
     waiting.programs |= std::uint64_t{1} << program;
     programs_ |= waiting.programs;
     last_of_[program] = std::max(last_of_[program], waiting.number);
@@ -190,7 +191,7 @@ Draft PublishQueue::remove(Place place, Instant now) {
     close(*place);
     for (std::uint64_t left = place->programs; left != 0; left &= left - 1) {
         const auto program = static_cast<std::size_t>(std::countr_zero(left));
-        if (last_of_[program] == place->number) programs_ &= ~(std::uint64_t{1} << program);
+        if (--count_of_[program] == 0) programs_ &= ~(std::uint64_t{1} << program);
     }
     Draft batch = std::move(place->batch);
     waiting_.erase(place);

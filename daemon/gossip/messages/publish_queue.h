@@ -137,8 +137,10 @@ private:
     std::unordered_map<std::uint64_t, Waiting*> open_;  // by key
     std::uint64_t last_number_ = 0;
     std::uint64_t due_to_ = 0;  // the delay is over for the batches up to this number
-    // The number of the batch with each program's last message, and the programs of which it waits.
+    // Of each program: the number of the batch with its last message, and how many of its batches
+    // wait. `programs_` has a bit for each that has any.
     std::array<std::uint64_t, PublishOptions::kPrograms> last_of_{};
+    std::array<std::size_t, PublishOptions::kPrograms> count_of_{};
     std::uint64_t programs_ = 0;
     static constexpr std::uint64_t kAllButDaemon = ~std::uint64_t{1};
     std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics

@@ -22,7 +22,7 @@ std::string random_topic(crypto::Random& random, Topics topics, std::size_t coun
 }
 
 // Of 10,000 messages a second, in the second second.
-std::size_t batches_for(Topics topics, std::size_t count) {
+std::size_t batches_for(Topics topics, std::size_t count, std::uint8_t program = 0) {
     Scenario run(ethernet(2));
     crypto::Random random = plan_random("many", base_seed());
     const auto batches = [&] {
@@ -32,7 +32,7 @@ std::size_t batches_for(Topics topics, std::size_t count) {
     Bytes payload(32);
     for (std::uint64_t serial = 1; serial <= 20'000; ++serial) {
         std::memcpy(payload.data(), &serial, sizeof serial);
-        run.network.publish(0, random_topic(random, topics, count), payload);
+        run.network.publish(0, random_topic(random, topics, count), payload, {{}, {}, program});
         if (serial % 10 == 0) run.network.run_for(1ms);
         if (serial == 10'000) before = batches();
     }
@@ -48,6 +48,9 @@ TEST_CASE("many topics take one batch in a turn, and two if some are busier", "[
         CHECK(batches_for(Topics::numbered, count) <= turns * 11 / 10);
         CHECK(batches_for(Topics::named, count) <= turns * 15 / 10);
         CHECK(batches_for(Topics::zipf, count) <= turns * 22 / 10);
+        // A connection keeps its order, so parting its topics takes from the queue's budget.
+        CHECK(batches_for(Topics::numbered, count, 1) <= turns * 11 / 10);
+        CHECK(batches_for(Topics::zipf, count, 1) <= turns * 3);
     }
 }
 
