@@ -1,12 +1,11 @@
 """The delivery guarantee as programs see it, with real daemons. tests/sim/programs has the random cases."""
 import json
 import signal
-import subprocess
 import time
 import unittest
 
 from support.harness import Case, alive
-from support.waiting import PATIENCE, eventually
+from support.waiting import eventually
 
 DURABLE = 7200  # seconds
 
@@ -50,8 +49,8 @@ class Readers(Case):
         time.sleep(2)  # their lifetime, and the store's pause between two looks
         for topic in ("orders", "alarms"):
             publish(a, topic, [100])
-        shown = {name: subprocess.run(b.command_line("subscribe", name, f"--follow={name}", "--count", "1"), text=True,
-                                      capture_output=True, timeout=PATIENCE, check=False) for name in ("orders", "alarms")}
+        shown = {name: b.command("subscribe", name, f"--follow={name}", "--count", "1")
+                 for name in ("orders", "alarms")}
         self.assertIn("100", shown["orders"].stdout)
         self.assertIn("100 messages", shown["orders"].stderr)
         self.assertIn("100", shown["alarms"].stdout)

@@ -4,9 +4,11 @@ namespace hearsay::host {
 
 WorkerPort::Handed WorkerConnection::hand(const Job& job, bool is_repeat) {
     const auto found = reader_.find(job);
-    if (found == nullptr) return Handed::forbidden;
-    if (!found || !program_.admits(**found)) return Handed::gone;
-    gossip::Delivery delivery = **found;
+    if (!found) return Handed::gone;
+    const gossip::Delivery* const message = *found;
+    if (message == nullptr) return Handed::forbidden;
+    if (!program_.admits(*message)) return Handed::gone;
+    gossip::Delivery delivery = *message;
     delivery.may_repeat |= is_repeat;
     program_.add_job(delivery, group_, job.state.attempts);
     return Handed::yes;
