@@ -14,7 +14,7 @@ LINKS = [re.compile(r'\]\(([^)\s]+)(?: "[^"]*")?\)'), re.compile(r"^\[[^\]]+\]: 
          re.compile(r'<\w+ [^>]*?\b(?:src|href)="([^"]+)"')]
 # What looks like a configuration key or section, but is an operation of the API, a member of its
 # status reply, a file or a tag of Catch2.
-NOT_KEYS = {"network.create", "network.join", "network.open", "network.token", "network.leave",
+NOT_KEYS = {"network.create", "network.plan", "network.join", "network.open", "network.token", "network.leave",
             "network.show", "network.rotate", "network.secret", "network.ban",
             "network.accept", "network.rules", "network.role", "network.allow", "network.invite",
             "network.replace", "network.pin", "network.trust", "api.lagged", "api.missed", "api.py", "[sim]"}
