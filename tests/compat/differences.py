@@ -16,6 +16,7 @@ class Difference:
     kind: str
     reason: str
     fails_with: str
+    by_chance: bool = False  # it fails in some runs only
 
     def excuses(self, case: str, failure: str) -> bool:
         """A listed case that fails in another way is a break like any other."""
@@ -41,10 +42,11 @@ class Outcome:
 def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
     found = []
     for entry in tomllib.loads(file.read_text()).get(commit, []):
-        if entry.keys() != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
+        if entry.keys() - {"by_chance"} != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
             raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(KEYS))}, and one of the kinds "
                              f"{', '.join(KINDS)}: {entry}")
-        found += [Difference(case, entry["kind"], entry["reason"], entry["fails_with"]) for case in entry["cases"]]
+        found += [Difference(case, entry["kind"], entry["reason"], entry["fails_with"], "by_chance" in entry)
+                  for case in entry["cases"]]
     return found
 
 
@@ -75,5 +77,5 @@ def outcome_of(name: str, verdict: str, skipped: int, output: str, listed: list[
                 outcome.broken[case] = outcome.broken.get(case, "") + failure
     if not skipped:  # or a listed case may not have run
         outcome.outdated = [each for each in listed if is_within(each.case, name) and each not in outcome.expected
-                            and not any(is_within(each.case, case) for case in outcome.broken)]
+                            and not each.by_chance and not any(is_within(each.case, case) for case in outcome.broken)]
     return outcome

@@ -1,5 +1,6 @@
 """The verdicts of `./dev compat tests`, on a small script that stands for the test of a release."""
 import contextlib
+import dataclasses
 import io
 import pathlib
 import sys
@@ -63,6 +64,10 @@ class Verdicts(unittest.TestCase):
                 verdicts = self.verdicts(SCRIPT, " ".join(f"Cases.test_{case}" for case in ["passes", *cases.split()]),
                                          listed(*(f"Cases.test_{case}" for case in excused.split())))
                 self.assertEqual((verdicts, exit_code_of(verdicts)), ([verdict], exit_code))
+
+    def test_a_case_that_fails_by_chance_may_pass(self):
+        by_chance = [dataclasses.replace(each, by_chance=True) for each in listed("Cases.test_passes")]
+        self.assertEqual(self.verdicts(SCRIPT, "Cases.test_passes", by_chance), ["kept"])
 
     def test_a_listed_case_of_run_tests_hides_no_later_one(self):
         self.assertEqual(self.verdicts(IN_PARTS, "", listed("first", "second")), ["differs", "BROKEN", "kept"])
